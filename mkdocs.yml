@@ -47,6 +47,7 @@ nav:
       - Set up:
           - guides/install.md
           - guides/sandbox.md
+          - guides/audit.md
           - guides/attach.md
           - guides/containers.md
           - guides/kubernetes.md
@@ -103,6 +104,8 @@ nav:
       - reference/checks.md
       - reference/inventory-variables.md
       - reference/description-keys.md
+      - reference/audit-rules.md
+      - reference/audit-keys.md
       - reference/metrics.md
       - reference/settings.md
       - reference/output.md

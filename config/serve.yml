@@ -1,10 +1,11 @@
-# Settings for `raftfleet serve`: the poll interval and the drill schedules. By default no drills are scheduled.
+# Settings for `raftfleet serve`: the poll interval, audits and the drill schedules. By default no drills are scheduled.
 #
 # A schedule has either `cron:` (minute, hour, day of month, month, day of week) or an interval in `every:`. An interval
 # that divides a day evenly is aligned to midnight UTC. A missed run is skipped, not run later.
 
 # cluster: etcd            # the cluster to monitor and drill, if the inventory has several; --cluster overrides it
 poll_interval: 1s          # how often each node is polled; a running drill polls every 20 ms
+audit_every: 1h            # how often the cluster is audited, which only reads; false turns it off
 time_zone: UTC             # the time zone of `cron:`, unless a schedule sets its own
 
 drills: []

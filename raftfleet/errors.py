@@ -76,7 +76,7 @@ class ExitCode(enum.IntEnum):
         TASK_FAILED: A task or another operation on a host failed, or raftfleet refused to act, for
             example because another controller holds the cluster lock.
         DRILL_FAILED: A drill has the verdict FAIL: a check found a violation, or a limit was
-            exceeded.
+            exceeded. An audit with a critical finding has this code too.
         UNREACHABLE: A host did not respond, or it rejected the login. This includes an untrusted
             host key or API certificate.
         USAGE: The command line, the inventory or another input is invalid, or a sandbox cannot be

@@ -9,10 +9,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import pytest
 import yaml
 
+from raftfleet.audit import load_rules
 from raftfleet.drills.declaration import parse_declaration
 from raftfleet.inventory import load_inventory
 from raftfleet.journal.values import NodeIdentity
 from raftfleet.serve.serve_yml import read_settings
+from raftfleet.session.audit import parse_accepted_findings
 from raftfleet.session.playbooks import check_syntax
 from raftfleet.session.shipped_drills import drills
 from raftfleet.systems import Node, system_named
@@ -146,6 +148,16 @@ def variables_work(variables: dict[str, Any]) -> None:
         assert system.deploy.files(node, nodes)
 
 
+def audit_example_works(text: str, directory: Path) -> None:
+    etcd, accepted = system_named("etcd"), yaml.safe_load(text).get("accepted_findings")
+    if accepted:
+        assert list(parse_accepted_findings(accepted, load_rules(etcd), None))
+    else:
+        (directory / "audit").mkdir()
+        (directory / "audit/etcd.yml").write_text(text)
+        assert load_rules(etcd, [directory]).rules.keys() > load_rules(etcd).rules.keys()
+
+
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: example.where)
 def test_an_example_can_be_copied(example: Example, tmp_path: Path) -> None:
     """If a new kind of example fails here, add a branch that validates it."""
@@ -166,6 +178,8 @@ def test_an_example_can_be_copied(example: Example, tmp_path: Path) -> None:
     elif isinstance(shown, dict) and shown.keys() == {"recommendations"}:
         redis = yaml.safe_load((REPOSITORY / "config/systems/redis.yml").read_text())
         assert read_description(redis | shown, "redis").recommendations
+    elif example.where.startswith("docs/guides/audit.md"):
+        audit_example_works(example.text, tmp_path)
     elif isinstance(shown, dict):
         (group,) = shown.values()
         assert load_inventory([path])

@@ -38,6 +38,7 @@ class Target(Record, frozen=True, kw_only=True):
     Attributes:
         name: The cluster's name in ``topology``.
         objectives: The cluster's limits in seconds, such as ``{"failover": 10}``.
+        missing: The reasons why the cluster can have further nodes, such as an unreachable host.
         timeout: The seconds after which no further request is sent to a slow node.
     """
 
@@ -46,6 +47,7 @@ class Target(Record, frozen=True, kw_only=True):
     topology: Topology
     objectives: Mapping[str, float] = {}
     accepted: tuple[AcceptedFinding, ...] = ()
+    missing: tuple[str, ...] = ()
     timeout: float = _TIMEOUT
 
 
@@ -76,6 +78,8 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
     # The leader has the most complete view.
     nodes_by_view = sorted(nodes, key=lambda n: (_known(n, "leader") is not True, bool(n.error)))
     shared |= _quorum(cluster, nodes_by_view)
+    if target.missing:
+        shared["cluster_size"] = UnknownFactError("not all nodes were found")
     if rules.recommends:
         shared["recommendations"] = _recommendations(cluster, nodes)
     once = {name for name, fact in rules.facts.items() if fact.once}
@@ -101,10 +105,11 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
         nodes={node.node.name: _facts(facts) for node, facts in zip(nodes, values, strict=True)},
         accepted=target.accepted,
         # A node that is down is a finding, not a failure of the audit.
-        errors=tuple(
-            masked_value(node.error)
-            for node in nodes
-            if node.error and _known(node, "running") is not False
+        errors=masked_value(
+            (
+                *target.missing,
+                *(n.error for n in nodes if n.error and _known(n, "running") is not False),
+            )
         ),
     )
 
@@ -126,7 +131,8 @@ def _quorum(cluster: Cluster, nodes: Sequence[NodeFacts]) -> dict[str, Any]:
     names = {node.identity.id: node.name for node in cluster.nodes}
     reported = (_known(nodes[0], "state") or {}).get("voters")
     voters = [*cluster.names]
-    if reported and not votes.elsewhere:
+    # The ids are only assumed if the nodes' configuration could not be read.
+    if reported and not votes.elsewhere and not names.keys().isdisjoint(reported[0]):
         voters = [names.get(voter, voter) for voter in reported[0]]
     return {"voters": voters, "quorum": votes.to_go_on(len(voters))}
 

@@ -15,7 +15,9 @@ __all__ = ["with_derived"]
 def with_derived(facts: ClusterFacts) -> Facts:
     """Return the facts about the whole cluster, with `single_points` and `drift` added."""
     values, unknown = dict(facts.shared.values), dict(facts.shared.unknown)
-    if all("machine" in node.values for node in facts.nodes.values()):
+    if "cluster_size" in unknown:
+        unknown["single_points"] = unknown["cluster_size"]
+    elif all("machine" in node.values for node in facts.nodes.values()):
         values["single_points"] = _single_points(facts)
     values["drift"] = _drift(facts)
     if not values["drift"] and (why := _first_unknown(facts, "shared_settings")):

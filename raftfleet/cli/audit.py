@@ -2,33 +2,134 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 
-from raftfleet.errors import ExitCode
+from raftfleet.errors import ExitCode, UsageError
 
-from .options import shared_options
+from .options import PUSH_GATEWAY, TEXTFILE_DIR, shared_options
 
 if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from raftfleet.journal.audit import Audit
+
     from .options import SharedOptions
 
 _FILE = click.Path(path_type=Path, dir_okay=False)
 
 
 @click.command("audit")
+@click.argument("hosts", nargs=-1, metavar="[HOST]...")
 @shared_options
-@click.option("--json", "json_file", type=_FILE, help="Write the findings and facts as JSON.")
-def command(shared: SharedOptions, json_file: Path | None) -> int:
-    """Find the weaknesses of running clusters, without injecting a fault."""
-    from raftfleet.report import Terminal
-    from raftfleet.report.audit import audit_json, show_audit
-    from raftfleet.session.audit import audit_clusters
+@click.option("--json", type=_FILE, help="Write the findings, and the facts behind them, as JSON.")
+@click.option("--junit", type=_FILE, help="Write the result to this file as JUnit XML.")
+@click.option("--markdown", type=_FILE, help="Write the result to this file as Markdown.")
+@click.option(
+    "--from",
+    "stored",
+    type=click.Path(path_type=Path, dir_okay=False, exists=True),
+    help="Apply the rules to the facts in a file that --json wrote. No host is contacted.",
+)
+@TEXTFILE_DIR
+@PUSH_GATEWAY
+def command(
+    shared: SharedOptions,
+    hosts: tuple[str, ...],
+    stored: Path | None,
+    textfile_dir: Path | None,
+    push_gateway: str | None,
+    **files: Path | None,
+) -> int:
+    """Find what would not survive a crash, a reboot, the loss of a host or zone, or two more weeks.
 
-    audits = audit_clusters(shared.for_session("audit"))
-    for audit in audits:
-        show_audit(Terminal(), audit, verbose=bool(shared.verbose))
-    if json_file:
-        json_file.write_text(audit_json(audits), encoding="utf-8")
-    return 3 if any(audit.fails for audit in audits) else ExitCode.PASSED
+    The audit only reads, so it can run in production. It takes no lock, writes no key, signals no
+    process and leaves no file on the hosts. Rules that need a missing privilege are listed as
+    unchecked. -v also lists the rules that passed.
+
+    With HOST, the clusters on those hosts are discovered as by `raftfleet init`, and no inventory is
+    needed. Otherwise every cluster of the inventory is audited, or the one that --cluster selects.
+
+    The exit code is 3 if there is a critical finding that has not been accepted. Otherwise it is 4
+    if a node could not be reached, and 0 if all were audited.
+    """
+    from raftfleet.report import Terminal
+    from raftfleet.report.audit import audit_json, audit_junit, audit_markdown, show_audit
+    from raftfleet.session import ExportOptions
+    from raftfleet.session.exports import Exports
+    from raftfleet.session.options import PROJECT
+
+    _check_options(shared, files, from_file_and_hosts=bool(stored and hosts))
+    exports = Exports(ExportOptions(textfile_dir=textfile_dir, push_gateway=push_gateway), PROJECT)
+    audits, notes = _audits(shared, hosts, stored)
+    terminal = Terminal()
+    for number, audit in enumerate(audits):
+        if number:
+            terminal.line()
+        show_audit(terminal, audit, verbose=bool(shared.verbose))
+        exports.deliver_audit(audit)
+    for note in notes:
+        terminal.line(f"not audited: {note}", "yellow")
+    _write(audits, files, {"json": audit_json, "junit": audit_junit, "markdown": audit_markdown})
+    if any(audit.fails for audit in audits):
+        return ExitCode.DRILL_FAILED
+    return ExitCode.UNREACHABLE if any(audit.facts.errors for audit in audits) else ExitCode.PASSED
+
+
+def _check_options(
+    shared: SharedOptions, files: Mapping[str, Path | None], *, from_file_and_hosts: bool
+) -> None:
+    if shared.limit:
+        raise UsageError(
+            "`raftfleet audit` compares all nodes of a cluster, so --limit cannot be used with it",
+            hint="leave out --limit. To select one of several clusters, use --cluster NAME",
+        )
+    if from_file_and_hosts:
+        raise UsageError("--from cannot be used with hosts", hint="leave out one of the two")
+    for option, path in files.items():
+        if path and not os.access(path if path.exists() else path.parent, os.W_OK):
+            raise UsageError(
+                f"--{option}: cannot write {path}",
+                hint="pass a file in a directory that exists and is writable",
+            )
+
+
+def _audits(
+    shared: SharedOptions, hosts: Sequence[str], stored: Path | None
+) -> tuple[list[Audit], list[str]]:
+    """Return the audits, and a message for each discovered cluster that was left out."""
+    from raftfleet.report.audit import read_audits
+    from raftfleet.session.audit import audit_again, audit_clusters
+    from raftfleet.session.fleet import offline_fleet
+
+    options = shared.for_session("audit", localhost=True, keep=False, read_only=True)
+    if stored:
+        return [audit_again(audit, options) for audit in read_audits(stored)], []
+    if hosts and not shared.inventories:
+        options.inventories = ()  # also ignore the default inventory from ansible.cfg
+    elif not options.inventories:
+        raise UsageError(
+            "no hosts were given",
+            hint="name the cluster's hosts, as in `raftfleet audit db1 db2 db3`, or pass -i INVENTORY",
+        )
+    elif not hosts and ((fleet := offline_fleet(options)).clusters or fleet.hosts):
+        return audit_clusters(options), []
+    from raftfleet.discovery.audit import audit_hosts
+
+    return audit_hosts(options, hosts, shared.connection_variables())
+
+
+def _write(
+    audits: Sequence[Audit],
+    files: Mapping[str, Path | None],
+    formats: Mapping[str, Callable[[Sequence[Audit]], str]],
+) -> None:
+    for option, path in files.items():
+        try:
+            if path:
+                path.write_text(formats[option](audits), encoding="utf-8")
+        except OSError as error:
+            raise UsageError(f"--{option}: cannot write {path}: {error.strerror}") from None

@@ -9,6 +9,7 @@ from raftfleet.errors import UsageError
 from raftfleet.inventory.booleans import as_boolean
 from raftfleet.journal.values import NodeIdentity
 from raftfleet.systems.protocol import Node
+from raftfleet.systems.unread_config import ASSUME_DEFAULTS
 
 from .supervisors import is_externally_managed
 
@@ -50,7 +51,7 @@ def make_nodes(system: System, hosts: Mapping[str, Mapping[str, object]]) -> tup
 
 def identity_of(name: str, variables: Mapping[str, object], node_id: str = "") -> NodeIdentity:
     """Return a node's identity: its name, id (``raft_node_id`` by default), address and machine."""
-    node_id = node_id or _text(variables, "raft_node_id")
+    node_id = node_id or _text(variables, "raft_node_id") or name * (ASSUME_DEFAULTS in variables)
     if not node_id:
         raise UsageError(
             f"{name}: raft_node_id is not set",

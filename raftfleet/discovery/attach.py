@@ -3,27 +3,26 @@
 from __future__ import annotations
 
 import dataclasses
-import json
-import os
 import shlex
-from contextlib import contextmanager
 from pathlib import Path
-from tempfile import NamedTemporaryFile
 from typing import TYPE_CHECKING, Any, Final
 
-from msgspec.structs import replace
-
 from raftfleet.cluster import missing_privileges
-from raftfleet.errors import RaftfleetError, TaskError, UsageError
-from raftfleet.inventory.vault import is_from_vault
+from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.record import Record
-from raftfleet.redaction import is_secret_name
-from raftfleet.session.clusters import cluster_named
-from raftfleet.session.ping import hosts_of
+from raftfleet.session.clusters import DEFAULT_GROUP
 from raftfleet.session.session import Session
-from raftfleet.transport import add_defaults, destination
 
 from .cluster import find_clusters
+from .command_line import (
+    free_group,
+    hosts_to_search,
+    inventories_for,
+    select_clusters,
+    temporary_inventory,
+    with_command_line,
+    with_login,
+)
 from .coordinator import STORE, FoundCoordinator, find_coordinator, with_sentinel_variables
 from .environment import name_clusters, without_coordinators
 from .inventory_file import environment_text, inventory_text
@@ -32,20 +31,16 @@ from .search import unreachable
 from .verify import verify
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
     from raftfleet.cluster import MissingPrivilege
-    from raftfleet.inventory import Host, Inventory
     from raftfleet.session.options import RunOptions
 
     from .cluster import FoundCluster
     from .environment import NamedCluster
-    from .node import FoundNode
 
 __all__ = ["ClusterInitResult", "EnvironmentInitResult", "attach"]
 
-_GROUP: Final = "raft"
-"""The default name of the cluster's inventory group."""
 _TRY_AGAIN: Final = (
     "No inventory was written. Set variables with `-e NAME=VALUE` or in `group_vars/all.yml`, "
     "and run `raftfleet init` again"
@@ -112,11 +107,11 @@ def attach(
     options = dataclasses.replace(options, cluster=None)
     options.inventories = () if typed else options.inventories  # not those of ansible.cfg
     with (
-        _inventories(options, names, output) as inventories,
+        inventories_for(options, names, output) as inventories,
         Session(dataclasses.replace(options, inventories=inventories)) as session,
     ):
-        hosts = _hosts(session, () if typed else names, wanted)
-        group = _free_group(session.inventory, options)
+        hosts = hosts_to_search(session, () if typed else names, wanted)
+        group = free_group(session.inventory, options)
         clusters, left_out = find_clusters(session, hosts, group)
         if typed and clusters[0].silent:  # only an existing inventory can have unrelated hosts
             raise unreachable(clusters[0].silent)
@@ -128,7 +123,8 @@ def attach(
         if len(pairs) > 1:
             named, advice = name_clusters(session, pairs)
             named = [
-                _with_login(entry, options, given, session) for entry in _select(named, wanted)
+                with_login(entry, options, given, session)
+                for entry in select_clusters(named, wanted)
             ]
             return _attach_environment(named, options, output, [*advice, *proxies], left_out)
         ((cluster, _),) = pairs
@@ -139,13 +135,13 @@ def attach(
             cluster = with_sentinel_variables(cluster, store.cluster)
             login = {k: v for k, v in options.extra_vars.items() if k.startswith("ansible_")}
             store = FoundCoordinator(
-                _with_variables(login, given, store.cluster, session.inventory)
+                with_command_line(login, given, store.cluster, session.inventory)
             )
-        cluster = _with_variables(options.extra_vars, given, cluster, session.inventory)
+        cluster = with_command_line(options.extra_vars, given, cluster, session.inventory)
         missing = _missing_privileges(cluster, group)
     complete = not (typed or store.cluster or any(member.added for member in cluster.nodes))
     words = _inventory_options(options.inventories, None if complete else output)
-    if not complete and group != _GROUP and _GROUP in session.inventory.groups:
+    if not complete and group != DEFAULT_GROUP and DEFAULT_GROUP in session.inventory.groups:
         words += f" -e raft_group={group}"
     text = inventory_text(cluster, group, words, with_hosts=typed, store=store.cluster)
     try:
@@ -165,43 +161,6 @@ def attach(
             text = inventory_text(cluster, group, words, with_hosts=typed)
     return ClusterInitResult(
         cluster, "" if complete else text, words, missing, store, checked, (*left_out,), (*proxies,)
-    )
-
-
-def _hosts(session: Session, patterns: Sequence[str], cluster: str | None) -> list[Host]:
-    """Return the inventory hosts on which to look for nodes, with their variables' templates rendered.
-
-    If the inventory already defines several clusters, ``cluster`` or ``patterns`` has to select
-    one.
-    """
-    fleet = session.fleet
-    if cluster and fleet.clusters:
-        fleet = fleet.of_group(cluster_named(fleet.clusters, cluster).group)
-        selected: Sequence[Host] = list(fleet.hosts.values())
-    elif len(fleet.clusters) > 1 and not (patterns or fleet.hosts):
-        raise fleet.no_cluster()
-    else:
-        selected = hosts_of(session, ",".join(patterns) or "all")
-    return [dataclasses.replace(host, variables=fleet.variables(host)) for host in selected]
-
-
-def _select(clusters: Sequence[NamedCluster], name: str | None) -> Sequence[NamedCluster]:
-    """Return the cluster that `--cluster` names together with its DCS, or else all clusters."""
-    chosen = [entry for entry in clusters if name in {None, entry.name, *entry.used_by}]
-    if not chosen:
-        raise UsageError(
-            f"no cluster named {name!r} was found on the hosts",
-            hint=f"pass one of the clusters that were found to `--cluster`: {', '.join(entry.name for entry in clusters)}",
-        )
-    return chosen
-
-
-def _with_login(
-    entry: NamedCluster, options: RunOptions, given: Mapping[str, Any], session: Session
-) -> NamedCluster:
-    """Add the SSH settings and the `-e` variables from the command line to a cluster's nodes."""
-    return replace(
-        entry, cluster=_with_variables(options.extra_vars, given, entry.cluster, session.inventory)
     )
 
 
@@ -251,21 +210,9 @@ def _missing_privileges(cluster: FoundCluster, group: str) -> tuple[MissingPrivi
 
 def _verify(options: RunOptions, text: str, output: Path, group: str, *, writes: bool) -> str:
     """Test one inventory group of the generated inventory ``text`` on its hosts."""
-    with _temporary_inventory(text, ".yml", output) as path:
+    with temporary_inventory(text, ".yml", output) as path:
         with_file = dataclasses.replace(options, inventories=[*options.inventories, path])
         return verify(with_file.for_group(group), writes=writes)
-
-
-@contextmanager
-def _temporary_inventory(text: str, suffix: str, output: Path) -> Iterator[Path]:
-    """Yield a temporary inventory file next to ``output``, so that the same `group_vars` apply."""
-    folder = output.parent if os.access(output.parent, os.W_OK) else None
-    with NamedTemporaryFile(
-        "w", encoding="utf-8", prefix=".raftfleet-init-", suffix=suffix, dir=folder
-    ) as file:
-        file.write(text)
-        file.flush()
-        yield Path(file.name)
 
 
 def _inventory_options(inventories: Sequence[Path], output: Path | None) -> str:
@@ -274,62 +221,3 @@ def _inventory_options(inventories: Sequence[Path], output: Path | None) -> str:
     if output and output.parent not in paths:  # otherwise it is loaded with its directory
         paths.append(Path("FILE") if str(output) == "-" else output)
     return shlex.join(word for path in paths for word in ("-i", str(path)))
-
-
-@contextmanager
-def _inventories(
-    options: RunOptions, names: Sequence[str], output: Path
-) -> Iterator[Sequence[Path]]:
-    """Yield the inventory paths given with `-i`, or else the path of a temporary inventory.
-
-    The temporary inventory lists ``names``, which are SSH destinations such as user@host.
-    """
-    if options.inventories:
-        yield options.inventories
-        return
-    hosts = {}
-    for name in names:
-        user, address, port = destination(name, "")
-        login = {"ansible_user": user, "ansible_port": port and int(port)}
-        hosts[address] = {key: value for key, value in login.items() if value}
-    with _temporary_inventory(json.dumps({"all": {"hosts": hosts}}), ".json", output) as path:
-        yield [path]
-
-
-def _with_variables(
-    extra: Mapping[str, Any],
-    given: Mapping[str, Any],
-    cluster: FoundCluster,
-    inventory: Inventory,
-) -> FoundCluster:
-    """Return the cluster with command-line variables added to each node's inventory entry.
-
-    ``extra`` holds the `-e` variables. Secrets among them are not added. ``given`` holds SSH
-    settings, which never override a setting that the host already has.
-    """
-    public = {
-        name: _absolute_if_file(name, value)
-        for name, value in extra.items()
-        if name != "raft_group" and not is_secret_name(name) and not is_from_vault(value)
-    }
-
-    def added(member: FoundNode) -> FoundNode:
-        host = inventory.hosts.get(member.host.name)
-        known = host.variables if host else member.added
-        more = {key: value for key, value in add_defaults(known, given).items() if key not in known}
-        return replace(member, added={**more, **member.added, **public})
-
-    return replace(cluster, nodes=tuple(map(added, cluster.nodes)))
-
-
-def _absolute_if_file(name: str, value: Any) -> Any:
-    """Make the path in a `*_file` variable absolute, so that it works from any directory."""
-    is_path = name.endswith("_file") and isinstance(value, str) and Path(value).is_file()
-    return str(Path(value).absolute()) if is_path else value
-
-
-def _free_group(inventory: Inventory, options: RunOptions) -> str:
-    """Return an inventory group name for the cluster that is not taken, such as raft or raft2."""
-    wanted = str(options.extra_vars.get("raft_group") or _GROUP)
-    names = (wanted, *(f"{wanted}{number}" for number in range(2, 100)))
-    return next(name for name in names if name not in inventory.groups)

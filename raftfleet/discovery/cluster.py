@@ -78,13 +78,14 @@ def find_cluster(
 
 
 def find_clusters(
-    session: Session, hosts: Sequence[Host], group: str
+    session: Session, hosts: Sequence[Host], group: str, *, partial: bool = False
 ) -> tuple[list[FoundCluster], list[str]]:
     """Discover all clusters that run on ``hosts``, including those that serve as a DCS.
 
     Returns the clusters, and a message for each cluster whose discovery failed. If such failures
     leave no cluster to drill, the first error is raised instead. If the hosts set `raft_system`,
-    only clusters of that product are returned.
+    only clusters of that product are returned. With ``partial``, a cluster is returned even if some
+    of its members were not found.
     """
     found = search(session, hosts)
     systems = list({system.name: system for system in found.systems.values()}.values())
@@ -102,7 +103,7 @@ def find_clusters(
         for nodes in divide_into_clusters(system, every.nodes):
             cluster = replace(every, nodes=tuple(nodes))
             try:
-                check_one_cluster(cluster)
+                (_check_same_voters if partial else check_one_cluster)(cluster)
                 clusters.append(cluster)
             except RaftfleetError as error:
                 errors.append((system.name, error))
@@ -187,9 +188,8 @@ def _only_system(running: Collection[System]) -> System:
     return next(iter(systems.values()))
 
 
-def check_one_cluster(cluster: FoundCluster) -> None:
-    """Raise an error unless all nodes report the same voters and every voter was discovered."""
-    nodes, silent = cluster.nodes, cluster.silent
+def _check_same_voters(cluster: FoundCluster) -> None:
+    nodes = cluster.nodes
     clusters: dict[frozenset[str], list[str]] = {}
     for member in nodes:
         if member.voters:
@@ -203,11 +203,16 @@ def check_one_cluster(cluster: FoundCluster) -> None:
             f"these nodes are not one cluster: {views}",
             hint="pass only the hosts of one cluster, or select its systemd unit with -e raft_service=NAME",
         )
-    known = {member.node.identity.id for member in nodes}
-    voters = frozenset().union(*clusters)
+
+
+def check_one_cluster(cluster: FoundCluster) -> None:
+    """Raise an error unless all nodes report the same voters and every voter was discovered."""
+    _check_same_voters(cluster)
+    known = {member.node.identity.id for member in cluster.nodes}
+    voters = frozenset().union(*(member.voters for member in cluster.nodes))
     missing = sorted(voters - known)
-    if silent and (missing or not clusters):
-        raise unreachable(silent)
+    if cluster.silent and (missing or not voters):
+        raise unreachable(cluster.silent)
     if missing:
         hint = "pass their hosts too, because a drill needs access to every member"
         if not voters & known:

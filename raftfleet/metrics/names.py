@@ -23,9 +23,11 @@ _LABELS = {
     "node": "a node, by its name in the inventory; only on gauges",
     "cause": "stop, kill, crash, or the kind of fault (pause, partition...); for a rejoin also gone or start",
     "class": "the class of an exit: graceful, slow, forced, killed, crashed, none, unknown",
-    "result": "of a write: ok, refused, unknown, skipped; of a run: the name of its exit code, or cut_short",
+    "result": "of a write: ok, refused, unknown, skipped; of a run: the name of its exit code, or cut_short; of an audit rule: critical, warning, accepted, passed, unchecked",
     "verdict": "of a drill: pass, fail, inconclusive; of log lines: benign, note, problem, unknown",
     "check": "the check that reported a finding",
+    "rule": "the name of an audit rule",
+    "source": "the file or port of a certificate",
     "severity": "violation, gap or warning",
     "status": "of a task on a host: ok, changed, failed, skipped, unreachable, ignored, rescued",
     "phase": "of a failover: exit, detection, election, agreement, write; of a drill: steady, broken, healed; of latency: before, during, after, or whole without a fault",
@@ -231,6 +233,20 @@ _TABLE = {
         Metric("raftfleet_log_lines", C, (*_DRILL, "level", "verdict"),
                help="Number of lines in the nodes' logs, by level and by the verdict of the "
                     "matching log rule."),
+    ),
+    "Audits": (
+        Metric("raftfleet_audit_timestamp_seconds", G, _CLUSTER,
+               help="Unix time of the latest audit."),
+        Metric("raftfleet_audit_rules", G, (*_CLUSTER, "result"),
+               help="Number of rules in the latest audit, by result."),
+        Metric("raftfleet_audit_finding_nodes", G, (*_CLUSTER, "rule", "result"),
+               help="Number of nodes that a finding of the latest audit affects. The series ends "
+                    "when the finding is fixed."),
+        Metric("raftfleet_audit_errors", G, _CLUSTER,
+               help="Number of hosts and nodes that the latest audit could not reach."),
+        Metric("raftfleet_certificate_expiry_timestamp_seconds", G, (*_NODE, "source"),
+               help="Unix time at which the first certificate in a file, or in the chain that a "
+                    "port serves, expires."),
     ),
     "Pushgateway": (
         Metric("raftfleet_pushed_run_start_timestamp_seconds", G, (*_CLUSTER, "run_id"), kept=True,

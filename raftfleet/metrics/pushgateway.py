@@ -37,6 +37,7 @@ if TYPE_CHECKING:
 __all__ = ["Pushgateway"]
 
 _JOB = "raftfleet"
+_AUDIT_JOB = "raftfleet-audit"
 _LOCK_JOB = "raftfleet-lock"
 _TIMEOUT = 10.0
 _CLAIM_EXPIRY = 60.0
@@ -116,6 +117,13 @@ class Pushgateway:
         """
         self._put(_group_key(cluster), metric_values)
         return self._summary(cluster)
+
+    def push_audit(self, metric_values: MetricValues, cluster: str) -> None:
+        """Replace the metrics of a cluster's audit. Raises `UsageError` if the request fails."""
+        try:
+            self._put({"job": _AUDIT_JOB, "cluster": cluster}, metric_values)
+        except UsageError as error:
+            raise UsageError(error.message) from None  # without the hint for runs
 
     def delete(self, cluster: str) -> str:
         """Delete a cluster's metrics from the Pushgateway, and return a summary to print.

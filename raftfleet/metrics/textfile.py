@@ -11,7 +11,7 @@ from raftfleet.journal import write_file
 from .cluster_files import file_name, file_of_cluster
 from .values import MetricValues
 
-__all__ = ["write_shared", "write_textfile"]
+__all__ = ["write_audit", "write_shared", "write_textfile"]
 
 _COUNTED_IN = "# counted in "
 _HELP = re.compile(r"^# HELP (\S+) .*", re.MULTILINE)
@@ -64,6 +64,17 @@ def write_shared(
         _exposition(MetricValues(values, metric_values.histograms)), path
     )
     return write_file(path, (head + text).encode(), mode=0o644)
+
+
+def write_audit(metric_values: MetricValues, directory: Path, cluster: str) -> Path:
+    """Write the metrics of a cluster's audit to node_exporter's textfile directory.
+
+    They have a file of their own, because audits and drills run independently.
+    """
+    plain = directory / f"raftfleet-{file_name(cluster)}+audit.prom"
+    path = file_of_cluster(plain, cluster, _cluster_in)
+    text = _with_help_of_other_files(_exposition(metric_values), path)
+    return write_file(path, text.encode(), mode=0o644)
 
 
 def _with_help_of_other_files(text: str, path: Path) -> str:

@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from raftfleet.errors import UsageError
+from raftfleet.inventory.yaml_loader import read_text
 from raftfleet.journal.audit import Audit
 
 from .junit import Suite, suites_xml
@@ -15,6 +17,7 @@ from .text import one_line, wrapped
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
+    from pathlib import Path
 
     from raftfleet.journal.audit import AuditFinding
 
@@ -27,6 +30,7 @@ __all__ = [
     "audit_junit",
     "audit_markdown",
     "markdown_lines",
+    "read_audits",
     "show_audit",
     "show_finding",
     "unchecked_lines",
@@ -150,3 +154,14 @@ def audit_junit(audits: Sequence[Audit]) -> str:
 def audit_json(audits: Sequence[Audit]) -> str:
     """Return audits as JSON. It includes the facts, so that the rules can be evaluated again."""
     return msgspec.json.format(msgspec.json.encode(StoredAudit((*audits,)))).decode() + "\n"
+
+
+def read_audits(path: Path) -> tuple[Audit, ...]:
+    """Read a file that `audit_json` produced. Raises `UsageError` if it is something else."""
+    try:
+        return msgspec.json.decode(read_text(path, str(path)), type=StoredAudit).clusters
+    except msgspec.MsgspecError as error:
+        raise UsageError(
+            f"{path} is not a stored audit: {error}",
+            hint="pass a file that `raftfleet audit --json FILE` wrote",
+        ) from None

@@ -1,4 +1,4 @@
-"""Parses `config/serve.yml`, which sets the poll interval and the drill schedules."""
+"""Parses `config/serve.yml`, which sets the poll interval and the schedules."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Schedule", "Settings", "read_settings"]
 
-_KEYS = ("cluster", "poll_interval", "time_zone", "drills")
+_KEYS = ("cluster", "poll_interval", "audit_every", "time_zone", "drills")
 _DRILL_KEYS = (
     "name",
     "drill",
@@ -42,6 +42,7 @@ _DRILL_KEYS = (
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._+-]{0,62}")
 _SHORTEST_POLL = 0.1
 _SHORTEST_EVERY = 1.0
+_AUDIT_EVERY = 3600.0
 
 
 class Schedule(Record, frozen=True):
@@ -65,12 +66,14 @@ class Settings(Record, frozen=True):
     """The contents of `serve.yml`.
 
     ``poll_interval`` is the seconds between polls of a node. ``cluster`` is the name of the cluster
-    to monitor, unless `--cluster` is given.
+    to monitor, unless `--cluster` is given. ``audit_every`` is the seconds between audits, or None
+    if there are none.
     """
 
     poll_interval: float = 1.0
     schedules: tuple[Schedule, ...] = ()
     cluster: str | None = None
+    audit_every: float | None = _AUDIT_EVERY
 
 
 def read_settings(path: Path) -> Settings:
@@ -98,7 +101,10 @@ def read_settings(path: Path) -> Settings:
     if not isinstance(cluster, str | None):
         raise reader.wrong("cluster", "the name of a cluster")
     poll_interval = reader.duration("poll_interval", 1.0, _SHORTEST_POLL)
-    return Settings(poll_interval, tuple(schedules), cluster and str(cluster))
+    audit_every = None
+    if reader.given.get("audit_every") is not False:
+        audit_every = reader.duration("audit_every", _AUDIT_EVERY, _SHORTEST_EVERY)
+    return Settings(poll_interval, tuple(schedules), cluster and str(cluster), audit_every)
 
 
 def _scheduled(item: Any, zone: ZoneInfo, mark: Mark | None) -> Schedule:

@@ -21,12 +21,14 @@ from raftfleet.metrics.state import MetricsState, state_path
 from raftfleet.metrics.zero_counters import zeros
 from raftfleet.record import Record
 from raftfleet.session import Session
+from raftfleet.session.audit import audit_clusters, read_rules
 from raftfleet.session.connections import Connections
 from raftfleet.session.disk_space import check_free_space
 from raftfleet.session.options import PROJECT
 from raftfleet.session.shipped_drills import steps_of
 
 from .address import Address, listen, require_protection
+from .auditor import Auditor
 from .daemon import STOP_SIGNALS, Daemon, DrillResult
 from .log import log_to
 from .pages import Pages
@@ -71,6 +73,8 @@ def check_files(options: ServeOptions) -> Iterator[str]:
     names = ", ".join(node.name for node in fleet.nodes)
     yield f"would watch {fleet.group} ({fleet.system.name}): {names}"
     yield f"would listen on {address}"
+    if every := files.settings.audit_every:
+        yield f"would audit it every {every:g} s"
     now = files.session.clock.wall()
     for schedule in files.settings.schedules:
         due = _utc(schedule.when.after(now))
@@ -137,6 +141,8 @@ def _read_files(options: ServeOptions, web: WebConfig) -> _Files:
         raise session.fleet.no_cluster()
     for schedule in settings.schedules:
         _steps_of(session, schedule)
+    if settings.audit_every:
+        read_rules(session)
     return _Files(settings, session, web)
 
 
@@ -176,7 +182,7 @@ def _steps_of(session: Session, schedule: Schedule) -> list[Step]:
 
 
 class _Monitor:
-    """A cluster's background monitoring and `/probe` targets, replaced on each reload."""
+    """A cluster's background monitoring, audits and `/probe` targets, replaced on each reload."""
 
     def __init__(self, files: _Files, options: RunOptions) -> None:
         session, fleet = files.session, files.session.fleet
@@ -193,12 +199,23 @@ class _Monitor:
             period=files.settings.poll_interval,
         )
         self.targets = Targets(session, self.watch, self._connections)
+        self._audit_every = files.settings.audit_every
+        selected = options.for_group(fleet.group)
+        self.auditor = Auditor(
+            lambda: audit_clusters(selected)[0],
+            session.exports.deliver_audit,
+            lambda: self.watch.paused.is_set() or self.watch.locked() is not None,
+            self._audit_every or 0.0,
+        )
         self._stack = ExitStack()
 
     def start(self) -> None:
         """Start monitoring the cluster."""
         self._stack.callback(self._connections.close)
         self._stack.enter_context(self.watch)
+        if self._audit_every:
+            self.auditor.start()
+            self._stack.callback(self.auditor.stop)
         _log.info(
             "watching", extra={"cluster": self.watch.group, "nodes": ",".join(self.watch.names)}
         )
@@ -233,6 +250,7 @@ class _Server:
                 self._past_drill_metrics,
                 self._daemon.metric_values,
                 self._self_metrics.metric_values,
+                lambda: self._monitor.auditor.metric_values(),  # noqa: PLW0108 - a reload replaces it
             ),
             count_response=self._self_metrics.answered,
             users=files.web.users,

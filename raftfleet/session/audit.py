@@ -10,15 +10,18 @@ from typing import TYPE_CHECKING, Any, Final
 from raftfleet.audit import Target, collect, evaluate, load_rules
 from raftfleet.drills.declaration import Declaration, with_limits
 from raftfleet.journal.audit import AcceptedFinding
+from raftfleet.systems import system_named
+from raftfleet.systems.unread_config import ASSUME_DEFAULTS
 
 from .acceptances import AcceptanceList
 from .fleet import offline_fleet
 from .options import ExportOptions
 from .raftfleet_toml import project_settings
+from .secret_variables import system_folders
 from .session import Session
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from raftfleet.audit import Rule, RuleSet
     from raftfleet.errors import Mark
@@ -26,50 +29,97 @@ if TYPE_CHECKING:
 
     from .options import RunOptions
 
-__all__ = ["audit", "audit_clusters", "parse_accepted_findings"]
+__all__ = [
+    "audit",
+    "audit_again",
+    "audit_clusters",
+    "for_audit",
+    "parse_accepted_findings",
+    "read_rules",
+]
 
+_CONNECT_TIMEOUT: Final = 10
 _FINDINGS: Final = AcceptanceList("accepted_findings", "rule", ("nodes", "items"))
 
 
-def audit(session: Session, only: Callable[[Rule], object] | None = None) -> Audit:
+def audit(
+    session: Session, only: Callable[[Rule], object] | None = None, missing: Sequence[str] = ()
+) -> Audit:
     """Audit the session's cluster without changing it. ``only`` selects some of the rules.
 
-    Raises `SourceError` for an invalid rule or acceptance, before any fact is read.
+    ``missing`` has the reasons why the inventory may not list all nodes. Raises `SourceError` for
+    an invalid rule or acceptance, before any fact is read.
     """
-    fleet = session.fleet
-    rules = load_rules(fleet.system, fleet.system_folders)
-    name, variables = (
-        session.related.selected_name,
-        fleet.variables(next(iter(fleet.hosts.values()))),
-    )
-    accepted = [*parse_accepted_findings(variables.get(_FINDINGS.variable) or (), rules, None)]
-    if table := project_settings(Path()).clusters.get(name):
-        accepted += parse_accepted_findings(table.accepted_findings, rules, table.mark)
+    rules, accepted = read_rules(session)
     target = Target(
-        name=name,
+        name=session.related.selected_name,
         cluster=session.control().cluster,
         topology=session.related.topology(),
-        objectives=with_limits(Declaration("", ()), variables, *session.limits).budget,
-        accepted=tuple(accepted),
+        objectives=with_limits(Declaration("", ()), _variables(session), *session.limits).budget,
+        accepted=accepted,
+        missing=tuple(missing),
     )
     rules = rules.only(only) if only else rules
     return evaluate(collect(target, rules), rules)
 
 
-def audit_clusters(options: RunOptions) -> list[Audit]:
-    """Audit all clusters of an inventory in parallel, or the one that ``options`` selects."""
-    options = replace(options, keep=False, read_only=True, junit=None, exports=ExportOptions())
-    clusters = offline_fleet(options).clusters
-    selections = [options]
-    if clusters and options.cluster is None and "raft_group" not in options.extra_vars:
-        selections = [replace(options, cluster=cluster.name) for cluster in clusters]
+def read_rules(session: Session) -> tuple[RuleSet, tuple[AcceptedFinding, ...]]:
+    """Return the rules and the accepted findings of the session's cluster. No host is contacted."""
+    rules = load_rules(session.fleet.system, session.fleet.system_folders)
+    in_inventory = _variables(session).get(_FINDINGS.variable) or ()
+    accepted = [*parse_accepted_findings(in_inventory, rules, None)]
+    if table := project_settings(Path()).clusters.get(session.related.selected_name):
+        accepted += parse_accepted_findings(table.accepted_findings, rules, table.mark)
+    return rules, tuple(accepted)
 
-    def audit_one(selected: RunOptions) -> Audit:
-        with Session(selected) as session:
-            return audit(session)
 
-    with ThreadPoolExecutor(len(selections), "audit") as pool:
-        return list(pool.map(audit_one, selections))
+def _variables(session: Session) -> dict[str, Any]:
+    return session.fleet.variables(next(iter(session.fleet.hosts.values())))
+
+
+def for_audit(options: RunOptions) -> RunOptions:
+    """Return options for a session that stores nothing, and tolerates unreadable configuration."""
+    return replace(
+        options,
+        extra_vars={**options.extra_vars, ASSUME_DEFAULTS: True},
+        # Read-only commands otherwise give up on a host one second after the first has connected.
+        connection={"ansible_timeout": _CONNECT_TIMEOUT, **options.connection},
+        keep=False,
+        read_only=True,
+        retry=False,
+        junit=None,
+        exports=ExportOptions(),
+    )
+
+
+def audit_clusters(
+    options: RunOptions, missing: Mapping[str, Sequence[str]] | None = None
+) -> list[Audit]:
+    """Audit all clusters of an inventory in parallel, or the one that ``options`` selects.
+
+    If ``missing`` is given, its keys name the clusters to audit, and `audit` explains its values.
+    """
+    options = for_audit(options)
+    names: Sequence[str | None] = [cluster.name for cluster in offline_fleet(options).clusters]
+    if missing:
+        names = [*missing]
+    elif options.cluster or "raft_group" in options.extra_vars or not names:
+        names = [options.cluster]
+
+    def audit_one(name: str | None) -> Audit:
+        with Session(replace(options, cluster=name)) as session:
+            return audit(session, missing=(missing or {}).get(name or "", ()))
+
+    if len(names) == 1:
+        return [audit_one(names[0])]
+    with ThreadPoolExecutor(len(names), "audit") as pool:
+        return list(pool.map(audit_one, names))
+
+
+def audit_again(stored: Audit, options: RunOptions) -> Audit:
+    """Apply the current rules to the facts of an earlier audit, without contacting any host."""
+    folders = system_folders(options)
+    return evaluate(stored.facts, load_rules(system_named(stored.facts.system, folders), folders))
 
 
 def parse_accepted_findings(

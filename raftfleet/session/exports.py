@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from raftfleet.checks.series import Series
     from raftfleet.clock import Clock
     from raftfleet.journal import Journal, Recorder
+    from raftfleet.journal.audit import Audit
     from raftfleet.journal.events import ClusterDescribed, Event
     from raftfleet.metrics import Live, MetricsState, MetricValues
     from raftfleet.metrics.grafana import Grafana
@@ -122,6 +123,20 @@ class Exports:
             _attempt(push)
         for push in self.annotations(judgement, journal):
             _attempt(push)
+
+    def deliver_audit(self, audit: Audit) -> None:
+        """Send an audit's metrics to every configured destination. A failure only causes a warning."""
+        directory, gateway, cluster = self._directory, self._gateway, audit.facts.cluster
+        if directory is None and gateway is None:
+            return
+        from raftfleet.metrics.audit_samples import audit_metrics  # noqa: PLC0415 - slow
+        from raftfleet.metrics.textfile import write_audit  # noqa: PLC0415
+
+        metric_values = audit_metrics(audit)
+        if directory is not None:
+            _attempt(lambda: write_audit(metric_values, directory, cluster))
+        if gateway is not None:
+            _attempt(lambda: gateway.push_audit(metric_values, cluster))
 
     def count(self, judgement: Judgement, journal: Journal) -> MetricValues:
         """Add a run to its cluster's cumulative metrics, and return the updated metrics.

@@ -13,6 +13,7 @@ from grafana_foundation_sdk.builders import dashboard as build
 from grafana_foundation_sdk.cog.encoder import JSONEncoder
 from grafana_foundation_sdk.models import dashboard as model
 
+from tests.grafana.audit import audit
 from tests.grafana.overview import SIMULATED, VERDICTS, overview
 from tests.grafana.panels import SOURCE, heat, lines, numbers, parts, row, rows, states
 from tests.grafana.queries import (
@@ -448,6 +449,7 @@ def dashboard() -> dict[str, Any]:
         texts[query.build().name] = text
     for title, panels in {
         "Environment": overview(),
+        "Audit": audit(),
         "Drills": _drills(),
         "Failovers": _failovers(),
         "Writes": _writes(),

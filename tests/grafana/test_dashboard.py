@@ -17,14 +17,16 @@ from raftfleet.checks import judge
 from raftfleet.features.messaging.events import DrainEnded
 from raftfleet.journal.values import Role
 from raftfleet.metrics import METRICS, MetricsState, state_path
+from raftfleet.metrics.audit_samples import audit_metrics
 from raftfleet.metrics.backfill import write_openmetrics
-from raftfleet.metrics.textfile import write_shared
+from raftfleet.metrics.textfile import write_audit, write_shared
 from raftfleet.shipped import shipped
 from raftfleet.testing.journal import Story
 from tests.features.endpoints.story import EndpointStory
 from tests.features.messaging.story import MessagingStory
 from tests.grafana.dashboard import FILE, rendered
 from tests.metrics.servers import Prometheus, prometheus, promtool, running, tool, until
+from tests.metrics.test_audit_samples import expiring_certificate
 from tests.metrics.test_prometheus_files import unknown, wrong_labels
 from tests.metrics.test_state import renamed
 from tests.simulator.processes import free_ports
@@ -211,6 +213,7 @@ def shown(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shown]:
     recent = renamed(journal, "recent", time.time() - journal.events[-1].wall)
     metric_values = MetricsState(state_path(folder, "raft")).record_run(judge(recent), recent)
     write_shared(metric_values, folder / "textfile", "raft")
+    write_audit(audit_metrics(expiring_certificate()), folder / "textfile", "raft")
     node, port = (base := free_ports(2)), base + 1
     # A scrape that times out marks every series as stale, which hides it from some queries.
     config = f"""
@@ -240,7 +243,8 @@ def silent(shows: Callable[[str], bool], asked: list[Asked]) -> list[str]:
 
 
 def test_every_query_shows_a_run_second_by_second(shown: Shown) -> None:
-    assert silent(shown.second_by_second, QUERIES) == ["annotation Simulated"], "its nodes are real"
+    of_runs = [asked for asked in QUERIES if not asked.where.startswith("Audit")]
+    assert silent(shown.second_by_second, of_runs) == ["annotation Simulated"], "its nodes are real"
 
 
 def test_every_query_of_results_shows_what_a_run_left_for_node_exporter(shown: Shown) -> None:

@@ -32,6 +32,7 @@ from raftfleet.modules.raft.host_wide import HostWideModule
 from raftfleet.session import shipped_drills
 from raftfleet.systems.described import keys
 
+from .audit_pages import audit_keys, audit_rules
 from .markdown import (
     UndocumentedError,
     constant_docstrings,
@@ -411,6 +412,8 @@ PAGES = {
         checks,
         inventory_variables,
         description_keys,
+        audit_rules,
+        audit_keys,
         metrics,
     )
 }

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 SOURCE = REPOSITORY / "raftfleet"
 NOT_INVENTORY_VARIABLES = {
     # Values that raftfleet discovers or computes.
-    "api_server_cert_file", "raft_unread_config",
+    "api_server_cert_file", "raft_unread_config", "raft_assume_defaults",
     # Variables of host scripts and templates.
     "answer", "election_timeout", "unit",
     # Other names with the same prefix.
@@ -94,7 +94,7 @@ def test_descriptions_accept_only_keys_that_are_listed() -> None:
     assert {"keys.TOP", "keys.STATUS"} <= accepted
     others = {names for names in accepted if "keys." not in names or "'" in names}
     # Queries are keyed by the user's connection methods, and config/recommendations/ has one key.
-    assert others == {"self._ways", "('recommendations',)"}, "use a table of described/keys.py"
+    assert others == {"ways", "('recommendations',)"}, "use a table of described/keys.py"
 
 
 def test_a_variable_without_a_comment_is_refused(

@@ -85,6 +85,32 @@ groups:
           summary: "A run stopped {{ $labels.node }} of {{ $labels.cluster }} and left it down"
           description: "Run `raftfleet heal -i INVENTORY` to start the nodes that an interrupted run left stopped."
 
+  - name: raftfleet-audits
+    rules:
+      - alert: RaftfleetAuditCritical
+        expr: max without (instance, job) (raftfleet_audit_finding_nodes{result="critical"})
+        labels:
+          severity: critical
+        annotations:
+          summary: "The audit of {{ $labels.cluster }} has the critical finding {{ $labels.rule }}"
+          description: "One ordinary event would stop the service or lose data. Run `raftfleet audit -i INVENTORY` for the evidence and the fix."
+
+      - alert: RaftfleetCertificateExpiring
+        expr: min without (instance, job) (raftfleet_certificate_expiry_timestamp_seconds) - time() < 30 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: "The certificate in {{ $labels.source }} on {{ $labels.node }} of {{ $labels.cluster }} expires within 30 days"
+          description: "Renew the certificate, and reload or restart one node at a time. Within 14 days it also becomes a critical finding."
+
+      - alert: RaftfleetAuditStale
+        expr: time() - max without (instance, job) (raftfleet_audit_timestamp_seconds) > 2 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.cluster }} has not been audited for {{ $value | humanizeDuration }}"
+          description: "The findings and certificate dates are outdated. Check the job that runs `raftfleet audit`, or the log of `raftfleet serve`."
+
   - name: raftfleet-watching
     rules:
       - alert: RaftfleetObserverBlind

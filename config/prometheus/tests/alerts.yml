@@ -269,3 +269,58 @@ tests:
       - alertname: RaftfleetNoLeader
         eval_time: 4m
         exp_alerts: []
+
+  - name: only a critical finding that is not accepted fires, and it resolves when it is fixed
+    interval: 1m
+    input_series:
+      - series: raftfleet_audit_finding_nodes{cluster="raft",rule="quorum-in-one-zone",result="critical"}
+        values: 2 stale
+      - series: raftfleet_audit_finding_nodes{cluster="raft",rule="quorum-on-one-host",result="accepted"}
+        values: 3 3
+      - series: raftfleet_audit_finding_nodes{cluster="raft",rule="disk-space",result="warning"}
+        values: 1 1
+    alert_rule_test:
+      - alertname: RaftfleetAuditCritical
+        eval_time: 0m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: raft, rule: quorum-in-one-zone, result: critical}
+            exp_annotations:
+              summary: The audit of raft has the critical finding quorum-in-one-zone
+              description: One ordinary event would stop the service or lose data. Run `raftfleet audit -i INVENTORY` for the evidence and the fix.
+      - alertname: RaftfleetAuditCritical
+        eval_time: 1m
+        exp_alerts: []
+
+  - name: a certificate fires 30 days before it expires, also without another audit
+    interval: 1m
+    input_series:
+      - series: raftfleet_certificate_expiry_timestamp_seconds{cluster="raft",node="n1",source="port 2379"}
+        values: 2592090x3
+    alert_rule_test:
+      - alertname: RaftfleetCertificateExpiring
+        eval_time: 1m
+        exp_alerts: []
+      - alertname: RaftfleetCertificateExpiring
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: raft, node: n1, source: port 2379}
+            exp_annotations:
+              summary: The certificate in port 2379 on n1 of raft expires within 30 days
+              description: Renew the certificate, and reload or restart one node at a time. Within 14 days it also becomes a critical finding.
+
+  - name: an audit is stale after two days
+    interval: 1m
+    input_series:
+      - series: raftfleet_audit_timestamp_seconds{cluster="raft"}
+        values: -172740x3
+    alert_rule_test:
+      - alertname: RaftfleetAuditStale
+        eval_time: 1m
+        exp_alerts: []
+      - alertname: RaftfleetAuditStale
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: raft}
+            exp_annotations:
+              summary: raft has not been audited for 2d 0h 1m 0s
+              description: The findings and certificate dates are outdated. Check the job that runs `raftfleet audit`, or the log of `raftfleet serve`.

@@ -22,7 +22,7 @@ from raftfleet.errors import UsageError, nearest
 from raftfleet.inventory.hash_behaviour import merged
 from raftfleet.record import Record
 from raftfleet.systems.protocol import Node, RunningProcess
-from raftfleet.systems.unread_config import UNREAD_CONFIG
+from raftfleet.systems.unread_config import ASSUME_DEFAULTS, UNREAD_CONFIG
 
 from .container_setup import ContainerSetup
 from .node_certificates import with_certificates
@@ -156,7 +156,7 @@ def _settings_of_process(
     process, missed = _with_files(process, discovery, shell)
     hidden = [] if readable else reply.all("unreadable")
     hidden = [*hidden, *missed] if system.needs_config_files else hidden
-    if hidden and "raft_node_id" not in node.variables:
+    if hidden and node.variables.keys().isdisjoint(("raft_node_id", ASSUME_DEFAULTS)):
         raise _hidden(node.name, plain(hidden[0]))
     try:
         settings = discovery.variables(process)

@@ -1,0 +1,171 @@
+"""How rules turn facts into findings, with rules of the user's own."""
+
+from __future__ import annotations
+
+import datetime as dt
+import xml.etree.ElementTree as ET
+from typing import TYPE_CHECKING, Any
+
+import pytest
+import yaml
+from msgspec.structs import replace
+
+from raftfleet.audit import evaluate, load_rules
+from raftfleet.cli import run
+from raftfleet.errors import RaftfleetError
+from raftfleet.journal.audit import AcceptedFinding, Unknown
+from raftfleet.report.audit import audit_json, audit_junit, audit_markdown
+from raftfleet.session.audit import parse_accepted_findings
+from raftfleet.systems import system_named
+from tests.audit.helpers import NOW, cluster_facts
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from raftfleet.audit import RuleSet
+    from raftfleet.journal.audit import Audit
+
+TEXTS = {"about": "Low.", "kind": "data", "evidence": "low", "consequence": "loss", "fix": "add"}
+DENIED = Unknown("denied", "root")
+TODAY = dt.datetime.fromtimestamp(NOW, tz=dt.UTC).date()
+FACTS = {"copies": "0", "topics": {"once": True, "value": "[]"}}
+
+
+def own_rules(directory: Path, facts: dict[str, Any] = FACTS, **rule: Any) -> RuleSet:
+    (directory / "audit").mkdir(exist_ok=True)
+    text = yaml.safe_dump({"facts": facts, "rules": {"mine": TEXTS | rule}})
+    (directory / "audit/etcd.yml").write_text(text)
+    return load_rules(system_named("etcd", ()), [directory]).only(lambda r: r.name == "mine")
+
+
+def audited(rules: RuleSet, *copies: Any, **shared: Any) -> Audit:
+    return evaluate(cluster_facts("etcd", *({"copies": n} for n in copies), **shared), rules)
+
+
+def test_nodes_share_one_finding_which_is_critical_without_a_quorum(tmp_path: Path) -> None:
+    rules = own_rules(
+        tmp_path, when="copies < 2", critical="not keeps_quorum", evidence="{{ copies }} copies"
+    )
+    assert audited(rules, 3, 3, 3).passed == ("mine",)
+    (one,) = audited(rules, 1, 3, 3).findings
+    assert (one.nodes, one.critical, one.observations) == (("n1",), False, ["1 copies"])
+    (two,) = audited(rules, 1, 0, 3).findings
+    assert (two.critical, two.observations) == (True, ["n1: 1 copies", "n2: 0 copies"])
+
+
+@pytest.mark.parametrize(
+    "rule",
+    [
+        {"when": "copies | default(3) < 2"},
+        {"applies": "copies", "when": "false"},
+        {"when": "nodes | map(attribute='copies') | min < 2"},
+    ],
+)
+def test_an_unknown_fact_is_never_a_pass(tmp_path: Path, rule: dict[str, str]) -> None:
+    audit = audited(own_rules(tmp_path, **rule), 3, DENIED, 3)
+    assert (audit.passed, audit.findings) == ((), ())
+    assert [(u.nodes, u.explanation) for u in audit.unchecked] == [(("n2",), "denied (needs root)")]
+
+
+def test_an_unknown_fact_on_one_node_does_not_hide_a_finding_on_another(tmp_path: Path) -> None:
+    audit = audited(own_rules(tmp_path, when="copies < 2"), 1, DENIED, 3)
+    assert [finding.nodes for finding in audit.findings] == [("n1",)]
+    assert audit.tally == "0 critical, 1 warning, 1 not checked"
+
+
+def test_a_rule_that_fails_is_unchecked_and_names_its_file(tmp_path: Path) -> None:
+    audit = audited(own_rules(tmp_path, when="copies.count > 1"), 3)
+    assert audit.passed == ()
+    assert "audit/etcd.yml" in audit.unchecked[0].reason
+
+
+def test_a_failing_text_does_not_discard_the_finding(tmp_path: Path) -> None:
+    audit = audited(own_rules(tmp_path, when="true", critical=True, fix="{{ copies.x }}"), 3)
+    assert audit.fails
+
+
+def test_a_rule_that_does_not_apply_is_not_counted(tmp_path: Path) -> None:
+    audit = audited(own_rules(tmp_path, applies="cluster_size > 1", when="copies"), DENIED)
+    assert (audit.findings, audit.unchecked, audit.passed) == ((), (), ())
+
+
+def test_thousands_of_objects_give_one_short_finding(tmp_path: Path) -> None:
+    rules = own_rules(tmp_path, for_each="topics", when="item.n < 2", evidence="{{ item.name }}")
+    topics = [{"name": f"topic{number:04}", "n": number % 2 + 1} for number in range(5000)]
+    (finding,) = audited(rules, 3, 3, 3, topics=topics).findings
+    assert len(finding.items) == 2500
+    assert len(finding.observations) == 6
+    assert finding.observations[-1].endswith("topic0018 and 2490 more")
+
+
+def test_text_from_a_host_stays_text(tmp_path: Path) -> None:
+    name = "{{ 6 * 7 }}<b>|\x1b[2J"
+    rules = own_rules(tmp_path, for_each="topics", evidence="{{ item }}", critical=True)
+    audit = audited(rules, 3, topics=[name])
+    assert audit.findings[0].observations == [name]
+    assert "<b>" not in audit_markdown([audit]).replace("\\<", "")
+    failure = ET.fromstring(audit_junit([audit])).find(".//failure")
+    assert "{{ 6 * 7 }}<b>" in failure.get("message")
+
+
+@pytest.mark.parametrize(
+    ("entry", "note"),
+    [
+        ({}, ""),
+        ({"nodes": ("n1", "n2"), "items": ("a", "b")}, ""),
+        ({"expires": TODAY - dt.timedelta(days=1)}, "accepted only until"),
+        ({"nodes": ("n1",)}, "does not cover n2"),
+        ({"items": ("a",)}, "does not cover b"),
+    ],
+)
+def test_an_acceptance_covers_only_its_time_nodes_and_items(
+    tmp_path: Path, entry: dict[str, Any], note: str
+) -> None:
+    rules = own_rules(tmp_path, for_each="topics", critical=True)
+    accepted = AcceptedFinding(**{"rule": "mine", "reason": "known", "expires": TODAY} | entry)
+    facts = replace(cluster_facts("etcd", {}, {}, topics=["a", "b"]), accepted=(accepted,))
+    audit = evaluate(facts, rules)
+    assert audit.fails == bool(note)
+    assert note in audit.findings[0].note
+
+
+def test_a_misspelt_rule_cannot_be_accepted() -> None:
+    entry = {"rule": "quorum-in-one-zon", "reason": "known", "expires": "2027-03-31"}
+    with pytest.raises(RaftfleetError, match="did you mean quorum-in-one-zone"):
+        list(parse_accepted_findings([entry], load_rules(system_named("etcd", ())), None))
+
+
+@pytest.mark.parametrize(
+    ("facts", "rule", "message"),
+    [
+        (FACTS, {"when": "copys < 2"}, "did you mean copies"),
+        (FACTS, {"when": "environment.TOKEN"}, "environment is not defined"),
+        (FACTS, {}, "missing the key `when`"),
+        (FACTS, {"when": "true", "refuses": ["restrat"]}, "did you mean restart"),
+        ({"a": "b", "b": "a"}, {"when": "a"}, "depends on itself"),
+        ({"a": {"command": "true", "paths": "[]"}}, {"when": "a"}, "cannot be combined"),
+        ({"nodes": "1"}, {"when": "true"}, "not a valid name"),
+    ],
+)
+def test_a_mistake_in_a_file_is_reported_with_its_place(
+    tmp_path: Path, facts: dict[str, Any], rule: dict[str, Any], message: str
+) -> None:
+    with pytest.raises(RaftfleetError, match=message) as caught:
+        own_rules(tmp_path, facts, **rule)
+    assert "audit/etcd.yml" in str(caught.value)
+
+
+def test_a_stored_audit_is_evaluated_again_with_the_current_rules(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "a.json").write_text(
+        audit_json([audited(own_rules(tmp_path, when="false"), 1, 3, 3)])
+    )
+    assert run(["audit", "--from", "a.json"]) == 0
+    own_rules(tmp_path, when="copies < 2", critical=True)
+    assert run(["audit", "--from", "a.json", "--junit", "a.xml"]) == 3
+    assert "critical  mine (n1)" in capsys.readouterr().out
+    assert 'failures="1"' in (tmp_path / "a.xml").read_text()
+    assert run(["audit", "--from", "a.xml"]) == 5
+    assert run(["audit", "--from", "a.json", "--junit", "missing/a.xml"]) == 5

@@ -1,0 +1,92 @@
+"""Builds the reference pages of the audit: its rules, and the format of its files."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from raftfleet.audit import keys, load_rules
+from raftfleet.inventory import load_yaml
+from raftfleet.shipped import shipped
+from raftfleet.systems import system_named
+
+from .markdown import inline, names, sentence, table
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping
+
+    from raftfleet.audit import Rule
+
+GENERAL = "all"
+
+
+def shipped_rules() -> dict[str, list[Rule]]:
+    """Return the rules that each built-in audit file defines, with the general file first."""
+    paths = sorted(
+        shipped("config", "audit").glob("*.yml"), key=lambda p: (p.stem != GENERAL, p.stem)
+    )
+    by_file = {}
+    for path in paths:
+        loaded = load_rules(system_named("etcd" if path.stem == GENERAL else path.stem, ())).rules
+        by_file[path.stem] = [loaded[name] for name in load_yaml(path=path).get("rules", ())]
+    return by_file
+
+
+def severity(rule: Rule) -> str:
+    condition = re.sub(r"[{}\s]", "", rule.critical).lower()
+    return {"": "warning", "false": "warning", "true": "critical"}.get(condition, "can be critical")
+
+
+def _rules(rules: Iterable[Rule]) -> str:
+    def description(rule: Rule) -> str:
+        refuses = f" Refuses drills with: {names(rule.refuses)}." if rule.refuses else ""
+        after = " Also checked after a drill." if rule.after_drill else ""
+        return sentence(rule.about) + refuses + after
+
+    in_order = sorted(rules, key=lambda rule: [*keys.KINDS].index(rule.kind))
+    return table(
+        ("rule", "kind", "severity", "weakness"),
+        ((f"`{rule.name}`", rule.kind, severity(rule), description(rule)) for rule in in_order),
+    )
+
+
+def audit_rules() -> Iterator[str]:
+    yield "# Audit rules"
+    yield "[Audit a cluster](../guides/audit.md) explains severities, refusals and how to accept a finding. Each finding includes its evidence and its fix. A [recommendation](../guides/recommendations.md) that follows from the settings alone is also a warning, under its own name."
+    for system, rules in shipped_rules().items():
+        if rules:
+            yield f"## {'Every product' if system == GENERAL else system}"
+            yield _rules(rules)
+
+
+def _meanings(heading: str, meanings: Mapping[str, str]) -> str:
+    return table((heading, "description"), ((f"`{key}`", text) for key, text in meanings.items()))
+
+
+def audit_keys() -> Iterator[str]:
+    yield "# Audit keys and facts"
+    yield "An audit file defines facts, and rules over them. [Add your own rules](../guides/audit.md#add-your-own-rules) has an example. Expressions and templates are those of [descriptions](../guides/write-a-description.md)."
+    yield _meanings("key", keys.TOP)
+    yield "## A fact"
+    yield inline(
+        f"A fact has at most one source: {names(keys.SOURCES)}. It can use the variables of the product's description, and other facts."
+    )
+    yield _meanings("key", keys.FACT)
+    yield "## A rule"
+    yield inline(
+        "A rule is evaluated for each node, or once if it uses only facts about the cluster. `nodes` lists the facts of all nodes. If a rule needs a fact that is unknown, it is reported as unchecked."
+    )
+    yield _meanings("key", keys.RULE)
+    yield _meanings("kind", keys.KINDS)
+    yield "## Facts about the cluster"
+    yield _meanings("fact", keys.CLUSTER_FACTS | keys.DERIVED_FACTS)
+    yield "## Facts about a node"
+    yield _meanings("fact", keys.NODE_FACTS)
+    yield "## The node's process and files"
+    yield "These can hold secrets. Facts can use them, but rules cannot, so they are never stored."
+    yield _meanings("fact", keys.PROCESS_FACTS)
+    yield "## Facts that a product defines"
+    yield "Defining one of these facts for a product switches on the general rule that uses it."
+    general = load_yaml(path=shipped("config", "audit", f"{GENERAL}.yml"))["facts"]
+    described = {n: f["about"] for n, f in general.items() if isinstance(f, dict) and "about" in f}
+    yield _meanings("fact", described)

@@ -1,0 +1,54 @@
+"""The audits of `serve`: their metrics, and that a drill does not distort them."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from raftfleet.errors import SourceError, UnreachableError
+from raftfleet.serve.auditor import Auditor
+from raftfleet.serve.serve_yml import read_settings
+from tests.metrics.test_audit_samples import expiring_certificate
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+
+@pytest.mark.parametrize(
+    ("drilling", "counts"), [([False, False], True), ([True], False), ([False, True], False)]
+)
+def test_an_audit_counts_only_if_no_drill_was_running(drilling: list[bool], counts: bool) -> None:
+    exported = []
+    auditor = Auditor(expiring_certificate, exported.append, iter(drilling).__next__, 60)
+    assert auditor.run_once() == counts
+    assert len(exported) == counts
+    assert auditor.metric_values().value("raftfleet_audit_rules", "raft", "critical") == (
+        counts or None
+    )
+
+
+def unreachable() -> bool:
+    raise UnreachableError("n3 does not respond")
+
+
+def test_an_unreachable_host_does_not_prevent_the_audit() -> None:
+    assert Auditor(expiring_certificate, lambda _: None, unreachable, 60).run_once()
+
+
+def test_a_failed_audit_does_not_end_the_daemon() -> None:
+    assert not Auditor(unreachable, lambda _: None, lambda: False, 60).run_once()
+
+
+def test_the_interval_can_be_set_and_turned_off(tmp_path: Path) -> None:
+    path = tmp_path / "serve.yml"
+    for text, seconds in {
+        "drills: []": 3600,
+        "audit_every: 5m": 300,
+        "audit_every: no": None,
+    }.items():
+        path.write_text(text)
+        assert read_settings(path).audit_every == seconds
+    path.write_text("audit_every: often")
+    with pytest.raises(SourceError, match="audit_every"):
+        read_settings(path)
