@@ -225,7 +225,7 @@ def _fact(facts: Section, name: str, names: Collection[str], system: System) -> 
         as_node=fact.switch("as_node"),
         value=fact.expression("value", (*names, *ANSWER) if source else names),
         secret=fact.switch("secret"),
-        needs=fact.text("needs"),
+        needs=str(fact.text("needs")),
     )
 
 

@@ -47,6 +47,9 @@ def test_metrics_show_a_node_going_down_and_coming_back(cluster: Fleet) -> None:
         until(lambda: daemon.value("raftfleet_cluster_steady") == 1, "a steady state", daemon.log)
         assert daemon.value("probe_success", "/probe?target=raft") == 1
         assert daemon.get("/probe?target=192.0.2.1")[0] == 404
+        until(
+            lambda: daemon.value("raftfleet_audit_rules", result="passed"), "an audit", daemon.log
+        )
         killed = cluster.run("play", killing, "-i", cluster.inventory)
         assert killed.code == 0, killed.text
         down = {"node": "n3", "standing": "down"}
