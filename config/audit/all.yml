@@ -165,3 +165,13 @@ rules:
     evidence: "{{ item.mount }} has {{ item.free | human_readable }} free of {{ item.size | human_readable }}"
     consequence: a node with a full disk stops or refuses writes, and a snapshot or a resynchronization needs additional space
     fix: free or add disk space
+
+  known-defects:
+    about: The running version has known defects that affect availability or data.
+    kind: defect
+    applies: known_defects is not none
+    for_each: known_defects
+    item: item.reference
+    evidence: "{{ item.reference }} affects {{ item.version }}: {{ item.symptom }} ({{ item.remedy }})"
+    consequence: an ordinary fault can trigger these defects
+    fix: upgrade to a release that fixes them

@@ -50,6 +50,11 @@ class FeatureResult(Record, frozen=True):
         """Return the result without bulky details, for a series that keeps many runs in memory."""
         return self
 
+    def probable_cause(self, check: str) -> str:
+        """Return the advice that explains a violation of a check in this drill, or ""."""
+        del check
+        return ""
+
     @property
     def longest(self) -> Mapping[str, Interval | None]:
         """The durations to add to `DrillJudgement.longest`, which the user's limits apply to."""
@@ -167,6 +172,10 @@ class FeatureResults(Record, frozen=True):
     def in_brief(self) -> FeatureResults:
         """Return the results without bulky details."""
         return FeatureResults({kind: result.in_brief() for kind, result in self.by_class.items()})
+
+    def probable_cause(self, check: str) -> str:
+        """Return a feature's explanation for a violation of a check, or ""."""
+        return next(filter(None, (r.probable_cause(check) for r in self.by_class.values())), "")
 
     @property
     def workloads(self) -> list[WorkloadResult]:

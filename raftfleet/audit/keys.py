@@ -47,6 +47,17 @@ RULE: Final = {
     "after_drill": "`true` if the result depends on the nodes' roles. A drill then fails if the finding is new after it.",
 }
 
+DEFECT: Final = {
+    "symptom": "What happens. Required.",
+    "link": "The address of the report.",
+    "versions": "A list of ranges, each with the optional keys `first`, `last` and `fixed`. Without `last`, a range ends before `fixed`. Required.",
+    "when": "A further condition on the facts of a node.",
+    "workaround": "What to do, apart from upgrading to `fixed`.",
+    "checks": "The checks that the defect violates in a drill.",
+    "faults": "The task modules that can trigger it, such as `raft_kill`. A drill has to use one of them. By default any drill can trigger it.",
+}
+"""The keys of an entry under `defects` in `audit/defects/SYSTEM.yml`, whose name is its reference."""
+
 KINDS: Final = {
     "placement": "Placement",
     "data": "The application's data",
@@ -86,6 +97,7 @@ NODE_FACTS: Final = {
     "ports": "The node's ports, by name.",
     "running": "Whether the node's process is running.",
     "version": "The product version that the node reports.",
+    "known_defects": "The known defects of that version, with `reference`, `link`, `symptom`, `version` and `remedy`. It is none if no defects are listed for the product.",
     "leader": "Whether the node is leader.",
     "state": "The node's status in the main Raft group, with fields such as `role`, `alarms`, `no_failover`, `cannot_lead` and `not_ready`.",
     "supervisor": "What runs the node: `systemd`, `container`, `pod` or `commands`. It is `none` for a node that raftfleet runs without a supervisor.",

@@ -81,6 +81,7 @@ class NodeFacts:
         readers: dict[tuple[str, ...], Callable[[], Mapping[str, Any]]] = {
             ("state", "leader"): self._read_status,
             ("version",): self._read_version,
+            ("known_defects",): self._read_defects,
             ("settings", *rules.variables): self._read_settings,
             ("data_directories",): self._read_data_directories,
             host.HOST_FACTS: self._read_host,
@@ -158,6 +159,19 @@ class NodeFacts:
         if version := self._system.version(self._access, timeout=self._seconds()):
             return {"version": version}
         raise UnknownFactError("the node reports no version")
+
+    def _read_defects(self) -> dict[str, Any]:
+        if not self._rules.defects:
+            return {"known_defects": None}
+        version = self.get("version")
+        defects = [
+            {"reference": d.reference, "link": d.link, "symptom": d.symptom}
+            | {"version": version, "remedy": remedy}
+            for d in self._rules.defects
+            if (remedy := d.remedy(version))
+            and (not d.when or _value(self._scope(names_in(d.when)), d.when))
+        ]
+        return {"known_defects": defects}
 
     def _read_settings(self) -> dict[str, Any]:
         """Read the product's variables. What the node reports overrides the inventory."""

@@ -23,6 +23,7 @@ from raftfleet.systems.described.queries import read_query
 from raftfleet.systems.described.section import Section
 
 from . import keys
+from .defects import Defect, load_defects
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping
@@ -111,6 +112,7 @@ class RuleSet(Record, frozen=True):
     format: str
     recommends: tuple[str, ...] = ()
     """The recommendations that are reported as findings if they follow from the settings."""
+    defects: tuple[Defect, ...] = ()
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -120,7 +122,7 @@ class RuleSet(Record, frozen=True):
     def only(self, wanted: Callable[[Rule], object]) -> RuleSet:
         """Return a subset of the rules. An audit then reads only the facts that these use."""
         rules = {name: rule for name, rule in self.rules.items() if wanted(rule)}
-        return RuleSet(self.facts, rules, self.variables, self.format)
+        return RuleSet(self.facts, rules, self.variables, self.format, defects=self.defects)
 
     def direct(self, template: str) -> frozenset[str]:
         """Return the facts that a template of a rule uses as variables."""
@@ -181,7 +183,9 @@ def load_rules(system: System, folders: Iterable[Path] = ()) -> RuleSet:
     _check_cycles(facts)
     advice = description.recommendations if description else ()
     recommends = (*(rule.name for rule in advice if rule.risk), *_shipped_advice(system))
-    return RuleSet(facts, rules, variables, syntax, recommends)
+    lists = (place / "defects" / f"{system.name}.yml" for place in places)
+    defects = load_defects(lists, for_facts - {"known_defects"})
+    return RuleSet(facts, rules, variables, syntax, recommends, defects)
 
 
 def _shipped_advice(system: System) -> list[str]:

@@ -272,6 +272,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
     )
     findings = tuple(without_gaps_of_early_end(window, explained_by_faults(window, findings)))
     findings = in_product_terms(window.after, merge_similar(window.after, findings))
+    findings = tuple(_with_probable_cause(window, finding) for finding in findings)
     violated = Verdict.of(findings) is Verdict.FAIL
     refusal = () if violated else tuple(why_not_started(window))
     findings = refusal or findings  # everything else that is missing follows from the refusal
@@ -312,6 +313,15 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         write_rate=write_rate(window, window.outages),
         lost_contact=window.observation_gaps.lost_contact,
     )
+
+
+def _with_probable_cause(window: DrillFacts, finding: Finding) -> Finding:
+    """Begin a violation's hint with its known cause, which makes a report upstream unnecessary."""
+    cause = finding.severity is Severity.VIOLATION and window.features.probable_cause(finding.check)
+    if not cause:
+        return finding
+    is_useful = finding.hint and "maintainers" not in finding.hint
+    return replace(finding, hint=f"{cause}. Otherwise: {finding.hint}" if is_useful else cause)
 
 
 def _checked(window: DrillFacts) -> Iterator[Finding]:

@@ -10,6 +10,7 @@ import click
 
 from raftfleet.errors import ExitCode, JournalError, TaskError, UsageError, worst
 
+from .audit_options import ignore_finding_option, no_audit_option
 from .completion import drill_names
 from .messaging_options import DrillCommand, messaging_options
 from .options import export_options, limit_options, shared_options
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
     from raftfleet.checks.series import PercentileLimit
     from raftfleet.cluster import RaftView
     from raftfleet.drills.time_limits import TimeLimit
+    from raftfleet.plan.dry_run import DryRun
     from raftfleet.playbook import Playbook
     from raftfleet.session import ExportOptions, RunOptions, Session
     from raftfleet.session.shipped_drills import Step
@@ -33,6 +35,8 @@ if TYPE_CHECKING:
 @click.argument("names", nargs=-1, metavar="DRILL...", shell_complete=drill_names)
 @shared_options
 @messaging_options
+@ignore_finding_option
+@no_audit_option
 @click.option(
     "--list",
     "listing",
@@ -212,6 +216,7 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
         codes += _disk_full(options.runs, say)
         _report_single_points(options, steps, say)
         plans = list(dry_run(session, steps, view, unavailable, seen, supervised=True))
+        codes += _report_refusals(session, steps, playbooks, say, rehearse=rehearse)
         nodes = len(session.fleet.nodes)
         for line in step_table(plans, nodes) if options.verbose else summary_lines(plans, printed):
             click.echo(line)
@@ -241,6 +246,34 @@ def _report_fragile_groups(session: Session, say: Callable[[str], None]) -> None
 
     if fragile := fragile_groups(session.recorder.cluster_state):
         say(f"warning: {fragile}")
+
+
+def _report_refusals(
+    session: Session,
+    steps: Sequence[Step],
+    playbooks: Sequence[Playbook],
+    say: Callable[[str], None],
+    *,
+    rehearse: bool,
+) -> Iterator[ExitCode]:
+    """Print why a feature would refuse each drill now, and yield an exit code for each refusal."""
+    from raftfleet.plan.dry_run import dry_run
+    from raftfleet.session.playbook_kinds import is_drill
+
+    if not (rehearse or session.fleet.externally_managed):
+        return  # a plan for nodes that raftfleet deploys contacts no host
+
+    def predict(step: Step) -> DryRun:
+        view, state = session.control().look(), session.recorder.cluster_state
+        return next(dry_run(session, [step], view, seen=state, supervised=True))
+
+    for step, playbook in zip(steps, playbooks, strict=True):
+        try:
+            if is_drill(playbook):
+                session.features.admit(session.control(), playbook, partial(predict, step))
+        except TaskError as error:
+            say(f"blocker: {step.path.stem}: {error}")
+            yield error.exit_code
 
 
 def _report_privileges(

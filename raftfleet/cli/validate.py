@@ -11,6 +11,7 @@ import click
 from raftfleet.drills.suite import LEVELS, OPT_INS
 from raftfleet.errors import ExitCode, UsageError, nearest
 
+from .audit_options import ignore_finding_option
 from .completion import drill_names
 from .messaging_options import messaging_options
 from .options import export_options, limit_options, shared_options
@@ -57,6 +58,7 @@ def _report_file(_: click.Context, option: click.Parameter, path: Path | None) -
 @click.command("validate")
 @shared_options
 @messaging_options
+@ignore_finding_option
 @click.option(
     "--level",
     type=click.Choice(LEVELS),

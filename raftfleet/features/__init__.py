@@ -39,6 +39,7 @@ FEATURES: Final = (
     "probes",
     "contention",
     "watches",
+    "audit",
 )
 """The directories of the features, in the order in which they start and are reported."""
 

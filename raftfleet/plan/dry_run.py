@@ -9,6 +9,7 @@ from raftfleet.cluster import missing_timing_hint, supervisor_of
 from raftfleet.cluster.inspection.supervision import is_supervised, logout_warning
 from raftfleet.drills.extension import DrillExtension, DrillTarget
 from raftfleet.errors import ExitCode, TaskError, worst
+from raftfleet.journal import phrases
 from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.journal.events import Event, TaskResult, TaskStarted
 from raftfleet.modules.raft.check import check_cluster
@@ -22,6 +23,7 @@ from .dry_run_cluster import (
     PlanStep,
     fresh_view,
 )
+from .hazards import DryRunHazards, PlannedHazard
 from .other_clusters import DryRunOtherClusters
 from .planned_steps import PlannedSteps
 
@@ -141,6 +143,8 @@ class DryRun(Record, frozen=True):
         side_effects: What the nodes' supervisors, such as systemd, would do in response to faults.
         hashing: A description of how the replicas' data would be compared by hash. Empty if the
             product does not support hashing.
+        hazards: The restarts, failovers and other events that can turn a finding into damage.
+        selects_any: Whether a task selects its target at random, with `node: any`.
     """
 
     step: Step
@@ -153,6 +157,8 @@ class DryRun(Record, frozen=True):
     inconclusive_reasons: Sequence[str] = ()
     side_effects: Sequence[str] = ()
     hashing: str = ""
+    hazards: Sequence[PlannedHazard] = ()
+    selects_any: bool = False
 
 
 def inspect_cluster(
@@ -250,6 +256,7 @@ def _add_supervision(cluster: DryRunCluster, control: Control) -> None:
             return None
         system, nodes = other.cluster.system, other.cluster.nodes
         planned = DryRunCluster(system, nodes, fresh_view(system, nodes))
+        planned.hazards = DryRunHazards(other.cluster.name, cluster.hazards.events)
         planned.supervision.nodes = other.cluster.supervision()
         planned.supervision.neighbour = lambda: cluster
         return planned
@@ -262,12 +269,16 @@ def _add_supervision(cluster: DryRunCluster, control: Control) -> None:
 
 def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRun:
     before = len(cluster.steps)
+    cluster.hazards.events.clear()
+    warnings: list[str] = []
     failures: list[str] = []
     names: dict[int, str] = {}
     skipped: dict[str, str] = {}
     cluster.inconclusive_reasons, cluster.refused, cluster.upgrades.one_way = [], None, ""
 
     def record(event: Event) -> None:
+        if isinstance(event, TaskResult):
+            warnings.append(str(event.result.get("warnings")))
         if isinstance(event, TaskStarted):
             names[event.task] = cluster.task = event.name
         elif isinstance(event, TaskResult) and event.status == "skipped":
@@ -306,4 +317,6 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
         inconclusive_reasons=cluster.inconclusive_reasons,
         side_effects=cluster.supervision.take_effects(),
         hashing=cluster.hashing,
+        hazards=tuple(cluster.hazards.events),
+        selects_any=any(phrases.SELECTED_ANY in warning for warning in warnings),
     )

@@ -29,6 +29,7 @@ from raftfleet.cluster.supervisors import external_supervisor
 from raftfleet.errors import PrerequisiteError, TaskError, UnreachableError
 from raftfleet.faults import undo
 from raftfleet.journal import phrases
+from raftfleet.journal.audit import Hazard
 from raftfleet.journal.cluster_state import ISOLATING
 from raftfleet.journal.values import MemberState, majority, reaction_of
 from raftfleet.playbook.module import Result, Status
@@ -37,6 +38,7 @@ from raftfleet.systems import needed
 from raftfleet.workload.participants import Participants, Producer
 from raftfleet.workload.verification import REQUEST_TIMEOUT, Verification
 
+from .hazards import DryRunHazards
 from .operations import DryRunOperations
 from .predicted_state import healthy, predict_state
 from .supervision import DryRunSupervision
@@ -160,6 +162,7 @@ class DryRunCluster:
         self.task = ""
         self.refused: TaskError | None = None
         self.steps: list[PlanStep] = []
+        self.hazards = DryRunHazards()
         self._votes = system.votes(self.nodes[0])
         self.arbitrators = self._votes.arbitrators or 0
         self._led: dict[str, str] = {}
@@ -353,7 +356,7 @@ class DryRunCluster:
         """
         with self._noting_refusal():
             units = self.supervision.before_stop(name, signal, undo_later=undo_later)
-        outage = self.take_away(name)
+        outage = self.end_process(name)
         undo = f"{name} is {_HEAL}" if undo_later else _STAYS
         default = f"kill -{signal} its process"
         does = self._external_command(name, "kill" if signal == "KILL" else "stop") or default
@@ -378,6 +381,8 @@ class DryRunCluster:
         harm, outage = "stop", 0.0 if members else seconds + self.reaction
         undo = f"{who} are {_HEAL}"
         does = f"stop {who} of the DCS for {seconds:g} s"
+        if members != 1:
+            self.hazards.add(Hazard.FAILOVER, "")
         with self._noting_refusal(), self.supervision.stopping_store(members) as stops_nodes:
             outage = max(outage, self.reaction if stops_nodes else 0.0)
             self.note(
@@ -393,6 +398,11 @@ class DryRunCluster:
         """
         del names
         return False
+
+    def end_process(self, name: str) -> float:
+        """Mark a node as stopped, and return the predicted write outage like `take_away`."""
+        self.hazards.stopped(name, self.view)
+        return self.take_away(name)
 
     def take_away(self, name: str) -> float:
         """Mark a node as unavailable, and return the predicted write outage in seconds.
@@ -412,7 +422,10 @@ class DryRunCluster:
         self.view = replace(
             self.view, down=down, leaders=leaders, dynamic={**self.view.dynamic, **dynamic}
         )
-        return self.reaction if led or self.margin < 0 else 0.0
+        if led or self.margin < 0:
+            self.hazards.add(Hazard.FAILOVER, name)
+            return self.reaction
+        return 0.0
 
     def network_of(self, node: str) -> NodeNetwork:
         """Return no addresses or sockets, because a dry run does not connect to hosts."""
@@ -432,6 +445,9 @@ class DryRunCluster:
         others = f" from {', '.join(plan.peers)}" if plan.peers else ""
         self.supervision.before_fault(plan.targets)
         for name in plan.targets:
+            supervision = self.supervision.nodes.get(name)
+            killable = bool(supervision and supervision.killer)
+            self.hazards.injected(plan, name, self.view, killable=killable)
             outage = self.take_away(name) if plan.shown in ISOLATING else 0.0
             harm = "reset of its whole host" if plan.reboots else f"{plan.shown}{others}"
             does = plan.does.get(name, harm)
@@ -482,6 +498,7 @@ class DryRunCluster:
             group: name if leader is None and self._led.get(group) == name else leader
             for group, leader in self.view.leaders.items()
         }
+        self.hazards.returned(name, still_leader=name in leaders.values())
         down = tuple(node for node in self.view.down if node != name)
         self.view = replace(self.view, down=down, leaders=leaders)
         self.elect()
@@ -497,6 +514,7 @@ class DryRunCluster:
         leaders = dict(self.view.leaders)
         for group, leader in self.view.leaders.items():
             if leader is None:
+                self.hazards.guessing = True
                 eligible = [name for name in self.view.up if self._can_lead(name, group)]
                 leaders[group] = max(eligible or self.view.up, key=list(leaders.values()).count)
                 terms[group] = (terms.get(group) or 0) + 1
@@ -576,6 +594,8 @@ class DryRunCluster:
         undo = harm = ""
         if to is MemberState.ABSENT:
             harm = "remove from the cluster"
+            if self.view.led_by(name):
+                self.hazards.add(Hazard.FAILOVER, name)
             undo = f"{name} is added again at the end, or when the run is interrupted"
             leaders = {g: None if n == name else n for g, n in self.view.leaders.items()}
             self.view = replace(self.view, leaders=leaders)

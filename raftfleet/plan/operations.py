@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 from msgspec.structs import replace
 
 from raftfleet.analysis.operations import PRECAUTION
+from raftfleet.journal.audit import Hazard
 
 from .waits import USUAL
 
@@ -17,6 +18,8 @@ if TYPE_CHECKING:
     from raftfleet.cluster.membership.operations import Operations
     from raftfleet.systems.protocol import MaintenanceOperation, Switchover
 
+    from .hazards import DryRunHazards
+
 __all__ = ["DryRunOperations"]
 
 
@@ -26,6 +29,7 @@ class _Cluster(Protocol):
     view: RaftView
     wait_timeout: float
     reaction: float
+    hazards: DryRunHazards
 
     def note(
         self,
@@ -70,6 +74,8 @@ class DryRunOperations:
         cluster, view = self._cluster, self._cluster.view
         successor = candidate or view.followers[0]
         cluster.view = replace(view, leaders={**view.leaders, view.groups[0]: successor})
+        cluster.hazards.add(Hazard.FAILOVER, leader)
+        cluster.hazards.guessing |= not candidate
         if command.may_lose:
             self._warn(f"{command.command} can lose acknowledged writes")
         cluster.note(

@@ -8,6 +8,7 @@ from raftfleet.cluster.hosts.host_faults import FaultPlan
 from raftfleet.cluster.related.other_clusters import OtherClusters
 
 from .dry_run_cluster import DryRunCluster, fresh_view
+from .hazards import DryRunHazards
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Sequence
@@ -31,6 +32,7 @@ class _OtherCluster(DryRunCluster):
         super().__init__(system, nodes, fresh_view(system, nodes))
         self._name = name
         self._main = main
+        self.hazards = DryRunHazards(name, main.hazards.events)
 
     def note(self, host: str, does: str, worst: float = 0.0, undo: str = "", **more: Any) -> None:
         """Add an action on this other cluster to the dry run's plan.

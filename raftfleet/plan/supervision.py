@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from raftfleet.cluster.process.dependent_nodes import nodes_stopped_with, with_cause
 from raftfleet.errors import TaskError
+from raftfleet.journal.audit import Hazard
 from raftfleet.journal.values import majority
 
 if TYPE_CHECKING:
@@ -19,6 +20,8 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import RaftView
     from raftfleet.cluster.inspection.supervision import Supervision
+
+    from .hazards import DryRunHazards
 
 __all__ = ["DryRunSupervision"]
 
@@ -28,10 +31,11 @@ class _Cluster(Protocol):
 
     view: RaftView
     guarded: bool
+    hazards: DryRunHazards
     supervision: DryRunSupervision
 
     def require_quorum(self, nodes: Sequence[str]) -> None: ...
-    def take_away(self, name: str) -> float: ...
+    def end_process(self, name: str) -> float: ...
     def bring_up(self, name: str) -> None: ...
 
 
@@ -90,7 +94,7 @@ class DryRunSupervision:
             except TaskError as error:
                 raise with_cause(error, [name], names) from None
             for dependent in names:
-                cluster.take_away(dependent)
+                cluster.end_process(dependent)
                 self._stopped_with.setdefault(name, []).append((cluster, dependent))
 
     @contextmanager
@@ -111,6 +115,7 @@ class DryRunSupervision:
         ]
         for name in names:  # which members are stopped depends on the DCS's leader at that time
             store.supervision.note_stop(name, "TERM", undo_later=True)
+            store.hazards.add(Hazard.RESTART, name)
         down = self._cluster.view.down
         try:
             for name in chosen:

@@ -11,6 +11,8 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import RaftView
 
+    from .hazards import DryRunHazards
+
 __all__ = ["DryRunTriggers"]
 
 
@@ -20,6 +22,7 @@ class _Cluster(Protocol):
     view: RaftView
     wait_timeout: float
     moment: tuple[str, str] | None
+    hazards: DryRunHazards
 
     def note(self, host: str, does: str, worst: float = 0.0) -> None: ...
     def elect(self) -> None: ...
@@ -43,6 +46,7 @@ class _Trigger:
         """
         self._cluster.note("all", f"wait until {self.what}", self._within)
         self._cluster.elect()
+        self._cluster.hazards.guessing = True
         view = self._cluster.view
         meant = possible(view, self._who)
         node = next((name for name in view.leaders_last if name in meant and name in view.up), "")

@@ -9,14 +9,17 @@ from raftfleet.record import Record
 from raftfleet.workload.participants import Participants
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Iterable, Mapping
 
     from raftfleet.clock import Clock
     from raftfleet.cluster import Control
     from raftfleet.drills.declaration import Declaration
+    from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.errors import ExitCode
     from raftfleet.journal import Recorder
+    from raftfleet.plan.dry_run import DryRun
     from raftfleet.plan.dry_run_cluster import DryRunCluster
+    from raftfleet.playbook import Playbook
     from raftfleet.workload.participants import Participant
 
     from .connections import Connections
@@ -38,6 +41,7 @@ class RunContext(Record, frozen=True):
     signals: SignalHandler
     recorder: Recorder
     clock: Clock
+    limits: tuple[Mapping[str, TimeLimit], Mapping[str, TimeLimit]] = ({}, {})
 
 
 class FeatureRun:
@@ -67,6 +71,12 @@ class FeatureRun:
         del warn
         return ()
 
+    def admit(self, control: Control, playbook: Playbook, predict: Callable[[], DryRun]) -> None:
+        """Raise `TaskError` to refuse a drill before its first write or fault, also for `--plan`.
+
+        ``predict`` returns the dry run of the playbook from the current cluster state.
+        """
+
     def join(self, control: Control, drill: Declaration) -> Participant | None:
         """Return the feature's part in a drill that is about to start, if it has one."""
         del control, drill
@@ -92,6 +102,11 @@ class FeatureRuns(list[FeatureRun]):
     def describe(self, say: Callable[[str], None], *, rehearse: bool) -> list[ExitCode]:
         """Print the features' settings for `--plan`, and return an exit code for each obstacle."""
         return [code for feature in self for code in feature.describe(say, rehearse=rehearse)]
+
+    def admit(self, control: Control, playbook: Playbook, predict: Callable[[], DryRun]) -> None:
+        """Raise `TaskError` if a feature refuses the drill."""
+        for feature in self:
+            feature.admit(control, playbook, predict)
 
     def join(self, control: Control, drill: Declaration) -> Participants:
         """Return the parts that the features take in a drill."""

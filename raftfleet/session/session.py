@@ -447,6 +447,7 @@ class Session:
                 self.signals,
                 self.recorder,
                 self.clock,
+                self.limits,
             )
         )
 
@@ -519,7 +520,11 @@ class Session:
         from .dry_run_first import dry_run_first  # noqa: PLC0415 - only for drills
 
         if self._playing is not None:
-            dry_run_first(self, *self._playing, view, check_support=bool(self._unsupported))
+            step, playbook = self._playing
+            predict = dry_run_first(
+                self, step, playbook, view, check_support=bool(self._unsupported)
+            )
+            self.features.admit(self.control(), playbook, predict)
 
     @cached_property
     def limits(self) -> tuple[Mapping[str, TimeLimit], Mapping[str, TimeLimit]]:

@@ -13,6 +13,7 @@ from raftfleet.analysis.scope import MessagingScope
 from raftfleet.checks import Severity, Verdict
 from raftfleet.checks.recommendations import Recommendation
 from raftfleet.errors import ExitCode
+from raftfleet.journal import phrases
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -114,6 +115,11 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     recommendations: tuple[Recommendation, ...] = ()
 
     @property
+    def refused(self) -> bool:
+        """Whether the drill did not start, because the audit predicted lasting damage."""
+        return self.reason.startswith(phrases.REFUSED)
+
+    @property
     def violated(self) -> set[str]:
         """The names of the checks that found a violation."""
         return {p.check for p in self.problems if p.severity is Severity.VIOLATION}
@@ -147,6 +153,8 @@ class DrillResult(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def label(self) -> str:
         """The outcome for display, such as "failed (accepted)" or "passed (retried)"."""
+        if self.final and self.final.refused:
+            return "refused"
         remarks = ["accepted"] * bool(self.accepted) + ["retried"] * (len(self.completed) > 1)
         return f"{self.outcome} ({', '.join(remarks)})" if remarks else str(self.outcome)
 

@@ -159,7 +159,8 @@ def _data_loss(drill: DrillJudgement) -> Bounds | None:
 def is_pending(drill: PlannedDrill, evaluate: Callable[[Attempt], AttemptResult]) -> bool:
     """Return whether a drill has to run: for the first time, or again after it was inconclusive."""
     outcomes = [evaluate(attempt).outcome for attempt in drill.attempts]
-    decided = Outcome.PASSED in outcomes or Outcome.FAILED in outcomes
+    refused = any(evaluate(attempt).refused for attempt in drill.attempts)
+    decided = Outcome.PASSED in outcomes or Outcome.FAILED in outcomes or refused
     return not (
         drill.inapplicable or decided or outcomes.count(Outcome.INCONCLUSIVE) >= _MAX_ATTEMPTS
     )

@@ -78,6 +78,9 @@ def audit_keys() -> Iterator[str]:
     )
     yield _meanings("key", keys.RULE)
     yield _meanings("kind", keys.KINDS)
+    yield "## A known defect"
+    yield "`audit/defects/SYSTEM.yml` has one entry under `defects` for each known defect, named by its reference. Files next to the inventory add to the built-in lists."
+    yield _meanings("key", keys.DEFECT)
     yield "## Facts about the cluster"
     yield _meanings("fact", keys.CLUSTER_FACTS | keys.DERIVED_FACTS)
     yield "## Facts about a node"

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.cluster import select, why_undetectable
 from raftfleet.errors import RaftfleetError, TaskError
+from raftfleet.journal import phrases
 from raftfleet.journal.conditions import CONDITIONS
 from raftfleet.playbook.module import Argument, Result, Status
 
@@ -104,7 +105,7 @@ class FaultModule(RaftModule):
             return self.inject_fault(view, arguments, context)
         (node,) = select(view, "any")
         result = self.inject_fault(view, {**arguments, "node": node}, context)
-        chosen = f"`any` selected {node}; specify that node by name to repeat this run"
+        chosen = f"{phrases.SELECTED_ANY} {node}; specify that node by name to repeat this run"
         return replace(result, values={**result.values, "warnings": [chosen]})
 
     def check(self, arguments: Mapping[str, Any]) -> None:

@@ -1,0 +1,8 @@
+# The known defects of Kafka. Where the first affected release is not published, `first` is the oldest in which the defect was reproduced.
+defects:
+  KAFKA-15489:
+    link: https://github.com/apache/kafka/pull/14428
+    symptom: a partitioned controller remains active after the others have elected a new one
+    versions: [{fixed: 3.7.0}]
+    checks: [leader-steps-down]
+    faults: [raft_partition]

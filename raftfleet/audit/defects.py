@@ -1,0 +1,99 @@
+"""Reads the known defects of a product from `audit/defects/SYSTEM.yml`, and matches versions."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.inventory import load_yaml, mark_of
+from raftfleet.record import Record
+from raftfleet.systems.described.section import Section
+
+from . import keys
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable
+    from pathlib import Path
+
+__all__ = ["Defect", "load_defects"]
+
+_VERSION: Final = re.compile(r"\d+(\.\d+)+")
+_BOUNDS: Final = ("first", "last", "fixed")
+
+
+class Versions(Record, frozen=True):
+    """The affected releases from ``first`` up to ``last``, or else up to the release before ``fixed``."""
+
+    first: str
+    last: str
+    fixed: str
+
+    def __contains__(self, version: str) -> bool:
+        number = _number(version)
+        if not number or number < _number(self.first):
+            return False
+        if self.last:
+            return number <= _number(self.last)
+        return not self.fixed or number < _number(self.fixed)
+
+
+class Defect(Record, frozen=True, kw_only=True):
+    """A known defect. `keys.DEFECT` describes the fields."""
+
+    reference: str
+    link: str
+    symptom: str
+    versions: tuple[Versions, ...]
+    workaround: str
+    when: str
+    checks: tuple[str, ...]
+    faults: tuple[str, ...]
+
+    def remedy(self, version: str) -> str:
+        """Return the advice for a version, or "" if that version is not affected."""
+        affected = next((versions for versions in self.versions if version in versions), None)
+        if affected is None:
+            return ""
+        fixed = f"it is fixed in {affected.fixed}" if affected.fixed else ""
+        return ", or ".join(filter(None, (fixed, self.workaround))) or "no fixed release is known"
+
+
+def load_defects(paths: Iterable[Path], facts: Collection[str]) -> tuple[Defect, ...]:
+    """Read the files that exist. A later entry replaces an earlier one with the same reference."""
+    defects: dict[str, Defect] = {}
+    for path in filter(lambda path: path.is_file(), paths):
+        given = load_yaml(path=path)
+        entries = Section(given or {}, path.name, ("defects",), mark_of(given)).names("defects")
+        defects |= {name: _defect(entries, name, facts) for name in entries}
+    return tuple(defects.values())
+
+
+def _defect(entries: Section, reference: str, facts: Collection[str]) -> Defect:
+    entry = entries.section(reference, keys.DEFECT)
+    entry.need("symptom", "versions")
+    if not isinstance(ranges := entry.given["versions"], list):
+        raise entry.error("versions", "must be a list", "write [{first: 1.2.0, fixed: 1.2.5}]")
+    where, mark = entry.name_of("versions"), entry.at("versions")
+    return Defect(
+        reference=str(reference),
+        link=str(entry.text("link")),
+        symptom=str(entry.text("symptom")),
+        versions=tuple(_versions(Section(given, where, _BOUNDS, mark)) for given in ranges),
+        workaround=str(entry.text("workaround")),
+        when=entry.expression("when", facts),
+        checks=tuple(map(str, entry.texts("checks"))),
+        faults=tuple(map(str, entry.texts("faults"))),
+    )
+
+
+def _versions(bounds: Section) -> Versions:
+    for key in bounds:
+        if not (isinstance(text := bounds.given[key], str) and _VERSION.fullmatch(text)):
+            raise bounds.error(key, "is not a version", "write three numbers, such as 1.2.0")
+    return Versions(*(str(bounds.text(key)) for key in _BOUNDS))
+
+
+def _number(version: str) -> tuple[int, ...]:
+    """Return the first version number in a text such as "4.1.5 with PostgreSQL 15.20"."""
+    match = _VERSION.search(version)
+    return tuple(map(int, match[0].split("."))) if match else ()

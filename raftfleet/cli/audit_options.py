@@ -1,0 +1,52 @@
+"""The options that control how drills use the audit."""
+
+from __future__ import annotations
+
+import functools
+from typing import TYPE_CHECKING, Any
+
+import click
+from msgspec.structs import replace
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from .options import SharedOptions
+
+__all__ = ["ignore_finding_option", "no_audit_option"]
+
+
+def ignore_finding_option(function: Callable[..., int]) -> Callable[..., int]:
+    """Add `--ignore-finding` to a command. It arrives as the variable `raft_ignore_findings`."""
+
+    @functools.wraps(function)
+    def command(shared: SharedOptions, *, ignore_finding: tuple[str, ...], **values: Any) -> int:
+        if rules := "".join(",".join(ignore_finding).split()):
+            shared = _with_variable(shared, f"raft_ignore_findings={rules}")
+        return function(shared, **values)
+
+    return click.option(
+        "--ignore-finding",
+        metavar="RULE",
+        multiple=True,
+        help="Run a drill although this audit rule predicts lasting damage. Repeatable.",
+    )(command)
+
+
+def no_audit_option(function: Callable[..., int]) -> Callable[..., int]:
+    """Add `--no-audit` to a command. It arrives as the variable `raft_audit`."""
+
+    @functools.wraps(function)
+    def command(shared: SharedOptions, *, no_audit: bool, **values: Any) -> int:
+        shared = _with_variable(shared, "raft_audit=false") if no_audit else shared
+        return function(shared, **values)
+
+    return click.option(
+        "--no-audit",
+        is_flag=True,
+        help="Do not audit the cluster before and after a drill, and refuse no drill for a finding.",
+    )(command)
+
+
+def _with_variable(shared: SharedOptions, variable: str) -> SharedOptions:
+    return replace(shared, extra_vars=(*shared.extra_vars, variable))

@@ -1,0 +1,66 @@
+"""Decides whether an audit's findings refuse a drill, and words the refusal."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.errors import TaskError
+from raftfleet.journal import phrases
+from raftfleet.journal.audit import Hazard
+
+from .hazards import ANY_NODE
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping, Sequence
+
+    from raftfleet.journal.audit import AuditFinding
+    from raftfleet.plan.hazards import PlannedHazard
+
+__all__ = ["refusal"]
+
+_ACTIONS: Final = {
+    Hazard.RESTART: "can stop {}",
+    Hazard.QUICK_RESTART: "can restart {} before another node has become leader",
+    Hazard.RESTART_ALL: "stops all nodes",
+    Hazard.REBOOT: "can reset the host of {}, or cut its power",
+    Hazard.FAILOVER: "can cause a failover",
+}
+_OF_WHOLE_CLUSTER: Final = (Hazard.RESTART_ALL, Hazard.FAILOVER)
+
+
+def refusal(
+    findings: Mapping[str, Sequence[AuditFinding]], hazards: Collection[PlannedHazard]
+) -> TaskError | None:
+    """Return the error that refuses a drill with these hazards, or None if it can run.
+
+    ``findings`` is keyed like `PlannedHazard.cluster`.
+    """
+    reasons, refusing = [], []
+    for cluster, of_cluster in findings.items():
+        place = f" in the cluster {cluster}" if cluster else ""
+        for finding in of_cluster:
+            if action := _action(finding, [h for h in hazards if h.cluster == cluster]):
+                refusing.append(finding)
+                reasons.append(
+                    f"it {action}{place}, and the audit reports {finding.rule} on "
+                    f"{', '.join(finding.nodes)}: {'; '.join(finding.observations)}. "
+                    f"Effect: {finding.consequence}"
+                )
+    if not refusing:
+        return None
+    fixes = ". ".join(dict.fromkeys(finding.fix for finding in refusing))
+    options = " ".join(dict.fromkeys(f"--ignore-finding {finding.rule}" for finding in refusing))
+    return TaskError(
+        f"{phrases.REFUSED}: {'. Also, '.join(reasons)}",
+        hint=f"{fixes}. To run the drill anyway, pass `{options}`, or set `raft_ignore_findings`",
+    )
+
+
+def _action(finding: AuditFinding, hazards: Collection[PlannedHazard]) -> str:
+    """Return what the drill would do to turn a finding into damage, or "" if it does nothing."""
+    for event in finding.refuses:
+        targets = {hazard.node for hazard in hazards if hazard.event is event}
+        everywhere = ANY_NODE in targets or (targets and event in _OF_WHOLE_CLUSTER)
+        if nodes := [node for node in finding.nodes if everywhere or node in targets]:
+            return _ACTIONS[event].format(", ".join(nodes))
+    return ""

@@ -1,0 +1,180 @@
+"""Audits the clusters that a drill is about to affect, with only the rules that concern it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from raftfleet.audit import Target, collect, evaluate, load_rules
+from raftfleet.drills.declaration import Declaration, with_limits
+from raftfleet.errors import UsageError, nearest
+from raftfleet.inventory.booleans import as_boolean
+from raftfleet.session.cluster_variables import cluster_variable
+from raftfleet.session.feature_run import FeatureRun
+
+from .events import DefectSuspected
+from .hazards import possible_events, predicted_hazards
+from .participant import AuditedDrill, roles_audited
+from .refusal import refusal
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterator
+
+    from raftfleet.audit import Rule, RuleSet
+    from raftfleet.audit.defects import Defect
+    from raftfleet.cluster import Control
+    from raftfleet.journal.audit import Audit, AuditFinding, Hazard
+    from raftfleet.journal.events import Event
+    from raftfleet.plan.dry_run import DryRun
+    from raftfleet.playbook import Playbook
+    from raftfleet.session.feature_run import RunContext
+    from raftfleet.systems import System
+
+__all__ = ["AuditRun"]
+
+
+class AuditRun(FeatureRun):
+    """Refuses drills that would cause lasting damage, and audits again after the others."""
+
+    def __init__(self, run: RunContext) -> None:
+        super().__init__(run)
+        self._loaded: dict[str, RuleSet] = {}
+        self._events: list[Event] = []
+
+    def check(self) -> None:
+        """Raise an error for an invalid audit file, or if an ignored finding names no rule."""
+        if not self._is_enabled:
+            return
+        fleet = self.run.fleet
+        known = {*self._rules(fleet.system).names}
+        for cluster in fleet.clusters if self._ignored - known else ():
+            known.update(self._rules(self.run.related.fleet(cluster.group).system).names)
+        for name in sorted(self._ignored - known):
+            close = nearest(name, known)
+            raise UsageError(
+                f"`--ignore-finding` or `raft_ignore_findings`: there is no audit rule {name!r}",
+                hint=f"did you mean {close}?" if close else "see docs/reference/audit-rules.md",
+            )
+
+    def admit(self, control: Control, playbook: Playbook, predict: Callable[[], DryRun]) -> None:
+        """Raise `TaskError` if the audit predicts that the drill would cause lasting damage."""
+        self._events = []
+        if not self._is_enabled:
+            return
+        supervision = control.cluster.supervision() if self.run.fleet.externally_managed else {}
+        killable = any(node.killer for node in supervision.values())
+        events = possible_events(playbook, killable=killable)
+        defects, refusing = self._possible_defects(control, playbook), self._refusing(events)
+        also = {*(self._role_rules if events else ()), *(["known-defects"] if defects else ())}
+        if not (events or defects):
+            return
+        audit = self._audit(control, "", lambda rule: rule.name in also or refusing(rule))
+        self._events += _suspected(audit, defects)
+        if not events:
+            return
+        if self._role_rules:
+            self._events.append(roles_audited(audit, self._role_rules, after=False))
+        findings = {"": self._not_ignored(audit)}
+        if not (findings[""] or len(self.run.fleet.clusters) > 1):
+            return  # the usual case needs no dry run
+        hazards = predicted_hazards(playbook, predict(), control.cluster.names)
+        names = {cluster.group: cluster.name for cluster in self.run.fleet.clusters}
+        hazards = {replace(h, cluster=names.get(h.cluster, h.cluster)) for h in hazards}
+        for name in sorted({hazard.cluster for hazard in hazards} & {*names.values()}):
+            refusing = self._refusing({h.event for h in hazards if h.cluster == name})
+            other = self.run.related.control_named(name)
+            findings[name] = self._not_ignored(self._audit(other, name, refusing))
+        if error := refusal(findings, hazards):
+            raise error
+
+    def join(self, control: Control, drill: Declaration) -> AuditedDrill | None:
+        """Return the participant that records the results of `admit`, and audits again."""
+        events, self._events = self._events, []
+        if not events or drill.leaves == "down":
+            return None
+        return AuditedDrill(
+            self.run,
+            events,
+            lambda: roles_audited(
+                self._audit(control, "", lambda rule: rule.after_drill),
+                self._role_rules,
+                after=True,
+            ),
+        )
+
+    @property
+    def _is_enabled(self) -> bool:
+        value, _ = cluster_variable(self.run.fleet, "raft_audit")
+        enabled = True if value is None else as_boolean(value)
+        if enabled is None:
+            raise UsageError(f"`raft_audit` is {value!r}", hint="set it to true or false")
+        return enabled
+
+    @property
+    def _ignored(self) -> set[str]:
+        value, _ = cluster_variable(self.run.fleet, "raft_ignore_findings")
+        names = value if isinstance(value, list) else str(value or "").split(",")
+        return {str(name).strip() for name in names} - {""}
+
+    @property
+    def _role_rules(self) -> list[str]:
+        rules = self._rules(self.run.fleet.system).rules
+        return [name for name, rule in rules.items() if rule.after_drill]
+
+    def _possible_defects(self, control: Control, playbook: Playbook) -> list[Defect]:
+        """Return the defects of the running versions that the playbook's faults can trigger."""
+        state = self.run.recorder.cluster_state
+        if not state.cluster or state.cluster.simulated:
+            return []
+        versions = {state.cluster.build, *(node.version for node in state.nodes.values())}
+        return [
+            defect
+            for defect in self._rules(control.system).defects
+            if any(map(defect.remedy, versions))
+            and not (defect.faults and playbook.modules.isdisjoint(defect.faults))
+        ]
+
+    def _refusing(self, events: Collection[Hazard]) -> Callable[[Rule], bool]:
+        ignored = self._ignored
+        return lambda rule: rule.name not in ignored and any(e in events for e in rule.refuses)
+
+    def _not_ignored(self, audit: Audit) -> list[AuditFinding]:
+        return [f for f in audit.findings if f.refuses and f.rule not in self._ignored]
+
+    def _rules(self, system: System) -> RuleSet:
+        if system.name not in self._loaded:
+            self._loaded[system.name] = load_rules(system, self.run.fleet.system_folders)
+        return self._loaded[system.name]
+
+    def _audit(self, control: Control, name: str, only: Callable[[Rule], object]) -> Audit:
+        """Audit the cluster ``name``, or the cluster under test if that is ""."""
+        fleet, related = self.run.fleet, self.run.related
+        variables = fleet.variables(next(iter(fleet.hosts.values())))
+        limits = with_limits(Declaration("", ()), variables, *self.run.limits).budget
+        target = Target(
+            name=name or related.selected_name,
+            cluster=control.cluster,
+            topology=related.topology(),
+            objectives={} if name else limits,
+        )
+        rules = self._rules(control.system).only(only)
+        return evaluate(collect(target, rules), rules)
+
+
+def _suspected(audit: Audit, defects: Collection[Defect]) -> Iterator[DefectSuspected]:
+    """Yield an event for each of these defects that the audit has confirmed on a node."""
+    confirmed = {
+        entry["reference"]: entry
+        for node in audit.facts.nodes.values()
+        for entry in node.values.get("known_defects") or ()
+    }
+    for defect in defects:
+        if entry := confirmed.get(defect.reference):
+            yield DefectSuspected(
+                reference=defect.reference,
+                symptom=defect.symptom,
+                version=entry["version"],
+                remedy=entry["remedy"],
+                checks=defect.checks,
+            )

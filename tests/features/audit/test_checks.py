@@ -1,0 +1,75 @@
+"""Only new findings fail a drill, and a violation names the known defect that explains it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from raftfleet.checks import Finding, Severity, judge
+from raftfleet.features.audit.events import DefectSuspected, RolesAudited
+from raftfleet.journal.audit import AuditFinding, Evidence
+from raftfleet.testing.journal import Story
+
+if TYPE_CHECKING:
+    from raftfleet.journal.events import Event
+
+
+def audited(items: str | None, *, after: bool) -> RolesAudited:
+    """Return an audit whose finding has these items. None stands for an unchecked rule."""
+    finding = AuditFinding(
+        rule="archiving-fails",
+        kind="role",
+        critical=False,
+        nodes=("n2" if after else "n1",),
+        items=tuple(items or ""),
+        evidence=(Evidence((), "the archiver fails"),),
+        consequence="WAL accumulates",
+        fix="create the directory",
+    )
+    unchecked = {finding.rule: "access denied"} if items is None else {}
+    return RolesAudited(after=after, findings=(finding,) if items else (), unchecked=unchecked)
+
+
+def findings(*events: Event) -> list[Finding]:
+    story = Story().running().drill("terms-monotonic")
+    for event in events:
+        story.record(event)
+    (drill,) = judge(story.let(1).end().journal()).drills
+    return [finding for finding in drill.findings if finding.check == "no-new-findings"]
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "expected"),
+    [
+        ("", "", []),
+        ("", "a", [Severity.VIOLATION]),
+        ("a", "a", []),
+        ("a", "ab", [Severity.VIOLATION]),
+        ("ab", "a", []),
+        (None, "a", [Severity.WARNING]),
+        ("", None, [Severity.WARNING]),
+        (None, None, []),
+    ],
+)
+def test_only_a_new_finding_fails_the_drill(
+    before: str | None, after: str | None, expected: list[Severity]
+) -> None:
+    reported = findings(audited(before, after=False), audited(after, after=True))
+    assert [finding.severity for finding in reported] == expected
+
+
+@pytest.mark.parametrize(("check", "is_named"), [("no-new-findings", True), ("starts", False)])
+def test_a_defect_is_named_only_for_its_own_checks(check: str, *, is_named: bool) -> None:
+    defect = DefectSuspected(
+        reference="db#1",
+        symptom="archiving stops",
+        version="1.0.0",
+        remedy="it is fixed in 1.0.1",
+        checks=(check,),
+    )
+    (finding,) = findings(defect, audited("", after=False), audited("a", after=True))
+    named = (
+        "probably the known defect db#1 of version 1.0.0 (archiving stops): it is fixed in 1.0.1"
+    )
+    assert (named in finding.hint) is is_named
