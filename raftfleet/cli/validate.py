@@ -11,7 +11,7 @@ import click
 from raftfleet.drills.suite import LEVELS, OPT_INS
 from raftfleet.errors import ExitCode, UsageError, nearest
 
-from .audit_options import ignore_finding_option
+from .audit_options import ignore_finding_option, no_audit_option
 from .completion import drill_names
 from .messaging_options import messaging_options
 from .options import export_options, limit_options, shared_options
@@ -59,6 +59,7 @@ def _report_file(_: click.Context, option: click.Parameter, path: Path | None) -
 @shared_options
 @messaging_options
 @ignore_finding_option
+@no_audit_option
 @click.option(
     "--level",
     type=click.Choice(LEVELS),

@@ -3,20 +3,22 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.errors import SourceError, TaskError, UnreachableError
 from raftfleet.journal.audit import Hazard
 from raftfleet.plan.dry_run_cluster import is_predictable
 from raftfleet.plan.hazards import PlannedHazard
 from raftfleet.playbook.syntax.model import Task
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
+    from collections.abc import Callable, Collection, Iterator
 
     from raftfleet.plan.dry_run import DryRun
     from raftfleet.playbook import Playbook
 
-__all__ = ["ANY_NODE", "possible_events", "predicted_hazards"]
+__all__ = ["ANY_NODE", "can_stop_other_clusters", "possible_events", "predicted_hazards"]
 
 ANY_NODE: Final = ""
 """The node of a hazard whose target is not known before the drill."""
@@ -48,8 +50,13 @@ def possible_events(playbook: Playbook, *, killable: bool) -> set[Hazard]:
     return events
 
 
+def can_stop_other_clusters(playbook: Playbook) -> bool:
+    """Return whether a playbook can stop nodes of other clusters: by host, zone or unit dependency."""
+    return not playbook.modules.isdisjoint({"raft_stop", "raft_kill", "raft_stop_store"})
+
+
 def predicted_hazards(
-    playbook: Playbook, plan: DryRun, nodes: Collection[str]
+    playbook: Playbook, predict: Callable[[], DryRun], nodes: Collection[str]
 ) -> set[PlannedHazard]:
     """Return the hazards of a playbook's dry run, and those that its real run can add.
 
@@ -57,6 +64,13 @@ def predicted_hazards(
     after an election. Each fault then counts on every node, unless its task names the nodes.
     """
     tasks = [node for node, _ in playbook.nodes if isinstance(node, Task)]
+    plan = None
+    # A dry run would wait through all retries of a command, because it has no real results.
+    if not any(task.retry and not is_predictable([task.action]) for task in tasks):
+        with suppress(SourceError, TaskError, UnreachableError):
+            plan = predict()
+    if plan is None:
+        return {hazard for task in tasks for hazard in _of_task(task, nodes, is_random=True)}
     inputs = [play.settings.variables for play in playbook.plays]
     texts = f"{inputs} {[(task.arguments, task.settings, task.loop) for task in tasks]}"
     is_random = plan.selects_any or bool(_RANDOM.search(texts))

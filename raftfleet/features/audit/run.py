@@ -14,7 +14,7 @@ from raftfleet.session.cluster_variables import cluster_variable
 from raftfleet.session.feature_run import FeatureRun
 
 from .events import DefectSuspected
-from .hazards import possible_events, predicted_hazards
+from .hazards import can_stop_other_clusters, possible_events, predicted_hazards
 from .participant import AuditedDrill, roles_audited
 from .refusal import refusal
 
@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.audit import Audit, AuditFinding, Hazard
     from raftfleet.journal.events import Event
     from raftfleet.plan.dry_run import DryRun
+    from raftfleet.plan.hazards import PlannedHazard
     from raftfleet.playbook import Playbook
     from raftfleet.session.feature_run import RunContext
     from raftfleet.systems import System
@@ -67,18 +68,20 @@ class AuditRun(FeatureRun):
         events = possible_events(playbook, killable=killable)
         defects, refusing = self._possible_defects(control, playbook), self._refusing(events)
         also = {*(self._role_rules if events else ()), *(["known-defects"] if defects else ())}
-        if not (events or defects):
-            return
-        audit = self._audit(control, "", lambda rule: rule.name in also or refusing(rule))
-        self._events += _suspected(audit, defects)
-        if not events:
-            return
-        if self._role_rules:
-            self._events.append(roles_audited(audit, self._role_rules, after=False))
-        findings = {"": self._not_ignored(audit)}
-        if not (findings[""] or len(self.run.fleet.clusters) > 1):
-            return  # the usual case needs no dry run
-        hazards = predicted_hazards(playbook, predict(), control.cluster.names)
+        findings = []
+        if also or any(map(refusing, self._rules(control.system).rules.values())):
+            audit = self._audit(control, "", lambda rule: rule.name in also or refusing(rule))
+            findings = self._not_ignored(audit)
+            self._events += _suspected(audit, defects)
+            if events and self._role_rules:
+                self._events.append(roles_audited(audit, self._role_rules, after=False))
+        # The usual case needs no dry run.
+        if findings or (len(self.run.fleet.clusters) > 1 and can_stop_other_clusters(playbook)):
+            self._refuse(findings, predicted_hazards(playbook, predict, control.cluster.names))
+
+    def _refuse(self, own: list[AuditFinding], hazards: Collection[PlannedHazard]) -> None:
+        """Audit the other clusters that have hazards, and raise an error if any finding refuses."""
+        findings = {"": own}
         names = {cluster.group: cluster.name for cluster in self.run.fleet.clusters}
         hazards = {replace(h, cluster=names.get(h.cluster, h.cluster)) for h in hazards}
         for name in sorted({hazard.cluster for hazard in hazards} & {*names.values()}):

@@ -83,7 +83,7 @@ def test_a_drill_is_refused_only_if_it_can_cause_the_event(
     with Session(options) as session:
         ((step, playbook),) = session.prepare(steps_of([drill], None, clean=False))
         (plan,) = dry_run(session, [step])
-    hazards = predicted_hazards(playbook, plan, ("n1", "n2", "n3"))
+    hazards = predicted_hazards(playbook, lambda: plan, ("n1", "n2", "n3"))
     assert bool(refusal({"": [finding(event, node)]}, hazards)) is is_refused
     assert {hazard.event for hazard in hazards} <= possible_events(playbook, killable=False)
 
@@ -96,3 +96,12 @@ def test_a_refusal_names_the_cluster_the_evidence_and_the_option() -> None:
     assert "can stop e1 in the cluster dcs" in error.message
     assert "missing-file on e1: /etc/tls.crt does not exist" in error.message
     assert "--ignore-finding missing-file" in str(error.hint)
+
+
+def test_a_playbook_that_polls_a_command_gets_no_dry_run() -> None:
+    polling = WITH_COMMAND.replace("run_once: true", "until: target.stdout, delay: 60")
+    Path("polls.yml").write_text(polling.replace("NODE", "n2"))
+    with Session(RunOptions(inventories=[Path("hosts.yml")], keep=False)) as session:
+        playbook = session.load(Path("polls.yml"))
+    hazards = predicted_hazards(playbook, lambda: pytest.fail("dry run"), ("n1", "n2", "n3"))
+    assert {hazard.node for hazard in hazards if hazard.event is Hazard.RESTART} == {"n2", "n3"}
