@@ -63,9 +63,9 @@ facts:
           AND (pg_stat_file(sourcefile)).modification > pg_conf_load_time())
         SELECT json_build_object(
           'running', (SELECT coalesce(json_object_agg(name, CASE WHEN name ~ 'command|conninfo|pass|secret|key$|token'
-            THEN 'different' ELSE running END), '{}') FROM changed),
+            THEN 'different' ELSE coalesce(nullif(running, ''), 'empty') END), '{}') FROM changed),
           'next', (SELECT coalesce(json_object_agg(name, CASE WHEN name ~ 'command|conninfo|pass|secret|key$|token'
-            THEN 'changed' ELSE next END), '{}') FROM changed),
+            THEN 'changed' ELSE coalesce(nullif(next, ''), 'empty') END), '{}') FROM changed),
           'values', (SELECT json_object_agg(name, setting ORDER BY seqno) FROM files WHERE name IS NOT NULL),
           'written', (SELECT json_object_agg(name, setting) FROM files WHERE sourcefile = current_setting('config_file') AND raw IS NOT NULL),
           'errors', (SELECT coalesce(json_agg(errors), '[]') FROM (
@@ -101,12 +101,12 @@ facts:
 
   # Patroni reports only some of its running settings. It takes the parameters below from the DCS alone.
   local_parameters: >-
-    dict(local.postgresql.parameters | default({}, true) | dictsort | selectattr(0, 'in', file_settings.written or {})
+    dict(local.postgresql.parameters | default({}, true) | dictsort | selectattr(0, 'in', server)
     | rejectattr(0, 'search', 'command|conninfo|pass|secret|key$|token|^(listen_addresses|port|cluster_name|wal_level|hot_standby|'
     ~ 'wal_log_hints|track_commit_timestamp|wal_keep_\w+|max_(connections|wal_senders|prepared_transactions|locks_per_transaction|'
     ~ 'replication_slots|worker_processes)|synchronous_standby_names|hot_standby_feedback)$') | rejectattr(1, 'none'))
   running_settings: >-
-    dict(local_parameters | zip(local_parameters | map('extract', file_settings.written) | map('lower')))
+    dict(local_parameters | zip(local_parameters | map('extract', server | combine(file_settings.written or {})) | map('lower')))
     | combine({'scope': status_page.patroni.scope, 'postgresql.data_dir': server.data_directory | normpath, 'port': server.port | int,
     'tags.nofailover': status_page.tags.nofailover | default(false) | bool, 'tags.nosync': status_page.tags.nosync | default(false) | bool},
     file_settings.running)

@@ -1,0 +1,303 @@
+# The audit rules for MariaDB Galera. docs/reference/audit-rules.md documents the keys.
+facts:
+  server:
+    secret: true
+    needs: &client permission to run the mariadb client as `galera_user`
+    ask: {sql: SHOW GLOBAL VARIABLES;}
+    value: fields if fields.wsrep_on is defined else undef('the query failed')
+  counters:
+    needs: *client
+    ask: {sql: "SHOW GLOBAL STATUS WHERE Variable_name LIKE 'wsrep%' OR Variable_name = 'Uptime';"}
+    value: fields if fields.Uptime is defined else undef('the query failed')
+  provider:
+    secret: true
+    value: dict(server.wsrep_provider_options | regex_findall('([\w.]+)\s*=\s*([^;]*?)\s*(?:;|$)'))
+
+  # --- the next restart ------------------------------------------------------------------------------------------------
+  plugins:
+    needs: *client
+    ask: {sql: "SELECT DISTINCT CONCAT('library=', dl) FROM mysql.plugin;"}
+    value: answer | regex_findall('(?m)^library=(.*)') if answer is not search('ERROR') else undef('the query failed')
+  # With --help, the server parses its options and prints their values. The other options keep it away from every file of the
+  # node. It then cannot read mysql.plugin, so the plugins in that table are named, or their options would be unknown.
+  parsed:
+    secret: true
+    as_node: true
+    command: >-
+      { {{ arguments | reject('match', '--wsrep[-_](new[-_]cluster|start[-_]position)') | map('quote') | join(' ') }}
+      {{ plugins | map('regex_replace', '^', '--plugin-load-add=') | map('quote') | join(' ') }} --help --verbose
+      --datadir=/dev/null/none --loose-aria-log-dir-path=/dev/null/none --skip-log-bin --skip-log-error 2>&1; echo "exit $?"; }
+      | sed -n -e "s/\(unknown variable '[^=]*\)=.*/\1'/" -e '/^wsrep-sst-auth/d' -e '/\[ERROR\]/p; /^error:/p; /^exit /p; /^-----/,${/^[a-z]/p;}'
+    value: answer
+  planned:
+    secret: true
+    value: >-
+      dict(parsed | regex_findall('(?m)^([a-z][\w-]+) +.*$') | map('replace', '-', '_') | map('lower')
+      | zip(parsed | regex_findall('(?m)^[a-z][\w-]+ +(.*?) *$') | map('replace', '(No default value)', '')
+      | map('regex_replace', '^TRUE$', 'ON') | map('regex_replace', '^FALSE$', 'OFF')))
+      if parsed is search('(?m)^wsrep-on ') else undef('the server cannot parse its option files')
+  planned_provider:
+    secret: true
+    value: dict(planned.wsrep_provider_options | regex_findall('([\w.]+)\s*=\s*([^;]*?)\s*(?:;|$)'))
+  config_error: >-
+    parsed | regex_findall('(?m)(?:\[ERROR\] (?:Buffered error. )?(?:\S*d. )?|^error. )(.*)') | reject('search', 'already') | first
+    | default('the server rejects its options')
+    if parsed is search('(?m)^exit [1-9]|Error while setting value') else ''
+  compared:
+    value: >-
+      ['wsrep_on', 'wsrep_provider', 'wsrep_cluster_name', 'wsrep_cluster_address', 'wsrep_sst_method', 'wsrep_sst_donor',
+      'wsrep_slave_threads', 'wsrep_sync_wait', 'wsrep_osu_method', 'wsrep_mode', 'wsrep_desync', 'wsrep_reject_queries',
+      'binlog_format', 'default_storage_engine', 'innodb_autoinc_lock_mode', 'innodb_flush_log_at_trx_commit', 'read_only',
+      'max_allowed_packet', 'sync_binlog', 'log_slave_updates', 'port']
+      + (['max_connections'] if server.open_files_limit | int > 5 * planned.max_connections | int else [])
+  provider_defaults: >-
+    {'pc.weight': '1', 'pc.recovery': 'true', 'pc.ignore_sb': 'false', 'pc.ignore_quorum': 'false', 'gmcast.segment': '0'}
+  running_settings: >-
+    dict(server | dictsort | selectattr(0, 'in', compared) | list + provider | dictsort | selectattr(0, 'in', provider_defaults) | list)
+    | combine({'evs.suspect_timeout': provider['evs.suspect_timeout'] | iso8601_seconds})
+    | to_json | lower | regex_replace('"(on|yes|true)"', '"on"') | regex_replace('"(off|no|false)"', '"off"') | from_json
+  next_settings: >-
+    provider_defaults | combine(dict(planned | dictsort | selectattr(0, 'in', compared) | selectattr(0, 'in', server) | list
+    + planned_provider | dictsort | selectattr(0, 'in', provider_defaults) | list),
+    {'evs.suspect_timeout': planned_provider['evs.suspect_timeout'] | default('PT5S') | iso8601_seconds})
+    | to_json | lower | regex_replace('"(on|yes|true)"', '"on"') | regex_replace('"(off|no|false)"', '"off"') | from_json
+  settings_source: "'the option files'"
+  tls_files: >-
+    planned | dictsort | selectattr(0, 'in', ['ssl_ca', 'ssl_cert', 'ssl_key']) | selectattr(1) | list
+    + planned_provider | dictsort | selectattr(0, 'in', ['socket.ssl_ca', 'socket.ssl_cert', 'socket.ssl_key']) | selectattr(1) | list
+  certificate_files: tls_files | rejectattr(0, 'search', 'key$') | map('last') | unique | list
+  required_files: tls_files | map('last') | unique | list + [planned.wsrep_provider] | select('match', '/') | list
+  tls_ports: "[{'port': ports.client, 'starttls': 'mysql'}] if server.have_ssl == 'YES' and server.ssl_cert else []"
+  shared_settings: >-
+    dict(server | dictsort | selectattr(0, 'in', ['wsrep_sst_method', 'wsrep_sync_wait', 'wsrep_mode', 'wsrep_max_ws_size',
+    'wsrep_gtid_mode', 'wsrep_gtid_domain_id', 'wsrep_auto_increment_control', 'binlog_format', 'innodb_autoinc_lock_mode',
+    'innodb_flush_log_at_trx_commit', 'lower_case_table_names', 'sql_mode', 'character_set_server', 'collation_server', 'time_zone',
+    'max_allowed_packet', 'max_connections', 'log_bin', 'log_slave_updates', 'read_only', 'have_ssl']) | list
+    + provider | dictsort | selectattr(0, 'in', ['evs.suspect_timeout', 'evs.inactive_timeout', 'gcache.size', 'gcs.fc_limit']) | list)
+
+  manager_bootstraps:
+    applies: supervisor == 'systemd'
+    command: systemctl show-environment | grep -c -e '--wsrep[-_]new[-_]cluster'
+    value: answer is match('[1-9]')
+  bootstrap_setting:
+    about: The setting with which the next start would bootstrap a cluster, or an empty string.
+    value: >-
+      'wsrep_cluster_address is gcomm://' if planned.wsrep_cluster_address is match('gcomm://\s*($|[?])')
+      else 'the option files have wsrep_new_cluster' if planned.wsrep_new_cluster | default('') == 'ON'
+      else 'the unit passes --wsrep-new-cluster' if manager_bootstraps or supervisor == 'systemd'
+      and (next_arguments + next_environment.values() | list) | select('search', '--wsrep[-_]new[-_]cluster') | list else ''
+  seed_hosts: >-
+    planned.wsrep_cluster_address | regex_replace('^gcomm://|[?].*', '') | regex_findall('[^,\s]+')
+    | map('regex_replace', '^\[(.*)\].*|^([^:]*):\d+$', '\g<1>\g<2>') | list
+  # Members can replicate over another network than their clients use, so their open connections count too.
+  seeds:
+    about: How many other current members the next start would find in `wsrep_cluster_address`.
+    command: |-
+      known=" $(ss -Htn state established | awk '{sub(/:[0-9]+$/, "", $4); gsub(/[][]|::ffff:/, "", $4); print $4}' | tr '\n' ' ')"
+      own=" $(hostname -I) 127.0.0.1 127.0.1.1 ::1 "
+      resolve() { getent ahosts "$1" | cut -d' ' -f1 | grep . || echo "$1"; }
+      for name in {{ counters.wsrep_incoming_addresses.split(',') | select | reject('match', 'AUTO') | map('regex_replace', ':\d+$', '') | map('quote') | join(' ') }}; do
+        known="$known $(resolve "$name" | tr '\n' ' ') "
+      done
+      for name in {{ seed_hosts | map('quote') | join(' ') }}; do
+        for address in $(resolve "$name"); do
+          case $own in *" $address "*) echo own; break ;; esac
+          case $known in *" $address "*) echo "member $name"; break ;; esac
+        done
+      done
+    value: >-
+      [(answer | regex_findall('(?m)^member (.*)') | unique | list | length) + [(answer | regex_findall('(?m)^own') | length) - 1, 0] | max,
+      counters.wsrep_cluster_size | int - 1 - galera_arbitrators | int]
+
+  # --- the quorum ------------------------------------------------------------------------------------------------------
+  weight:
+    about: The node's `pc.weight`.
+    value: provider['pc.weight'] | int
+  total_weight:
+    about: The weight of the primary component, including arbitrators.
+    once: true
+    value: counters.wsrep_cluster_weight | int
+  site:
+    about: The node's `raft_zone`, or else its `gmcast.segment`.
+    value: "'zone ' ~ declared_zone if declared_zone else 'segment ' ~ provider['gmcast.segment']"
+  quorum_options:
+    about: The provider's options that decide what a node does without a quorum.
+    value: >-
+      dict(['pc.ignore_sb', 'pc.ignore_quorum', 'pc.recovery']
+      | zip(['pc.ignore_sb', 'pc.ignore_quorum', 'pc.recovery'] | map('extract', provider) | map('lower') | map('bool')))
+
+  # --- data ------------------------------------------------------------------------------------------------------------
+  engine_tables:
+    about: Up to 1,000 tables whose storage engine Galera does not replicate, with that engine.
+    once: true
+    needs: &tables a MariaDB user with all privileges as `galera_user`, and permission to run the client as that user
+    ask:
+      sql: >-
+        SET STATEMENT max_statement_time = 6 FOR SELECT CONCAT('table=', table_schema, '.', table_name, '=', engine)
+        FROM information_schema.tables WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
+        AND table_type <> 'TEMPORARY' AND engine IN ('MyISAM', 'Aria', 'MEMORY', 'ARCHIVE', 'CSV', 'ROCKSDB') LIMIT 1000;
+        SELECT 'complete' FROM mysql.db LIMIT 0;
+    value: >-
+      answer | regex_findall('(?m)^table=(.*)=(\w+)$') | rejectattr(1, 'in',
+      (['MyISAM'] if 'REPLICATE_MYISAM' in server.wsrep_mode | default('') or server.wsrep_replicate_myisam | default('') == 'ON' else [])
+      + (['Aria'] if 'REPLICATE_ARIA' in server.wsrep_mode | default('') else [])) | sort
+      if answer is not search('(?m)^ERROR') else undef('the query failed')
+  keyless_tables:
+    about: Up to 1,000 InnoDB tables without a primary key.
+    once: true
+    needs: *tables
+    ask:
+      sql: >-
+        SET STATEMENT max_statement_time = 6 FOR SELECT CONCAT('table=', table_schema, '.', table_name) FROM (
+        SELECT table_schema, table_name, 1 AS innodb, 0 AS keyed FROM information_schema.tables
+        WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') AND engine = 'InnoDB'
+        AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')
+        UNION ALL SELECT table_schema, table_name, 0, 1 FROM information_schema.columns
+        WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') AND column_key = 'PRI') t
+        GROUP BY table_schema, table_name HAVING MAX(innodb) AND NOT MAX(keyed) LIMIT 1000;
+        SELECT 'complete' FROM mysql.db LIMIT 0;
+    value: answer | regex_findall('(?m)^table=(.*)') | sort if answer is not search('(?m)^ERROR') else undef('the query failed')
+
+  # --- state transfers -------------------------------------------------------------------------------------------------
+  # The password stays on the host.
+  sst_problems:
+    about: What the node is missing as the donor or the joiner of a state snapshot transfer.
+    as_node: true
+    command: |-
+      PATH={{ environment.PATH | default('/usr/local/bin:/usr/bin:/bin') | quote }}:$PATH
+      method={{ planned.wsrep_sst_method | quote }}
+      need() { for program; do ! command -v "$program" >/dev/null || return 0; done; echo "problem=wsrep_sst_method is $method, but $1 is not installed"; }
+      option() { my_print_defaults {{ arguments | select('match', '--defaults-') | map('quote') | join(' ') }} "$1" | sed -n "s/^--$2=//p" | tail -n 1; }
+      [ "$method" = skip ] || need "wsrep_sst_$method"
+      case $method in
+        rsync*) need rsync; need lsof ss sockstat ;;
+        mariabackup)
+          need mariadb-backup mariabackup; need mbstream
+          case $(option sst transferfmt) in nc) need nc ;; *) need socat ;; esac ;;
+      esac
+      login=$(option --mysqld 'wsrep[-_]sst[-_]auth')
+      if [ "$method" = mariabackup ] && [ -n "$login" ]; then
+        user=${login%%:*}
+        case $login in *:*) export MYSQL_PWD="${login#*:}" ;; esac
+        if grants=$(mariadb --no-defaults --socket={{ server.socket | quote }} --user="$user" -Ne 'SHOW GRANTS' 2>/dev/null); then
+          for privilege in RELOAD PROCESS; do
+            echo "$grants" | grep -Eq "(ALL PRIVILEGES|$privilege).* ON \*\.\*" || echo "problem=$user, the user in wsrep_sst_auth, does not have the privilege $privilege"
+          done
+        else echo "problem=the login in wsrep_sst_auth is rejected"; fi
+      fi
+    value: answer | regex_findall('(?m)^problem=(.*)')
+  gcache:
+    about: The size of the GCache, the bytes that were replicated since the node started, and the seconds since then.
+    value: >-
+      {'size': provider['gcache.size'] | upper | human_to_bytes, 'seconds': counters.Uptime | int,
+      'written': counters.wsrep_replicated_bytes | int + counters.wsrep_received_bytes | int}
+
+rules:
+  unreplicated-tables:
+    about: >-
+      Tables use a storage engine that Galera does not replicate, such as MyISAM or Aria. That is critical unless they are MEMORY
+      tables.
+    kind: data
+    for_each: engine_tables
+    item: item[0]
+    critical: items | rejectattr(1, 'equalto', 'MEMORY') | list
+    evidence: the table {{ item[0] }} uses {{ item[1] }}
+    consequence: each row exists only on the node that wrote it, and is lost with that node or with its next state snapshot transfer
+    fix: copy the rows of all nodes into an InnoDB table, and set `enforce_storage_engine=InnoDB`
+
+  table-without-primary-key:
+    about: Tables have no primary key.
+    kind: data
+    for_each: keyless_tables
+    evidence: the table {{ item }} has no primary key
+    consequence: other nodes scan the table for each changed row, which can stall all writes, and Galera does not support DELETE on it
+    fix: add a primary key
+
+  bootstrap-left-on:
+    about: A node would bootstrap a cluster at its next start, instead of joining this one.
+    kind: restart
+    applies: cluster_size > 1
+    when: bootstrap_setting
+    critical: not keeps_quorum
+    evidence: "{{ bootstrap_setting }}"
+    consequence: >-
+      after a crash or restart, the node refuses to start because bootstrapping is not safe. If grastate.dat marks it as safe, it
+      founds a second cluster that accepts writes
+    fix: list all nodes in `wsrep_cluster_address`, and remove `wsrep_new_cluster` from the option files and the unit
+    refuses: [restart]
+
+  incomplete-cluster-address:
+    about: "`wsrep_cluster_address` omits members of the cluster."
+    kind: restart
+    when: not bootstrap_setting and seeds[0] < seeds[1]
+    evidence: wsrep_cluster_address names {{ seeds[0] }} of the {{ seeds[1] }} other members
+    consequence: the node may not find the cluster when it restarts while the members that it names are down
+    fix: list all nodes in `wsrep_cluster_address` in the option files
+
+  weight-on-one-node:
+    about: Because of `pc.weight`, one node holds at least half of the cluster's weight.
+    kind: placement
+    applies: nodes | rejectattr('weight', 'equalto', 1) | list
+    when: 2 * weight >= total_weight
+    critical: true
+    evidence: its pc.weight is {{ weight }} of a total of {{ total_weight }}
+    consequence: if the node crashes, the other nodes lose the primary component and refuse all queries
+    fix: give all nodes the same `pc.weight`, in the option files and with `SET GLOBAL wsrep_provider_options`
+
+  weight-in-one-zone:
+    about: One zone holds at least half of the cluster's weight. Without `raft_zone`, each `gmcast.segment` counts as a zone.
+    kind: placement
+    # `quorum-in-one-zone` covers declared zones with equal weights.
+    applies: >-
+      nodes | map(attribute='site') | unique | length > 1
+      and (nodes | rejectattr('weight', 'equalto', 1) | list or not nodes | selectattr('declared_zone') | list)
+    when: 2 * nodes | selectattr('site', 'equalto', site) | sum(attribute='weight') >= total_weight
+    critical: true
+    evidence: >-
+      {{ site }} has a weight of {{ nodes | selectattr('site', 'equalto', site) | sum(attribute='weight') }}
+      of a total of {{ total_weight }}
+    consequence: if that zone fails, the other nodes lose the primary component and refuse all queries
+    fix: spread the weight over at least three zones. An arbitrator (garbd) is enough in the third
+
+  quorum-ignored:
+    about: "`pc.ignore_sb` or `pc.ignore_quorum` lets a node accept writes without a quorum."
+    kind: setting
+    for_each: "['pc.ignore_sb', 'pc.ignore_quorum']"
+    when: quorum_options[item]
+    evidence: "{{ item }} is on"
+    consequence: in a partition, both sides can accept writes, and the writes of one side are lost
+    fix: remove the option from `wsrep_provider_options`
+
+  no-automatic-recovery:
+    about: "`pc.recovery` is off, so the nodes do not store the primary component."
+    kind: return
+    when: not quorum_options['pc.recovery']
+    evidence: pc.recovery is off
+    consequence: after a power loss of all nodes, the cluster stays down until someone bootstraps it
+    fix: remove `pc.recovery` from `wsrep_provider_options`, and restart one node at a time
+
+  commits-not-synced:
+    about: InnoDB does not sync its log at each commit.
+    kind: data
+    when: galera_flush_log | int not in [1, 3]
+    evidence: innodb_flush_log_at_trx_commit is {{ galera_flush_log }}
+    consequence: a power loss of all nodes loses the last second of acknowledged writes
+    fix: set it to 1, or accept the finding if the nodes cannot lose power together
+
+  sst-unusable:
+    about: A node is missing a program or a valid login that its `wsrep_sst_method` needs.
+    kind: role
+    for_each: sst_problems
+    evidence: "{{ item }}"
+    consequence: a state snapshot transfer to or from this node fails, so a node that needs a full copy cannot rejoin
+    fix: install the method's programs on every node, and give the user in `wsrep_sst_auth` the privileges that mariadb-backup needs
+
+  small-gcache:
+    about: At the average write rate, the GCache holds less than 15 minutes of writes.
+    kind: headroom
+    when: gcache.written > gcache.size and gcache.size * gcache.seconds < 900 * gcache.written
+    evidence: >-
+      gcache.size is {{ gcache.size | human_readable }}, which holds about
+      {{ (gcache.size * gcache.seconds / gcache.written) | int }} s of writes
+    consequence: a node that is down for longer needs a full state snapshot transfer, which also slows or blocks its donor
+    fix: raise `gcache.size` in `wsrep_provider_options`, and restart one node at a time

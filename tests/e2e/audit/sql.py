@@ -1,0 +1,37 @@
+"""What the audit tests of Patroni and Galera share."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from tests.audit.helpers import findings_of, stored_audits
+
+if TYPE_CHECKING:
+    from raftfleet.journal.audit import Audit, AuditFinding
+    from tests.e2e.by_hand.hosts import Hosts
+    from tests.e2e.conftest import Fleet
+
+NO_RESTART = "[Service]\nRestartSec=1h\n"
+"""A drop-in with which a killed node stays down, like a node whose host was lost."""
+
+
+def audit_of(fleet: Fleet, system: str, *options: str) -> Audit:
+    path = fleet.folder / "audit.json"
+    output = fleet.run("audit", "-i", fleet.inventory, "--json", path, *options)
+    print(output.text)  # noqa: T201 - shown if the test fails
+    return stored_audits(path)[system]
+
+
+def findings(hosts: Hosts, system: str, *options: str) -> dict[str, AuditFinding]:
+    """Audit a running cluster. It fails if a rule could not be checked."""
+    audit = audit_of(hosts.fleet, system, *options)
+    assert audit.unchecked == ()
+    return findings_of(audit)
+
+
+def check_sound(fleet: Fleet, system: str) -> None:
+    """Check that a cluster has no critical finding, few warnings and no unchecked rule."""
+    audit = audit_of(fleet, system)
+    assert [finding.rule for finding in audit.findings if finding.critical] == []
+    assert len(audit.findings) <= 3
+    assert audit.unchecked == ()
