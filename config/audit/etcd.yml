@@ -1,7 +1,262 @@
 # The audit rules for etcd. docs/reference/audit-rules.md documents the keys.
+format: yaml
 facts:
-  running_settings: dict(environment | dictsort | selectattr(0, 'match', 'ETCD_'))
-  next_settings: dict(next_environment | dictsort | selectattr(0, 'match', 'ETCD_'))
-  certificate_files: next_settings | dictsort | selectattr(0, 'search', '(CERT|CA)_FILE$') | map('last') | unique | list
-  required_files: next_settings | dictsort | selectattr(0, 'search', '_FILE$') | map('last') | unique | list
-  tls_ports: "[ports.client] if running_settings.ETCD_LISTEN_CLIENT_URLS | default('') is match('https') else []"
+  # --- the member's options, by the names of their flags ---------------------------------------------------------------
+  # A configuration file replaces all other options. Without one, they come from flags and from ETCD_ variables.
+  process_options:
+    secret: true
+    value: >-
+      dict(environment | select('match', 'ETCD_') | map('regex_replace', '^ETCD_', '') | map('lower') | map('replace', '_', '-')
+      | zip(environment | select('match', 'ETCD_') | map('extract', environment)) | selectattr(1)) | combine(options)
+  next_variables:
+    secret: true
+    value: >-
+      dict(next_environment | select('match', 'ETCD_') | map('regex_replace', '^ETCD_', '') | map('lower') | map('replace', '_', '-')
+      | zip(next_environment | select('match', 'ETCD_') | map('extract', next_environment)) | selectattr(1))
+  started_directly:
+    about: Whether the supervisor starts etcd itself. The options that a start script adds are assumed to stay the same.
+    value: >-
+      supervisor in ['systemd', 'container', 'pod']
+      and next_arguments | first | default('') | basename is match('etcd(-v?[\d.]+)?$')
+  script_options:
+    secret: true
+    applies: not started_directly
+    value: process_options | combine(next_variables, options)
+  start_options:
+    secret: true
+    value: next_variables | combine(next_options) if started_directly else script_options
+  config_file: start_options['config-file'] | default(files | first) | default('')
+  peer_security:
+    secret: true
+    value: config['peer-transport-security'] | default({}, true)
+  given_options:
+    secret: true
+    value: >-
+      start_options if not config_file
+      else undef(config_file ~ ' does not exist') if missing_files
+      else dict(config | combine(config['client-transport-security'] | default({}, true),
+      dict(peer_security | map('regex_replace', '^', 'peer-') | zip(peer_security.values()))) | dictsort | rejectattr(1, 'in', [none, '']))
+  default_options: >-
+    {'name': 'default', 'heartbeat-interval': '100', 'election-timeout': '1000', 'quota-backend-bytes': '0',
+     'auto-compaction-mode': 'periodic', 'auto-compaction-retention': '0', 'max-request-bytes': '1572864', 'max-txn-ops': '128',
+     'client-cert-auth': 'false', 'peer-client-cert-auth': 'false', 'force-new-cluster': 'false', 'unsafe-no-fsync': 'false'}
+  # These can hold secrets, or etcd reads them only until the member has data.
+  omitted_options: "'pass|secret|token$|^discovery|^initial-(cluster|advertise)|transport-security$'"
+  next_settings: >-
+    default_options | combine(dict(given_options | zip(given_options.values() | map('string')
+    | map('regex_replace', '^(True|TRUE)$', 'true') | map('regex_replace', '^(False|FALSE)$', 'false'))
+    | rejectattr(0, 'search', omitted_options)))
+  # etcd does not report the options that it read from a file. The rule `config-file-changed` covers that case.
+  running_settings:
+    applies: running and not config_file
+    value: >-
+      default_options | combine(dict(process_options | zip(process_options.values()
+      | map('regex_replace', '^(True|TRUE)$', 'true') | map('regex_replace', '^(False|FALSE)$', 'false'))
+      | rejectattr(0, 'search', omitted_options)))
+  environment_files:
+    applies: supervisor == 'systemd' and not deployed and not config_file
+    command: systemctl show --property=EnvironmentFiles --value -- {{ service | quote }} | sed 's/ (.*//' | xargs -r ls -d 2>/dev/null
+    value: answer.split()
+  settings_source: >-
+    config_file or (environment_files or []) | join(' or ')
+    or {'systemd': 'the unit', 'pod': 'the manifest'}.get(supervisor, 'the configuration')
+  config_file_status:
+    applies: running and 'config-file' in start_options and supervisor not in ['container', 'pod']
+    paths: "[config_file]"
+    value: answer[0]
+  shared_settings: >-
+    dict(next_settings | dictsort | selectattr(0, 'in', default_options)
+    | rejectattr(0, 'in', ['name', 'force-new-cluster', 'unsafe-no-fsync']))
+
+  # --- files and certificates ------------------------------------------------------------------------------------------
+  # etcd ignores the files for clients unless it listens for them with TLS.
+  client_tls: next_settings | dictsort | selectattr(0, 'match', 'listen-(client|metrics)') | selectattr(1, 'search', 'https://|unixs://') | list != []
+  tls_files: >-
+    next_settings | dictsort | selectattr(0, 'match', ('(peer-)?' if client_tls else 'peer-') ~ '(client-)?(cert|key|trusted-ca|crl)-file$')
+    | list
+  certificate_files: tls_files | selectattr(0, 'search', '(cert|ca)-file$') | map('last') | unique | list
+  required_files: >-
+    tls_files | map('last') | list + given_options['auth-token'] | default('') | regex_findall('(?:pub|priv)-key=([^,]+)')
+  advertised_tls_ports:
+    applies: running and supervisor != 'container'    # a container's URLs need not be reachable from its host
+    value: members | selectattr('id', 'eq', member_id) | map(attribute='tls_ports') | flatten
+  tls_ports: "advertised_tls_ports or ([ports.client] if running and supervisor == 'container' and client_tls else [])"
+
+  # --- what etcd would reject at the next start ------------------------------------------------------------------------
+  # With --version, etcd parses its flags and exits before it reads anything else.
+  flag_error:
+    applies: supervisor == 'systemd' and started_directly and next_options
+    command: >-
+      {{ next_arguments[0] | quote }} --version{% for name, value in next_options.items() %} {{ ('--' ~ name ~ '=' ~ value) | quote }}{% endfor %}
+    value: answer | regex_search('(?m)^(flag provided but|invalid ).*') or ''
+  shadowed_variables: next_options | select('in', next_variables) | list if started_directly else []
+  malformed_options: >-
+    next_settings | dictsort | selectattr(0, 'match', '(heartbeat-interval|election-timeout|.*-bytes|snapshot-count|max-(txn-ops|wals|snapshots))$')
+    | rejectattr(1, 'match', '-?\d+$') | list
+    + next_settings | dictsort | selectattr(0, 'match', '(pre-vote|force-new-cluster|enable-(v2|pprof)|(peer-)?(auto-tls|client-cert-auth))$')
+    | rejectattr(1, 'in', ['true', 't', 'T', '1', 'false', 'f', 'F', '0']) | list
+    + next_settings | dictsort | selectattr(0, 'eq', 'auto-compaction-retention')
+    | rejectattr(1, 'match', '(\d+|([\d.]+([nuµm]?s|m|h))+)$') | list
+    + next_settings | dictsort | selectattr(0, 'eq', 'auto-compaction-mode') | rejectattr(1, 'in', ['periodic', 'revision']) | list
+    + next_settings | dictsort | selectattr(0, 'match', '(listen|advertise)-(client|peer)-urls$')
+    | rejectattr(1, 'match', '(\s*(https?://[^,/]*:\d+|unixs?://[^,]+)\s*(,|$))+$') | list
+  config_error: >-
+    flag_error if flag_error
+    else '--%s is set both as a flag and as an environment variable' % shadowed_variables[0] if shadowed_variables
+    else 'invalid value in %s: %s' % (settings_source, malformed_options[0] | join('=')) if malformed_options
+    else 'election-timeout in %s must be at least five times heartbeat-interval, and at most 50000' % settings_source
+    if not 0 < 5 * next_settings['heartbeat-interval'] | int <= next_settings['election-timeout'] | int <= 50000
+    else '%s has an https URL for clients, but no cert-file and key-file' % settings_source
+    if client_tls and next_settings['auto-tls'] | default('') not in ['true', 't', 'T', '1']
+    and not ('cert-file' in next_settings and 'key-file' in next_settings)
+    else '%s has an https URL for peers, but no peer-cert-file and peer-key-file' % settings_source
+    if 'https://' in next_settings['listen-peer-urls'] | default('') and next_settings['peer-auto-tls'] | default('') not in ['true', 't', 'T', '1']
+    and not ('peer-cert-file' in next_settings and 'peer-key-file' in next_settings)
+    else ''
+  next_data_dir: next_settings['data-dir'] | default(next_settings.name ~ '.etcd')
+  next_data:
+    about: The write-ahead log and the database, where the next start would look for them.
+    applies: running and supervisor not in ['container', 'pod']
+    paths: "[next_settings['wal-dir'] | default(next_data_dir ~ '/member/wal'), next_data_dir ~ '/member/snap/db']"
+
+  # --- the running cluster ---------------------------------------------------------------------------------------------
+  metrics:
+    applies: running
+    http: {client: /metrics}
+    value: >-
+      dict(answer | regex_findall('(?m)^(etcd_(?:server_(?:id|quota)|network_active_peers|mvcc_db_total|debugging_mvcc_\w+_revision)\S*) (\S+)$'))
+  database:
+    about: The size of the member's database, the part that is in use and the quota in bytes, and its uncompacted revisions.
+    applies: running
+    value: >-
+      {'size': metrics.etcd_mvcc_db_total_size_in_bytes | float | int,
+       'in_use': metrics.etcd_mvcc_db_total_size_in_use_in_bytes | float | int,
+       'quota': metrics.etcd_server_quota_backend_bytes | float | int,
+       'revision': metrics.etcd_debugging_mvcc_current_revision | float | int,
+       'compacted': metrics.etcd_debugging_mvcc_compact_revision | float | int}
+  member_id: metrics | join(' ') | regex_search('server_id="(\w+)"', '\1') | first
+  next_quota: next_settings['quota-backend-bytes'] | int or 2 * 1024 ** 3
+  members: {once: true, adapter: members, needs: "`etcd_user` and `etcd_password`"}
+  connected_members:
+    about: The IDs of the leader and of the members that are connected to it.
+    once: true
+    value: >-
+      metrics | dictsort | rejectattr(1, 'eq', '0') | map('first') | join(' ') | regex_findall('(?:Remote|server_id)="(\w+)"')
+  connected_voters: {once: true, value: "members | rejectattr('learner') | selectattr('id', 'in', connected_members) | list | length"}
+
+rules:
+  alarm-active:
+    about: An alarm is active, so the cluster rejects writes.
+    kind: headroom
+    applies: running
+    for_each: state.alarms
+    critical: true
+    evidence: the alarm {{ item }} is active
+    consequence: every member rejects writes until the alarm is disarmed, and a failover does not change that
+    fix: >-
+      for NOSPACE, compact the history and defragment each member, or raise `quota-backend-bytes`. For CORRUPT, replace the member
+      whose data differs. Then run `etcdctl alarm disarm`
+
+  backend-quota:
+    about: A member's database has reached 80% of its quota.
+    kind: headroom
+    applies: running
+    when: 0 < 0.8 * database.quota <= database.size
+    evidence: >-
+      the database has {{ database.size | human_readable }} of its quota of {{ database.quota | human_readable }},
+      and {{ database.in_use | human_readable }} are in use
+    consequence: when one member reaches its quota, the whole cluster raises the alarm NOSPACE and rejects writes
+    fix: compact the history and run `etcdctl defrag` on one member at a time, or raise `quota-backend-bytes`
+
+  quota-exceeded-after-restart:
+    about: A member's database is larger than the quota that its next start would set.
+    kind: restart
+    applies: running
+    when: 0 < next_quota <= database.size and next_quota != database.quota
+    critical: true
+    evidence: >-
+      the database has {{ database.size | human_readable }}, but {{ settings_source }} gives a quota of {{ next_quota | human_readable }}
+    consequence: after this member restarts, the next write raises the alarm NOSPACE, and the whole cluster rejects writes
+    fix: set `quota-backend-bytes` to the quota of the running process, or reduce the size of the database
+    refuses: [restart]
+
+  no-compaction:
+    about: A member has no automatic compaction, and no client such as Kubernetes compacts the history.
+    kind: headroom
+    applies: running
+    when: >-
+      next_settings['auto-compaction-retention'] is match('0+[a-z]*$')
+      and (database.compacted <= 0 or database.revision - database.compacted > 1000000)
+    evidence: >-
+      `auto-compaction-retention` is 0, and the history
+      {{ 'has never been compacted' if database.compacted <= 0 else 'was last compacted at revision %d' % database.compacted }}
+    consequence: while this member is leader, the database grows with every write until it reaches its quota
+    fix: set `auto-compaction-retention` on every member, for example to `1h`
+
+  force-new-cluster:
+    about: The option `force-new-cluster` is still set after a recovery.
+    kind: restart
+    when: next_settings['force-new-cluster'] in ['true', 't', 'T', '1']
+    critical: voters | length > 1
+    evidence: "`force-new-cluster` is set in {{ settings_source }}"
+    consequence: >-
+      at its next start, the member removes all other members from its own view and accepts writes alone, so the data diverges
+    fix: remove the option. The member does not have to be restarted
+    refuses: [restart]
+
+  data-not-found-at-restart:
+    about: The next start would not find the member's data, or could not write to it.
+    kind: restart
+    applies: next_data
+    for_each: next_data
+    item: item.path
+    when: not item.writable
+    critical: not keeps_quorum
+    evidence: "{{ item.path }} {{ 'is not writable for ' ~ user if item.exists else 'does not exist' }}"
+    consequence: the member cannot rejoin after a crash, a restart or a reboot, because the cluster expects it to have its data
+    fix: >-
+      set `data-dir` and `wal-dir` in {{ settings_source }} to the directories of the running process, and correct their owner.
+      If the data was deleted, replace the member
+    refuses: [restart]
+
+  config-file-changed:
+    about: The file of `--config-file` was modified after the member started. etcd reads it only when it starts.
+    kind: restart
+    applies: config_file_status
+    when: config_file_status.changed
+    evidence: "{{ config_file }} is newer than the running process"
+    consequence: the next crash or restart applies the changes, at a time that nobody chose
+    fix: review the changes, and restart one member at a time
+
+  absent-voter:
+    about: A voting member that is not in the inventory has never started, or is not connected. It still counts towards the quorum.
+    kind: placement
+    for_each: members | rejectattr('learner') | rejectattr('id', 'in', connected_members)
+    item: item.name or item.id
+    when: not item.name or item.name in voters | difference(nodes | map(attribute='node'))
+    critical: connected_voters <= quorum
+    evidence: >-
+      member {{ item.id }} ({{ item.peer_urls | join(', ') }}) {{ 'is not connected' if item.name else 'has never started' }}:
+      {{ connected_voters }} of {{ voters | length }} voters are connected, and {{ quorum }} are needed
+    consequence: >-
+      {{ 'the loss of one more member stops the cluster' if connected_voters <= quorum else 'the cluster tolerates fewer failures than its size suggests' }}
+    fix: start the member, or run `etcdctl member remove` with its ID
+
+  member-not-in-inventory:
+    about: A connected voting member is missing from the inventory.
+    kind: drift
+    for_each: members | selectattr('id', 'in', connected_members)
+    when: item.name in voters | difference(nodes | map(attribute='node'))
+    evidence: member {{ item.name }} ({{ item.peer_urls | join(', ') }}) is not in the inventory
+    consequence: its host and configuration are not audited, and its placement is unknown
+    fix: add its host to the inventory
+
+  learner-not-promoted:
+    about: A member is still a learner.
+    kind: placement
+    for_each: members | selectattr('learner')
+    item: item.name or item.id
+    evidence: >-
+      member {{ item.name or item.id }} ({{ item.peer_urls | join(', ') }}) is a learner{{ '' if item.name else ' that has never started' }}
+    consequence: it does not vote, and by default etcd refuses to add another learner to replace a failed member
+    fix: run `etcdctl member promote` or `etcdctl member remove` with its ID

@@ -15,6 +15,7 @@ from raftfleet.systems.program import existing_file, program_artifact
 from raftfleet.systems.protocol import JOINS, UNUSED_KEY, Problem, System
 from raftfleet.transport.protocol import Command
 
+from .audit import AUDIT_READERS
 from .digest import read_digest, read_revision, read_size
 from .discovery import Discovery
 from .load import EtcdFastWrites
@@ -66,6 +67,7 @@ class Etcd(System):
     learners_serve_clients = False
     secret_variables = ("etcd_password",)
     inapplicable = ("listing", "peers")
+    audit_readers = AUDIT_READERS
 
     def __init__(self) -> None:
         self._views: dict[Access, NodeView] = {}

@@ -105,6 +105,7 @@ class Member(msgspec.Struct, frozen=True, rename={"id": "ID", "peer_urls": "peer
     name: str = ""
     peer_urls: list[str] = []
     is_learner: bool = msgspec.field(default=False, name="isLearner")
+    client_urls: list[str] = msgspec.field(default=[], name="clientURLs")
 
 
 class _Members(msgspec.Struct, frozen=True):

@@ -1,0 +1,61 @@
+"""Computes the facts of an audit file from a node's process and responses, without a host."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from raftfleet.audit import load_rules
+from raftfleet.playbook.templating import Scope
+from raftfleet.playbook.templating.check_syntax import names_in
+from raftfleet.systems import system_named
+from raftfleet.systems.described.config_formats import options_in, parse_config
+from raftfleet.systems.described.responses import ResponseVariables
+from raftfleet.systems.queries import Response
+
+from .helpers import check_rule
+
+
+class GivenNode:
+    """One node. A given string for a fact with a query or command is the response to it."""
+
+    def __init__(self, system: str, **given: Any) -> None:
+        self.system, self.rules = system, load_rules(system_named(system, ()))
+        given = {"running": True, "deployed": False, "supervisor": "systemd", **given}
+        given = {"arguments": [], "environment": {}, "files": {}, "missing_files": [], **given}
+        given.setdefault("next_arguments", given["arguments"])
+        given.setdefault("next_environment", given["environment"])
+        self.given = {
+            "options": options_in(given["arguments"]),
+            "next_options": options_in(given["next_arguments"]),
+            "text": "\n".join(given["files"].values()),
+            "config": parse_config(self.rules.format, given["files"].values()),
+            **given,
+        }
+
+    def __getitem__(self, name: str) -> Any:
+        fact = self.rules.facts.get(name)
+        is_query = fact and fact.source in {"ask", "http", "command"}
+        if fact is None or (name in self.given and not is_query):
+            return self.given[name]
+        if fact.applies and not self._evaluate(fact.applies, {}):
+            return None
+        if not is_query:
+            assert not fact.source, f"give the fact {name}"
+            return self._evaluate(fact.value, {})
+        response = ResponseVariables(Response(self.given[name], 0, 0.0, 0.0), exact=False)
+        return self._evaluate(fact.value, response) if fact.value else response["answer"]
+
+    def _evaluate(self, template: str, response: Any) -> Any:
+        known = self.rules.facts.keys() | self.given.keys()
+        facts = {name: self[name] for name in names_in(template) & known}
+        return Scope((facts,)).over(response).evaluate(template, of_file=True)
+
+
+def finding_on(rule: str, *nodes: GivenNode, **shared: Any) -> Any:
+    """Evaluate one rule on nodes. Facts about the whole cluster come from the first node."""
+    rules = nodes[0].rules.only(lambda candidate: candidate.name == rule)
+    once = {name for name, fact in rules.facts.items() if fact.once}
+    wanted = rules.needed & (rules.facts.keys() | nodes[0].given.keys())
+    shared |= {name: nodes[0][name] for name in wanted & once}
+    facts = [{name: node[name] for name in wanted - once} for node in nodes]
+    return check_rule(nodes[0].system, rule, *facts, **shared)
