@@ -215,6 +215,9 @@ def _fact(facts: Section, name: str, names: Collection[str], system: System) -> 
         fact.need("value")
     if "as_node" in fact and source != "command":
         raise fact.error("as_node", "applies only to `command`")
+    # A template can use loops, which an expression cannot.
+    is_template = str(fact.given.get("value")).startswith("{%")
+    read_value = fact.template if is_template else fact.expression
     ways = system.description.ways if isinstance(system, Described) else {}
     port, request = _request(fact, source, names, system)
     return Fact(
@@ -227,7 +230,7 @@ def _fact(facts: Section, name: str, names: Collection[str], system: System) -> 
         port=port,
         query=read_query(fact, "ask", ways, names) if source == "ask" else None,
         as_node=fact.switch("as_node"),
-        value=fact.expression("value", (*names, *ANSWER) if source else names),
+        value=read_value("value", (*names, *ANSWER) if source else names),
         secret=fact.switch("secret"),
         needs=str(fact.text("needs")),
     )

@@ -1,0 +1,186 @@
+# The audit rules for NATS JetStream. docs/reference/audit-rules.md documents the keys.
+facts:
+  # No rule uses these two facts directly, so they are not stored.
+  varz: {http: {monitoring: /varz}, value: json}
+  stream_details:
+    about: The streams of all accounts of which the server has a replica, except those of drills.
+    http: {monitoring: "/jsz?accounts=1&streams=1&consumers=1&config=1&limit=1000000"}
+    value: >-
+      {% set result = [] %}
+      {%- for account in json.account_details | default([]) %}
+      {%- for stream in account.stream_detail | default([]) if stream.name is not match('raftfleet(-|$)') %}
+      {%- set _ = result.append(stream | combine({'name': ('' if account.name == '$G' else account.name ~ '/') ~ stream.name})) %}
+      {%- endfor %}{% endfor %}{{ result }}
+  streams:
+    about: Each stream, key-value bucket and object store of the server, with its replication and limits.
+    value: >-
+      {% set result = [] %}
+      {%- for stream in stream_details %}
+      {%- set _ = result.append({
+        'name': stream.name, 'replicas': stream.config.num_replicas, 'storage': stream.config.storage,
+        'tags': stream.config.placement.tags | default([]) | map('lower') | list,
+        'servers': [varz.server_name] + stream.cluster.replicas | default([]) | map(attribute='name') | reject('eq', varz.server_name) | list,
+        'full': stream.config.discard == 'new' and (0 < stream.config.max_bytes * 0.9 < stream.state.bytes
+          or 0 < stream.config.max_msgs * 0.9 < stream.state.messages)}) %}
+      {%- endfor %}{{ result }}
+  weak_consumers:
+    about: The durable consumers that have fewer replicas than their replicated stream needs, or whose state is only in memory.
+    value: >-
+      {% set result = [] %}
+      {%- for stream in stream_details if stream.config.num_replicas > 2 %}
+      {%- for consumer in stream.consumer_detail | default([]) if consumer.config.durable_name is defined %}
+      {%- set replicas = consumer.config.num_replicas | default(0) or stream.config.num_replicas %}
+      {%- set in_memory = consumer.config.mem_storage | default(false) and stream.config.storage == 'file' %}
+      {%- set _ = result.append({'name': stream.name ~ '/' ~ consumer.name, 'replicas': replicas, 'in_memory': in_memory})
+        if replicas < 3 or in_memory else none %}
+      {%- endfor %}{% endfor %}{{ result }}
+
+  server_name: varz.server_name
+  tags: varz.tags | default([]) | map('lower') | list
+  zone: tags | select('match', '(az|zone|rack):') | map('regex_replace', '^\w+:', '') | first | default(none)
+  storage_usage: >-
+    [{'name': 'max_file_store', 'used': varz.jetstream.stats.storage, 'limit': varz.jetstream.config.max_storage},
+     {'name': 'max_memory_store', 'used': varz.jetstream.stats.memory, 'limit': varz.jetstream.config.max_memory}]
+  routed_servers:
+    about: The number of servers to which this server has a route.
+    http: {monitoring: /routez}
+    value: json.routes | default([], true) | map(attribute='remote_id') | unique | list | length
+  seed_routes:
+    about: The number of routes in the server's configuration.
+    value: varz.cluster.urls | default([]) | length
+  shared_settings: >-
+    {'max_payload': varz.max_payload, 'max_connections': varz.max_connections, 'cluster.name': varz.cluster.name | default(none),
+     'jetstream.domain': varz.jetstream.config.domain | default(none),
+     'jetstream.sync_interval': 'always' if varz.jetstream.config.sync_always | default(false)
+       else varz.jetstream.config.sync_interval | default(0) // 1000000000 ~ 's'}
+
+  tls_blocks:
+    secret: true
+    value: >-
+      [config.tls | default({}), config.cluster.tls | default({}), config.gateway.tls | default({}),
+       config.leafnodes.tls | default({}), config.websocket.tls | default({}), config.mqtt.tls | default({}),
+       {'cert_file': next_options.tlscert | default(''), 'key_file': next_options.tlskey | default(''),
+        'ca_file': next_options.tlscacert | default('')}]
+  certificate_files: >-
+    (tls_blocks | map(attribute='cert_file', default='') | list + tls_blocks | map(attribute='ca_file', default='') | list)
+    | select | reject('match', '[$]') | unique | list
+  required_files: certificate_files + tls_blocks | map(attribute='key_file', default='') | select | reject('match', '[$]') | list
+  # The client port sends INFO before its TLS handshake. The monitoring port serves the same certificate.
+  tls_ports: "[varz.https_port] if varz.https_port | default(0) else []"
+
+  # The paths of a container are not those of its host.
+  config_file: next_options.c | default(next_options.config) | default(none) if supervisor not in ['container', 'pod'] else none
+  # The check runs without the server's environment, so it cannot resolve the variables that come from there.
+  config_error:
+    applies: config_file
+    command: "{{ next_arguments[0] | quote }} -t -c {{ config_file | quote }} 2>&1"
+    as_node: true
+    value: >-
+      '' if status == 0 else answer | trim | truncate(200) if status == 1 and 'variable reference' not in answer
+      else undef('`nats-server -t` cannot check this configuration')
+  changed_files:
+    about: The configuration files that were modified after the server last loaded them.
+    applies: config_file
+    command: find -L {{ files | map('quote') | join(' ') }} -prune -newermt {{ varz.config_load_time | quote }}
+    as_node: true
+    value: answer.splitlines() if status == 0 else undef('cannot read the modification times')
+
+rules:
+  stream-not-replicated:
+    about: A stream, key-value bucket (`KV_`) or object store (`OBJ_`) has fewer than three replicas. Two replicas both have to be up.
+    kind: data
+    for_each: streams
+    when: item.replicas < 3
+    critical: true
+    evidence: the stream {{ item.name }} has num_replicas={{ item.replicas }} and {{ item.storage }} storage
+    consequence: >-
+      while one of its servers is down, the stream accepts no messages
+      {%- if items | selectattr('storage', 'eq', 'memory') | selectattr('replicas', 'eq', 1) | list %}, and a restart empties a stream
+      whose only replica is in memory{% endif %}
+    fix: run `nats stream edit NAME --replicas 3`
+
+  consumer-not-replicated:
+    about: A durable consumer of a replicated stream has fewer than three replicas.
+    kind: data
+    for_each: weak_consumers
+    when: item.replicas < 3
+    critical: true
+    evidence: the consumer {{ item.name }} has num_replicas={{ item.replicas }}
+    consequence: while one of its servers is down, the consumer delivers no messages, although the stream is available
+    fix: set the consumer's `num_replicas` to 0, so that it inherits the replicas of its stream
+
+  stream-in-memory:
+    about: A replicated stream, or a durable consumer of a stream on disk, is stored only in memory.
+    kind: data
+    for_each: >-
+      streams | selectattr('storage', 'eq', 'memory') | selectattr('replicas', 'gt', 2) | list
+      + weak_consumers | selectattr('in_memory') | list
+    evidence: "{{ item.name }} is stored in memory"
+    consequence: if all of its servers stop at the same time, a stream loses its messages and a consumer loses its position
+    fix: create it again with file storage
+
+  stream-in-one-zone:
+    about: One zone holds at least half of a stream's replicas. Zones come from `raft_zone`, or from a server tag `az:`, `zone:` or `rack:`.
+    kind: placement
+    applies: declared_zone or zone
+    for_each: streams | selectattr('replicas', 'gt', 2)
+    when: >-
+      2 * (nodes | selectattr('declared_zone', 'eq', declared_zone) if declared_zone else nodes | selectattr('zone', 'eq', zone))
+      | selectattr('server_name', 'in', item.servers) | list | length >= item.replicas
+    evidence: at least half of the replicas of {{ item.name }} are in zone {{ declared_zone or zone }}
+    consequence: the stream accepts no messages while that zone is down
+    fix: tag each server with its zone, set `unique_tag` in the `jetstream` block, and move a replica with `nats stream cluster peer-remove`
+
+  placement-tags-unmatched:
+    about: Fewer servers have a stream's placement tags than the stream has replicas.
+    kind: placement
+    for_each: streams | selectattr('tags')
+    when: nodes | length == cluster_size and nodes | selectattr('tags', 'superset', item.tags) | list | length < item.replicas
+    evidence: the stream {{ item.name }} needs {{ item.replicas }} servers with the tags {{ item.tags | join(', ') }}
+    consequence: NATS cannot replace a lost replica of the stream
+    fix: add the tags to `server_tags`, or change the stream's placement
+
+  sync-interval-over-objective:
+    about: JetStream syncs its files less often than the objective for data loss allows.
+    kind: data
+    applies: objectives.data_loss is defined
+    when: not nats_sync_always and nats_sync_interval > objectives.data_loss
+    evidence: sync_interval is {{ nats_sync_interval | int }} s, and the objective for data loss is {{ objectives.data_loss }} s
+    consequence: if a majority of a stream's servers lose power together, the messages since their last sync are lost
+    fix: "set `sync_interval: always` in the `jetstream` block (NATS 2.10 or later), which lowers the throughput"
+
+  jetstream-storage-limit:
+    about: A server uses more than 90% of its JetStream storage limit.
+    kind: headroom
+    for_each: storage_usage
+    when: 0 < item.limit * 0.9 < item.used
+    evidence: "{{ item.used | human_readable }} of {{ item.name }} ({{ item.limit | human_readable }}) are used"
+    consequence: at the limit, the server's streams refuse messages
+    fix: raise the limit in the `jetstream` block, or shorten the retention of the streams
+
+  stream-nearly-full:
+    about: A stream that discards new messages has reached 90% of `max_bytes` or `max_msgs`.
+    kind: headroom
+    for_each: streams | selectattr('full')
+    evidence: the stream {{ item.name }} has reached 90% of its limit
+    consequence: at the limit, the stream refuses messages
+    fix: raise the limit, or find out why the stream's consumers are behind
+
+  routes-incomplete:
+    about: A server has no route to another running server, or its configuration lists fewer than two routes.
+    kind: placement
+    applies: cluster_size > 2
+    when: routed_servers < nodes | selectattr('running') | list | length - 1 or seed_routes < 2
+    evidence: the server has routes to {{ routed_servers }} of {{ cluster_size - 1 }} servers, and its configuration lists {{ seed_routes }}
+    consequence: >-
+      messages do not reach a server without a direct route, and a server that restarts while its only seed is down cannot join the cluster
+    fix: list all servers in `cluster.routes`, and check that their cluster ports are reachable
+
+  configuration-not-loaded:
+    about: A configuration file was modified after the server last loaded it.
+    kind: restart
+    applies: changed_files is not none
+    for_each: changed_files
+    evidence: "{{ item }} was modified after the server loaded it"
+    consequence: the next crash or restart changes the server's behaviour, at a time that nobody chose
+    fix: apply the change with `nats-server --signal reload`, or undo it
