@@ -16,6 +16,7 @@ from raftfleet.systems.described.recommendations import evaluate_rules, shipped_
 from raftfleet.systems.messaging import Listener
 from raftfleet.systems.protocol import AccessError, System, UnsentError
 
+from .audit import read_node_config, read_topics
 from .connection import CLIENT, CONTROLLER, Connection
 from .discovery import Discovery
 from .logs import Logs, redact
@@ -82,6 +83,7 @@ class Kafka(System):
         self.logs = Logs()
         self.timing = self._roles
         self.discovery = Discovery()
+        self.audit_readers = {"topics": self._topics, "node_config": self._node_config}
         self.messaging = {
             "kafka": Listener(
                 port=lambda node: read_variables(node).client_port,
@@ -129,6 +131,7 @@ class Kafka(System):
             # A combined node starts its controller first, and stops it last.
             why = f"its broker accepts no connections on port {variables.client_port} ({error})"
             return {GROUP: replace(quorum, not_ready=why)}
+        view.responds = True
         return {GROUP: quorum, **held}
 
     def check_allowed(self, at: Access, *, writes: bool, timeout: float) -> None:
@@ -208,6 +211,25 @@ class Kafka(System):
         """Mask the passwords in a Kafka configuration file or log."""
         return super().redact(redact(text))
 
+    def _topics(self, at: Access, timeout: float) -> object:
+        """Describe all topics. A controller cannot list them, so any broker is queried instead."""
+        with self._lock:
+            views = dict(self._views)
+        zones = {a.node.identity.id: str(a.node.variables.get("raft_zone") or "") for a in views}
+        brokers = [access for access, view in views.items() if view.variables.is_broker]
+        failure = AccessError("no broker responds")
+        for access in sorted(brokers, key=lambda other: (other != at, not views[other].responds)):
+            try:
+                return read_topics(views[access].client.until(time.monotonic() + timeout), zones)
+            except UnsentError as error:
+                failure = error
+        raise failure
+
+    def _node_config(self, at: Access, timeout: float) -> object:
+        view = self._view(at)
+        listener = view.client if view.variables.is_broker else view.controller
+        return read_node_config(listener.until(time.monotonic() + timeout), at.node.identity.id)
+
     def _view(self, at: Access) -> _NodeView:
         with self._lock:
             if at not in self._views:
@@ -223,6 +245,7 @@ class _NodeView:
         self.client = Connection(at, CLIENT, self.variables)
         self.controller = Connection(at, CONTROLLER, self.variables)
         self.partitions = PartitionView(at.node.identity.id)
+        self.responds = False
 
 
 class _Roles:

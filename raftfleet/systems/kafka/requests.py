@@ -22,10 +22,12 @@ if TYPE_CHECKING:
 __all__ = [
     "BROKER",
     "TOPIC",
+    "ConfigEntry",
     "Metadata",
     "Partition",
     "Quorum",
     "call",
+    "config_entries",
     "describe_configs",
     "describe_quorum",
     "log_end_offsets",
@@ -47,6 +49,8 @@ _FLEXIBLE: Final = (_FETCH, _DESCRIBE_QUORUM)
 
 _NOT_LEADER_OR_FOLLOWER: Final = 6
 _CLUSTER_AUTHORIZATION_FAILED: Final = 31
+_DENIED: Final = (29, _CLUSTER_AUTHORIZATION_FAILED)
+_OF_TOPIC, _STATIC = 1, 4  # the sources of a setting
 _ERROR_NAMES: Final = {
     -1: "UNKNOWN_SERVER_ERROR",
     3: "UNKNOWN_TOPIC_OR_PARTITION",
@@ -85,10 +89,30 @@ class Partition(NamedTuple):
 
 
 class Metadata(NamedTuple):
-    """A broker's response to a Metadata request for all topics."""
+    """A broker's response to a Metadata request for all topics.
+
+    ``racks`` maps the ID of each running broker to its `broker.rack`, or to "".
+    """
 
     cluster_id: str
     partitions: tuple[Partition, ...]
+    racks: Mapping[str, str]
+
+
+class ConfigEntry(NamedTuple):
+    """A setting of a topic or broker.
+
+    Attributes:
+        value: The effective value.
+        of_topic: Whether a topic overrides the brokers' default.
+        sensitive: Whether Kafka withholds the value.
+        static: The value with which the broker was started, if all settings were requested.
+    """
+
+    value: str
+    of_topic: bool
+    sensitive: bool
+    static: str | None
 
 
 class Quorum(NamedTuple):
@@ -131,7 +155,10 @@ def metadata(exchange: Exchange) -> Metadata:
 def _parse_metadata(response: bytes) -> Metadata:
     reader = _body(response, _METADATA)
     reader.int32()
-    reader.array(lambda: (reader.int32(), reader.string(), reader.int32(), reader.string()))
+    brokers = reader.array(
+        lambda: (reader.int32(), reader.string(), reader.int32(), reader.string())
+    )
+    racks = {str(node): rack for node, _, _, rack in brokers}
     cluster_id = reader.string()
     reader.int32()  # in KRaft mode, this "controller" is a random broker
 
@@ -145,7 +172,7 @@ def _parse_metadata(response: bytes) -> Metadata:
         return reader.array(lambda: partition(name))
 
     partitions = [each for listed in reader.array(topic) for each in listed]
-    return Metadata(cluster_id, tuple(sorted(partitions, key=lambda each: each[:2])))
+    return Metadata(cluster_id, tuple(sorted(partitions, key=lambda each: each[:2])), racks)
 
 
 def log_end_offsets(exchange: Exchange, partitions: Collection[Partition]) -> dict[str, int]:
@@ -175,18 +202,34 @@ def describe_configs(
 
     The result has no values for a resource that does not exist, or that the user cannot describe.
     """
-    resources = array(pack("b", kind) + string(name) + array(map(string, keys)) for name in names)
-    reader = call(exchange, _DESCRIBE_CONFIGS, resources + pack("b", 0))
+    return {
+        name: {key: entry.value for key, entry in (entries or {}).items()}
+        for name, entries in config_entries(exchange, kind, names, keys).items()
+    }
+
+
+def config_entries(
+    exchange: Exchange, kind: int, names: Iterable[str], keys: Collection[str] | None = None
+) -> dict[str, dict[str, ConfigEntry] | None]:
+    """Return the settings ``keys``, or all settings, of each of the named topics or brokers.
+
+    A resource is None if the user is not permitted to describe it, and empty if it does not exist.
+    """
+    wanted = pack("i", -1) if keys is None else array(map(string, keys))
+    resources = array(pack("b", kind) + string(name) + wanted for name in names)
+    reader = call(exchange, _DESCRIBE_CONFIGS, resources + pack("?", keys is None))
     reader.int32()
 
-    def setting() -> tuple[str, str]:
-        key, value, _ = reader.string(), reader.string(), reader.unpack("?b?")
-        reader.array(lambda: (reader.string(), reader.string(), reader.unpack("b")))
-        return key, value
+    def setting() -> tuple[str, ConfigEntry]:
+        key, value, (_, source, sensitive) = reader.string(), reader.string(), reader.unpack("?b?")
+        synonyms = reader.array(lambda: (reader.string(), reader.string(), *reader.unpack("b")))
+        static = (text for name, text, origin in synonyms if (name, origin) == (key, _STATIC))
+        return key, ConfigEntry(value, source == _OF_TOPIC, sensitive, next(static, None))
 
-    def resource() -> tuple[str, dict[str, str]]:
-        _ = reader.unpack("h"), reader.string(), reader.unpack("b")
-        return reader.string(), dict(reader.array(setting))
+    def resource() -> tuple[str, dict[str, ConfigEntry] | None]:
+        (error,), _, _ = reader.unpack("h"), reader.string(), reader.unpack("b")
+        name, entries = reader.string(), dict(reader.array(setting))
+        return name, None if error in _DENIED else entries
 
     return dict(reader.array(resource))
 

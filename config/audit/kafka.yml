@@ -1,0 +1,181 @@
+# The audit rules for Kafka. docs/reference/audit-rules.md documents the keys.
+facts:
+  # No rule uses these two facts directly, so an audit stores only the affected topics.
+  all_topics: {once: true, adapter: topics}
+  node_config: {adapter: node_config, needs: &cluster_acl "DescribeConfigs on the cluster for `kafka_user`"}
+
+  # An empty list is unknown if ACLs can hide a topic that belongs in it.
+  unreplicated_topics:
+    about: The topics that have a partition with one replica.
+    once: true
+    value: >-
+      all_topics.topics | selectattr('replicas', 'eq', 1) | list
+      or ([] if all_topics.complete else undef('ACLs can hide topics or their settings'))
+    needs: &topic_acl DescribeConfigs and Describe on all topics for `kafka_user`
+  topics_without_spare:
+    about: The replicated topics that have no more replicas than `min.insync.replicas`.
+    once: true
+    value: >-
+      all_topics.topics | selectattr('replicas', 'gt', 1) | selectattr('spare', 'lt', 1) | list
+      or ([] if all_topics.complete else undef('ACLs can hide topics or their settings'))
+    needs: *topic_acl
+  topics_in_one_zone:
+    about: The topics that survive the loss of any broker, but not that of any zone.
+    once: true
+    value: >-
+      all_topics.topics | selectattr('spare', 'gt', 0) | selectattr('vital_zones') | list
+      or ([] if all_topics.complete else undef('ACLs can hide topics or their settings'))
+    needs: *topic_acl
+  under_replicated_topics:
+    about: The topics with a replica that is not in sync.
+    once: true
+    value: >-
+      all_topics.topics | selectattr('under_replicated') | list
+      or ([] if all_topics.complete else undef('ACLs can hide topics or their settings'))
+    needs: *topic_acl
+  unclean_topics:
+    about: The names of the replicated topics that allow unclean leader elections.
+    once: true
+    value: >-
+      all_topics.topics | selectattr('replicas', 'gt', 1) | selectattr('unclean') | map(attribute='name') | list
+      or ([] if all_topics.complete else undef('ACLs can hide topics or their settings'))
+    needs: *topic_acl
+  topics_with_one_acknowledgement:
+    about: The names of the topics with three or more replicas that set `min.insync.replicas` to 1 themselves.
+    once: true
+    value: >-
+      all_topics.topics | selectattr('replicas', 'gt', 2) | selectattr('overrides_min_in_sync')
+      | selectattr('min_in_sync', 'eq', 1) | map(attribute='name') | list
+      or ([] if all_topics.complete else undef('ACLs can hide topics or their settings'))
+    needs: *topic_acl
+
+  broker:
+    about: Whether the node has the broker role.
+    value: "'broker' in node_config.effective['process.roles']"
+  zone: node_config.effective.get('broker.rack') or none
+  shared_settings: >-
+    dict(node_config.effective | dictsort | selectattr(0, 'in', [
+      'auto.create.topics.enable', 'auto.leader.rebalance.enable', 'authorizer.class.name', 'controlled.shutdown.enable',
+      'default.replication.factor', 'log.cleanup.policy', 'log.retention.bytes', 'log.retention.hours', 'log.retention.minutes',
+      'log.retention.ms', 'message.max.bytes', 'min.insync.replicas', 'num.partitions', 'offsets.retention.minutes',
+      'offsets.topic.replication.factor', 'replica.lag.time.max.ms', 'transaction.state.log.min.isr',
+      'transaction.state.log.replication.factor', 'unclean.leader.election.enable'])) if broker else none
+
+  properties:
+    about: The settings of the next start, from the properties file and from `--override`.
+    secret: true
+    value: >-
+      dict(text | regex_replace('(?m)^[ \t]*[#!].*', '') | regex_replace('\x5c\r?\n[ \t]*', '') | regex_replace('\x5c(?=[:=])', '')
+        | regex_findall('(?m)^[ \t]*([^\s=:]+)[ \t]*[=: \t][ \t]*(.*?)[ \t\r]*$')
+      + next_arguments | join(' ') | regex_findall('--override[ =]([^\s=]+)=(\S*)'))
+  # Kafka copies the node's ID between these two settings, and replaces the variables of config providers.
+  incomparable_settings: "['node.id', 'broker.id'] + properties | dictsort | selectattr(1, 'search', '[$][{]') | map('first') | list"
+  running_settings: dict(node_config.static | dictsort | rejectattr(0, 'in', incomparable_settings))
+  next_settings: >-
+    dict(properties | dictsort | selectattr(0, 'in', node_config.effective) | rejectattr(0, 'in', incomparable_settings))
+  settings_source: files | list | first | default('the properties file')
+
+  tls_listeners: >-
+    ['SSL', 'SASL_SSL'] + properties.get('listener.security.protocol.map', '') | upper | regex_findall('([\w-]+)\s*:\s*(?:SASL_)?SSL')
+  tls_ports: >-
+    properties.get('listeners', '') | upper | regex_findall('([\w-]+)://[^,\s]*:(\d+)')
+    | selectattr(0, 'in', tls_listeners) | map('last') | map('int') | list
+  keystores:
+    about: The settings that name the keystores and truststores of the TLS listeners.
+    value: >-
+      properties | select('match', '(listener[.]name[.][^.]+[.])?ssl[.](key|trust)store[.]location$')
+      | reject('in', incomparable_settings) | list if tls_ports else []
+  required_files: keystores | map('extract', properties) | list
+  certificate_files: >-
+    keystores | select('in', properties | dictsort | selectattr(1, 'eq', 'PEM') | map('first')
+      | map('regex_replace', 'type$', 'location') | list) | map('extract', properties) | list
+
+rules:
+  topic-not-replicated:
+    about: A topic has a partition with only one replica. Internal topics such as `__consumer_offsets` are included.
+    kind: data
+    for_each: unreplicated_topics
+    critical: true
+    evidence: the topic {{ item.name }} has one replica
+    consequence: while one broker is down, its partitions cannot be read or written, and the loss of its disk loses their messages
+    fix: raise the replication factor to 3 with `kafka-reassign-partitions.sh`
+
+  topic-needs-all-replicas:
+    about: A topic has no more replicas than `min.insync.replicas`. Internal topics are included.
+    kind: data
+    for_each: topics_without_spare
+    critical: true
+    evidence: the topic {{ item.name }} has {{ item.replicas }} replicas and min.insync.replicas={{ item.min_in_sync }}
+    consequence: while one broker is down, even for a restart, its partitions refuse writes with acks=all (NOT_ENOUGH_REPLICAS)
+    fix: use three replicas (`kafka-reassign-partitions.sh`) with min.insync.replicas=2 (`kafka-configs.sh`)
+
+  topic-in-one-zone:
+    about: The loss of one zone would leave a partition with fewer replicas than `min.insync.replicas`. Zones come from `raft_zone` or `broker.rack`.
+    kind: placement
+    for_each: topics_in_one_zone
+    critical: true
+    evidence: >-
+      losing zone {{ item.vital_zones | join(' or ') }} would leave a partition of {{ item.name }}
+      {{ 'without a replica' if item.min_in_sync in [none, 1] else 'with fewer than ' ~ item.min_in_sync ~ ' replicas' }}
+    consequence: those partitions refuse writes with acks=all until the zone returns
+    fix: >-
+      run brokers in three zones, set `broker.rack`, and spread the existing replicas with `kafka-reassign-partitions.sh`,
+      because Kafka considers racks only when it creates a partition
+
+  under-replicated-partitions:
+    about: A partition has replicas that are not in sync. That is critical if it cannot lose another one.
+    kind: data
+    for_each: under_replicated_topics
+    critical: items | map(attribute='spare_in_sync') | min < 1
+    evidence: >-
+      {{ item.name }} is under-replicated in {{ item.under_replicated }} of its partitions
+      {{- ', with fewer in-sync replicas than min.insync.replicas' if item.spare_in_sync < 0 else '' }}
+    consequence: a partition refuses writes with acks=all when fewer than min.insync.replicas of its replicas are in sync
+    fix: list them with `kafka-topics.sh --describe --under-replicated-partitions`, and start or repair the brokers that are behind
+
+  unclean-leader-election:
+    about: A topic allows a replica that is not in sync to become leader.
+    kind: data
+    for_each: unclean_topics
+    evidence: the topic {{ item }} has unclean.leader.election.enable=true
+    consequence: if the last in-sync replica fails, a replica that is behind takes over, and acknowledged messages are lost
+    fix: set `unclean.leader.election.enable=false` for the topic and in the brokers' defaults
+
+  topic-acknowledged-by-one-replica:
+    about: A topic with three or more replicas overrides `min.insync.replicas` with 1.
+    kind: data
+    for_each: topics_with_one_acknowledgement
+    evidence: the topic {{ item }} has min.insync.replicas=1
+    consequence: a leader whose followers are out of sync acknowledges messages alone, and they are lost if its host then loses power
+    fix: set `min.insync.replicas=2` for the topic with `kafka-configs.sh`
+
+  fragile-topic-defaults:
+    about: New topics, including the internal ones that Kafka creates on first use, would not survive the loss of one broker.
+    kind: data
+    applies: broker
+    for_each: >-
+      [['default.replication.factor', 'min.insync.replicas'], ['offsets.topic.replication.factor', 'min.insync.replicas'],
+       ['transaction.state.log.replication.factor', 'transaction.state.log.min.isr']]
+    item: item[0]
+    when: shared_settings[item[0]] | int <= shared_settings[item[1]] | int
+    evidence: "{{ item[0] }} is {{ shared_settings[item[0]] }}, and {{ item[1] }} is {{ shared_settings[item[1]] }}"
+    consequence: a topic that is created with these defaults refuses writes while one broker is down
+    fix: set the replication factors to 3, and the minimum of in-sync replicas to 2
+
+  broker-without-rack:
+    about: Only some of the brokers have a `broker.rack`.
+    kind: placement
+    applies: broker
+    when: not zone and nodes | selectattr('broker') | selectattr('zone') | list
+    evidence: broker.rack is not set, but other brokers have one
+    consequence: Kafka cannot spread the replicas of new partitions over the racks reliably
+    fix: set `broker.rack` on every broker
+
+  controlled-shutdown-disabled:
+    about: A broker does not hand over the leadership of its partitions before it stops.
+    kind: setting
+    applies: broker
+    when: shared_settings['controlled.shutdown.enable'] == 'false'
+    evidence: controlled.shutdown.enable is false
+    consequence: each planned restart makes the broker's partitions unavailable for as long as a crash does
+    fix: remove the setting, and restart the broker
