@@ -31,6 +31,9 @@ facts:
     value: none
 
   needed_files: {paths: required_files}
+  data_paths: {paths: data_directories}
+  # Other missing files can be optional defaults of the product.
+  missing_configuration: missing_files | select('in', (next_arguments + next_environment.values() | list) | join(' ')) | list
   certificates: {certificates: certificate_files + tls_ports}
 
 rules:
@@ -77,9 +80,12 @@ rules:
     applies: not deployed
     when: not starts_at_boot
     critical: not keeps_quorum
-    evidence: "{{ service }} does not start at boot (it is {{ boot_state }})"
+    evidence: "{{ boot_unit or service }} does not start at boot (it {{ 'is' if boot_unit else 'has' }} {{ boot_state }})"
     consequence: after a reboot, the node stays down until someone starts it
-    fix: run `systemctl enable {{ service }}`
+    fix: >-
+      {% if not boot_unit %}give the container the restart policy `always`
+      {% elif boot_state == 'disabled' %}run `systemctl enable {{ boot_unit }}`
+      {% else %}install {{ boot_unit }} unmasked and with `WantedBy=multi-user.target`, and run `systemctl enable {{ boot_unit }}`{% endif %}
 
   not-restarted-after-crash:
     about: The supervisor does not restart a node that has crashed.
@@ -88,7 +94,108 @@ rules:
     when: not restarts
     evidence: "{{ service }} has {{ restart_policy }}"
     consequence: after a crash, the node stays down until someone starts it
-    fix: set `Restart=on-failure` in a drop-in of {{ service }}
+    fix: >-
+      {% if restart_policy is match('Restart=') %}set `Restart=on-failure` in a drop-in of {{ service }}
+      {% elif restart_policy is match('RestartPrevent') %}remove that value from `RestartPreventExitStatus=`
+      {% else %}change the restart policy of {{ service }} to always restart{% endif %}
+
+  data-lost-at-reboot:
+    about: A data directory is in memory or under /tmp. That is critical if rebooting each host in turn would end the quorum.
+    kind: return
+    applies: not deployed
+    for_each: disks
+    item: item.path
+    when: item.type in ['tmpfs', 'ramfs', 'devtmpfs'] or item.place == 'tmp'
+    critical: not keeps_quorum
+    evidence: "{{ item.path }} is {{ 'under /tmp, which the system cleans' if item.place == 'tmp' else 'in memory (' ~ item.type ~ ')' }}"
+    consequence: after a reboot, the node has lost its data
+    fix: move the data directory to a persistent disk
+
+  data-not-mounted-at-boot:
+    about: A data directory is on a file system that the next boot does not mount. That is critical if rebooting each host in turn would end the quorum.
+    kind: return
+    applies: not deployed
+    for_each: disks | rejectattr('type', 'in', ['tmpfs', 'ramfs', 'devtmpfs']) | rejectattr('place', 'eq', 'container') | unique(attribute='mount')
+    item: item.mount
+    when: item.mounted_at_boot == 'no' or item.mounted_at_boot == 'unknown' and undef('the host does not run systemd')
+    critical: not keeps_quorum
+    evidence: "{{ item.mount }} has no entry in /etc/fstab without `noauto`, and no enabled mount unit"
+    consequence: after a reboot, the node fails to start or starts without its data
+    fix: add the file system to /etc/fstab, and set `RequiresMountsFor=` in the node's unit
+
+  data-mount-not-awaited:
+    about: A data directory is mounted with `nofail`, and the node's unit does not wait for the mount.
+    kind: return
+    applies: not deployed and supervisor == 'systemd'
+    for_each: disks | unique(attribute='mount')
+    item: item.mount
+    when: item.mounted_at_boot == 'unordered'
+    evidence: "{{ service }} is not ordered after the mount of {{ item.mount }}"
+    consequence: if the disk is slow or missing at boot, the node starts without its data
+    fix: set `RequiresMountsFor={{ items[0].mount }}` in a drop-in of {{ service }}
+
+  data-in-container:
+    about: A data directory is in the container's writable layer, not in a volume.
+    kind: return
+    applies: disks | selectattr('place', 'eq', 'container') | list or supervisor == 'container'
+    for_each: disks | selectattr('place', 'eq', 'container')
+    item: item.path
+    evidence: "{{ item.path }} is not in a volume"
+    consequence: the node loses its data when its container is created again, for example by an upgrade
+    fix: move the data directory to a volume
+
+  unit-cannot-start:
+    about: The node's unit is masked or deleted, or it names a binary, an environment file or a working directory that does not exist.
+    kind: restart
+    applies: not deployed and supervisor == 'systemd'
+    for_each: start_errors
+    critical: not keeps_quorum
+    evidence: "{{ item }}"
+    consequence: the node cannot start again after a crash, a restart or a reboot
+    fix: restore the file or correct the unit, and run `systemctl daemon-reload`
+    refuses: [restart]
+
+  unit-changed:
+    about: The files of the node's unit have changed since systemd loaded them.
+    kind: restart
+    applies: not deployed and supervisor == 'systemd'
+    when: needs_reload
+    evidence: "systemd has not loaded the current files of {{ service }}"
+    consequence: the change takes effect at the next reload or reboot, and the audit has checked the earlier version
+    fix: run `systemctl daemon-reload`, and repeat the audit
+
+  binary-replaced:
+    about: The node's binary was replaced or deleted after the node started.
+    kind: restart
+    applies: not deployed and running
+    when: replaced_binary
+    evidence: "{{ replaced_binary }} is no longer the file that the node runs"
+    consequence: the next crash or restart runs another binary, at a time that nobody chose
+    fix: restart one node at a time
+
+  missing-configuration:
+    about: A configuration file that the node's command line or environment names does not exist.
+    kind: restart
+    applies: not deployed
+    for_each: missing_configuration
+    critical: not keeps_quorum
+    evidence: "{{ item }} does not exist"
+    consequence: the node cannot start again after a crash, a restart or a reboot
+    fix: restore the file, or correct the command line or the environment
+    refuses: [restart]
+
+  data-not-writable:
+    about: The node's user cannot write to a data directory.
+    kind: restart
+    applies: not deployed
+    for_each: data_paths
+    item: item.path
+    when: item.exists and not item.writable
+    critical: not keeps_quorum
+    evidence: "{{ item.path }} is not writable for {{ user }}"
+    consequence: the node cannot start again after a crash, a restart or a reboot
+    fix: correct the owner and the mode of the directory, or mount its file system read-write
+    refuses: [restart]
 
   missing-file:
     about: A file that the next start needs is missing, or the node's user cannot read it.
@@ -155,6 +262,35 @@ rules:
       {% for group in nodes | groupby('version') %}{{ group[0] }} on {{ group[1] | map(attribute='node') | join(', ') }}{{ '' if loop.last else '; ' }}{% endfor %}
     consequence: a failover changes the version that serves clients, and products support mixed versions only during an upgrade
     fix: complete the upgrade
+
+  clocks-differ:
+    about: The clocks of two hosts differ by more than one second.
+    kind: drift
+    when: nodes and nodes | map(attribute='clock_offset.min') | max - nodes | map(attribute='clock_offset.max') | min > 1
+    evidence: >-
+      {% set ahead = nodes | max(attribute='clock_offset.min') %}{% set behind = nodes | min(attribute='clock_offset.max') %}
+      the clock of {{ ahead.node }} is at least {{ (ahead.clock_offset['min'] - behind.clock_offset['max']) | round(1) }} s ahead of {{ behind.node }}
+    consequence: after a failover, leases and keys expire at the wrong time, and timestamps can go backwards
+    fix: synchronize the clocks with NTP
+
+  open-files:
+    about: The node uses more than 80% of its limit of open files.
+    kind: headroom
+    applies: running
+    when: open_files.limit and open_files.used > 0.8 * open_files.limit
+    evidence: "{{ open_files.used }} of {{ open_files.limit }} file descriptors are in use"
+    consequence: the node cannot accept the clients of a failed node, or open new data files
+    fix: raise the limit, for example with `LimitNOFILE=`
+
+  disk-inodes:
+    about: Less than 10% of the inodes of a data directory's file system are free.
+    kind: headroom
+    for_each: disks | unique(attribute='mount')
+    item: item.mount
+    when: item.free_inodes < item.inodes / 10
+    evidence: "{{ item.mount }} has {{ item.free_inodes }} of {{ item.inodes }} inodes free"
+    consequence: without a free inode, the node cannot create log segments or snapshots
+    fix: delete small files, or enlarge the file system
 
   disk-space:
     about: Less than 10% of the file system of a data directory is free.

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import re
 from base64 import b64decode
 from typing import TYPE_CHECKING, Any, Final
 
+from raftfleet.clock import SystemClock
 from raftfleet.cluster.hosts.host_shell import number, plain
 from raftfleet.cluster.supervisors import ExternalContainer, ExternalPod, unit_of
 from raftfleet.systems.queries import Response
@@ -12,7 +14,7 @@ from raftfleet.systems.queries import Response
 from .unknown import ROOT, UnknownFactError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Sequence
 
     from raftfleet.cluster.hosts.host_shell import HostShell, Reply
 
@@ -25,17 +27,29 @@ __all__ = [
     "supervisor_kind",
 ]
 
-_RETURN_FACTS: Final = (
+_BOOT_FACTS: Final = ("starts_at_boot", "boot_state", "boot_unit")
+_RESTART_FACTS: Final = (
     "service",
-    "starts_at_boot",
-    "boot_state",
     "restarts",
     "restart_policy",
     "restart_delay",
+    "start_errors",
+    "needs_reload",
 )
-HOST_FACTS: Final = ("host_id", "running", "user", "disks", *_RETURN_FACTS)
+_PROCESS_FACTS: Final = ("replaced_binary", "open_files")
+HOST_FACTS: Final = (
+    "host_id",
+    "running",
+    "user",
+    "disks",
+    "clock_offset",
+    *_BOOT_FACTS,
+    *_RESTART_FACTS,
+    *_PROCESS_FACTS,
+)
 """The facts that `read_host` returns."""
-_RESTARTS_AFTER_SIGKILL: Final = ("always", "on-failure", "on-abnormal", "on-abort")
+_RESTARTS_AFTER_FAILURE: Final = ("always", "on-failure", "unless-stopped", "Always", "OnFailure")
+_RESTARTS_AFTER_SIGNAL: Final = ("on-abnormal", "on-abort")
 _TIMED_OUT: Final = 124
 _FLAGS: Final = {
     "exists": "e",
@@ -67,21 +81,61 @@ def read_host(shell: HostShell, directories: Sequence[str], timeout: float) -> d
         "running": "running" in reply,
         "user": plain(reply.last("user")),
         "disks": _disks(reply, directories),
-        **_return_facts(reply),
+        "clock_offset": _clock_offset(reply),
+        **_boot_facts(reply),
+        **_restart_facts(reply, in_container=_is_in_container(shell)),
+        **_process_facts(reply),
     }
 
 
-def _return_facts(reply: Reply) -> dict[str, Any]:
-    if "unit" not in reply:
-        unknown = UnknownFactError("the node's supervisor does not report how it restarts the node")
-        return dict.fromkeys(_RETURN_FACTS, unknown)
+def _clock_offset(reply: Reply) -> dict[str, float]:
+    """Return the bounds of the seconds by which the host's clock is ahead of the controller's."""
+    clock = SystemClock()
+    host_time = number(reply.last("time")) - (clock.wall() - clock.monotonic())
+    return {"min": round(host_time - reply.received, 3), "max": round(host_time - reply.sent, 3)}
+
+
+def _boot_facts(reply: Reply) -> dict[str, Any]:
+    if "starts_at_boot" not in reply:
+        return dict.fromkeys(_BOOT_FACTS, UnknownFactError("what starts the node is unknown"))
     return {
-        "service": plain(reply.last("unit")),
-        "starts_at_boot": "starts_at_boot" in reply,
-        "boot_state": plain(reply.last("unit_state")),
-        "restarts": reply.last("restart") in _RESTARTS_AFTER_SIGKILL,
-        "restart_policy": f"Restart={plain(reply.last('restart'))}",
+        "starts_at_boot": reply.last("starts_at_boot") == "yes",
+        "boot_state": plain(reply.last("boot_state")),
+        "boot_unit": plain(reply.last("boot_unit")),
+    }
+
+
+def _restart_facts(reply: Reply, *, in_container: bool) -> dict[str, Any]:
+    if "service" not in reply:
+        unknown = UnknownFactError("the node's supervisor does not report how it restarts the node")
+        return dict.fromkeys(_RESTART_FACTS, unknown)
+    policy = plain(reply.last("restart"))
+    # The client of a container engine turns the signal into the exit status 137.
+    sufficient = _RESTARTS_AFTER_FAILURE + (() if in_container else _RESTARTS_AFTER_SIGNAL)
+    restarts = re.split("[= ]", policy)[-1] in sufficient
+    killed = {"137"} if in_container else {"KILL", "SIGKILL"}
+    if restarts and (prevented := killed & {*reply.last("restart_prevented").split()}):
+        restarts, policy = False, f"RestartPreventExitStatus={min(prevented)}"
+    return {
+        "service": plain(reply.last("service")),
+        "restarts": restarts,
+        "restart_policy": policy,
         "restart_delay": number(reply.last("restart_delay")),
+        "start_errors": [plain(error) for error in reply.all("start_error")],
+        "needs_reload": reply.last("needs_reload") == "yes",
+    }
+
+
+def _process_facts(reply: Reply) -> dict[str, Any]:
+    if "open_files" not in reply:
+        hidden = UnknownFactError("the login user cannot inspect the node's process", ROOT)
+        down = UnknownFactError("the node is not running")
+        return dict.fromkeys(_PROCESS_FACTS, hidden if "running" in reply else down)
+    binary, deleted, _ = plain(reply.last("binary")).partition(" (deleted)")
+    used, _, limit = reply.last("open_files").partition(" ")
+    return {
+        "replaced_binary": binary if deleted else "",
+        "open_files": {"used": int(used), "limit": int(number(limit))},
     }
 
 
@@ -89,24 +143,27 @@ def _disks(reply: Reply, directories: Sequence[str]) -> list[dict[str, Any]] | U
     disks = []
     for path, line in zip(directories, reply.all("disk"), strict=True):
         try:
-            size, free, kind, device, mount = plain(line).split(maxsplit=4)
-            sizes = {"size": int(size), "free": int(free)}
+            place, at_boot, *counts, kind, device, mount = plain(line).split(maxsplit=8)
+            size, free, inodes, free_inodes = (int(number(count)) for count in counts)
         except ValueError:
             return UnknownFactError(f"`df` cannot read the file system of {path}", ROOT)
-        disks.append({"path": path, "mount": mount, "type": kind, "device": device, **sizes})
+        if place == "unknown":
+            return UnknownFactError(f"the host path of the pod's directory {path} is unknown")
+        disk = {"path": path, "mount": mount, "type": kind, "device": device, "place": place}
+        usage = {"size": size, "free": free, "inodes": inodes, "free_inodes": free_inodes}
+        disks.append({**disk, **usage, "mounted_at_boot": at_boot})
     return disks or UnknownFactError("the data directory is unknown")
 
 
-def _require_host_paths(shell: HostShell) -> None:
-    if isinstance(shell.supervisor, ExternalContainer | ExternalPod):
-        raise UnknownFactError("the node's files and programs are inside a container")
+def _is_in_container(shell: HostShell) -> bool:
+    variables = shell.supervisor.variables if shell.supervisor else {}
+    return "container" in variables or "manifest" in variables
 
 
 def read_paths(shell: HostShell, paths: Sequence[str], timeout: float) -> list[dict[str, Any]]:
     """Describe files and directories as the node's user sees them."""
     if not paths:
         return []
-    _require_host_paths(shell)
     reply, described = shell.ask("audit_paths.sh", *paths, timeout=timeout), []
     for path, line in zip(paths, reply.all("path"), strict=True):
         flags, size = line.split()
@@ -119,8 +176,8 @@ def read_paths(shell: HostShell, paths: Sequence[str], timeout: float) -> list[d
 
 def run_command(shell: HostShell, command: str, *, as_node: bool, timeout: float) -> Response:
     """Run a rule's shell command on a node's host. The response's status is the exit status."""
-    if as_node:
-        _require_host_paths(shell)
+    if as_node and _is_in_container(shell):
+        raise UnknownFactError("the node's programs are inside a container")
     by_node, seconds = "yes" if as_node else "", max(1, int(timeout) - 1)
     reply = shell.ask(
         "audit_command.sh", command, timeout=timeout, by_node=by_node, seconds=seconds
@@ -143,15 +200,17 @@ def read_certificates(
     requests = dict(_certificate_request(shell, source) for source in sources)
     reply = shell.ask("audit_certificates.sh", *requests.values(), timeout=timeout)
     results = [line for line in reply.text.splitlines() if line.startswith(("pem", "failed"))]
-    described: list[dict[str, Any]] = []
+    pems: dict[str, bytes] = {}
     for source, line in zip(requests, results, strict=True):
         key, _, value = line.partition(" ")
         if line == "failed denied":
             raise UnknownFactError(f"the login user cannot read {source}", ROOT)
         if key == "failed":
             raise UnknownFactError(f"cannot read the certificate of {source}: {value}")
-        described += _certificates(source, b64decode(value))
-    return described
+        pems[source] = b64decode(value)
+    from .certificates import describe_certificates  # noqa: PLC0415 - slow to import
+
+    return describe_certificates(pems)
 
 
 def _certificate_request(shell: HostShell, source: Any) -> tuple[str, str]:
@@ -162,20 +221,3 @@ def _certificate_request(shell: HostShell, source: Any) -> tuple[str, str]:
     address = str(port.get("address") or shell.node.identity.address)
     host = f"[{address}]" if ":" in address else address
     return f"port {port['port']}", f"port {host}:{port['port']} {port.get('starttls') or ''}"
-
-
-def _certificates(source: str, pem: bytes) -> Iterator[dict[str, Any]]:
-    from cryptography import x509  # noqa: PLC0415 - slow to import
-
-    try:
-        parsed = x509.load_pem_x509_certificates(pem) if pem.strip() else []
-    except ValueError:
-        raise UnknownFactError(f"{source} has a malformed certificate") from None
-    for certificate in parsed:
-        expires = certificate.not_valid_after_utc
-        yield {
-            "source": source,
-            "subject": certificate.subject.rfc4514_string(),
-            "expires": int(expires.timestamp()),
-            "date": f"{expires:%Y-%m-%d}",
-        }

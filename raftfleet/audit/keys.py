@@ -105,12 +105,18 @@ NODE_FACTS: Final = {
     "service": "The name of the node's unit or container.",
     "starts_at_boot": "Whether the node starts when its host boots.",
     "boot_state": "The supervisor's setting that decides this, such as `disabled`.",
+    "boot_unit": "The unit that has to start at boot: the node's own, the container engine's or the kubelet's. It is empty if a container's restart policy rules out a start.",
     "restarts": "Whether the supervisor restarts the node after SIGKILL.",
     "restart_policy": "The supervisor's setting that decides this, such as `Restart=no`.",
     "restart_delay": "The seconds that the supervisor waits before a restart.",
+    "start_errors": "The reasons why systemd could not start the node's unit again, such as a missing `EnvironmentFile=`.",
+    "needs_reload": "Whether the files of the node's unit have changed since systemd loaded them.",
+    "replaced_binary": "The path of the running binary if it was replaced or deleted since the start, or an empty string.",
+    "open_files": "The file descriptors of the node's process, with `used` and `limit`.",
+    "clock_offset": "The seconds by which the host's clock is ahead of the controller's, as the bounds `min` and `max`.",
     "user": "The user of the node's process.",
     "data_directories": "The node's data directories.",
-    "disks": "For each data directory: `path`, `mount`, `type`, `device`, `size` and `free` (bytes).",
+    "disks": "For each data directory: `path`, `mount`, `type`, `device`, `size` and `free` (bytes), `inodes`, `free_inodes`, `place` (`host`, `tmp` or `container`) and `mounted_at_boot` (`yes`, `no`, `unordered` or `unknown`).",
 }
 
 PROCESS_FACTS: Final = {

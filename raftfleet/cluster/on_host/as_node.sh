@@ -1,22 +1,35 @@
 # Functions for looking at a host as the node's process does. They change nothing.
+# Out: $node_user; $node_root, the prefix of the node's paths on the host, which is empty outside containers.
 # include node_pid.sh
 [ -z "$life_pid" ] || life_pid=$(behind "$life_pid")
-node_user=
-[ -z "$life_pid" ] || node_user=$(stat -c %U "/proc/$life_pid")
-if [ "${node_user:-root}" = root ] && [ -n "$life_pid" ]; then # root owns the directory of a process that changed its user
-  node_user=$(id -un "$(awk '/^Uid:/ {print $3}' "/proc/$life_pid/status")" 2>/dev/null)
+node_user= node_root= login_uid=$(id -u)
+if [ -n "$life_pid" ]; then
+  node_uid=$(awk '/^Uid:/ {print $3}' "/proc/$life_pid/status")
+  node_groups=$(awk '/^Gid:/ {printf "%s", $3} /^Groups:/ {for (i = 2; i <= NF; i++) printf ",%s", $i}' "/proc/$life_pid/status")
+  node_user=$(id -un "$node_uid" 2>/dev/null) || node_user=$node_uid
+else
+  [ -z "$node_unit" ] || node_user=$(systemctl show --property=User --value -- "$node_unit")
+  node_user=${node_user:-root}
+  node_uid=$(id -u "$node_user" 2>/dev/null)
+  node_groups=$(id -G "$node_user" 2>/dev/null | tr ' ' ,)
 fi
-[ -n "$node_user" ] || [ -z "$node_unit" ] || node_user=$(systemctl show --property=User --value -- "$node_unit")
-node_user=${node_user:-root}
+[ -z "$container$manifest" ] || node_root=/proc/${life_pid:-none}/root
 { [ -n "$life_pid" ] && cd "/proc/$life_pid/cwd"; } 2>/dev/null || cd /
 
-# as_node COMMAND...: runs a command as the node's user. `can_be_node` tests whether that is permitted.
+# as_node SCRIPT ARGUMENTS...: runs shell code as the node's user, with the arguments as $1 and so on.
 as_node() {
-  if [ "$(id -un)" = "$node_user" ]; then "$@"
-  elif [ "$(id -u)" = 0 ]; then setpriv --reuid "$node_user" --regid "$(id -g "$node_user")" --init-groups -- "$@"
-  else sudo -n -u "$node_user" -- "$@"
+  node_script=$1
+  shift
+  set -- /bin/sh -c "$node_script" sh "$@"
+  if [ "$login_uid" = "$node_uid" ]; then "$@"
+  elif [ "$login_uid" = 0 ]; then setpriv --reuid "$node_uid" --regid "${node_groups%%,*}" --groups "$node_groups" -- "$@"
+  else sudo -n -u "#$node_uid" -- "$@"
   fi
 }
+
+# can_be_node: tests whether `as_node` is permitted. It only asks sudo, which would report a refused command as an incident.
 can_be_node() {
-  [ "$(id -un)" = "$node_user" ] || [ "$(id -u)" = 0 ] || { [ -n "$sudo" ] && as_node sh -c : 2>/dev/null; }
+  case $login_uid in "$node_uid" | 0) [ -n "$node_uid" ] ;; *)
+    [ -n "$sudo" ] && sudo -n -l -u "#$node_uid" /bin/sh -c : >/dev/null 2>&1 ;;
+  esac
 }

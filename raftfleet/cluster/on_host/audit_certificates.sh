@@ -6,8 +6,12 @@ for source; do
   case $source in
     file*)
       path=${source#file }
-      text=$(read_file "$path" 2>/dev/null) ||
-        case $(LC_ALL=C stat -L -- "$path" 2>&1) in *"No such file"*) ;; *) echo "failed denied"; continue ;; esac
+      case $path in /*) on_disk=$node_root$path ;; *) on_disk=$path ;; esac
+      text=$(read_file "$path" 2>/dev/null)
+      if [ -z "$text" ] && ! text=$(can_be_node && as_node 'cat -- "$1"' "$on_disk" 2>/dev/null); then
+        case $(LC_ALL=C stat -L -- "$on_disk" 2>&1) in *"No such file"*) [ -d "$node_root/" ] ;; *) false ;; esac ||
+          { echo "failed denied"; continue; }
+      fi
       ;;
     *)
       command -v openssl >/dev/null || { echo "failed openssl is not installed"; continue; }

@@ -1,34 +1,94 @@
-# Prints how a node returns after a crash or reboot, and the disks of its data directories "$@". It changes nothing.
-# include unit.sh
+# Prints how a node returns after a crash or reboot, its process's resources, and the disks of its data directories "$@".
+# It changes nothing.
+# include audit_boot.sh
 # include data_disks.sh
 # include as_node.sh
 now
+echo "time $(date +%s.%N)"
 echo "machine $boot $(readlink /proc/self/ns/pid) $(readlink /proc/self/ns/net)"
 echo "user $node_user"
-[ -z "$life_pid" ] || echo "running yes"
+if [ -n "$life_pid" ]; then
+  echo "running yes"
+  inspect='binary=$(readlink "/proc/$1/exe") && echo "binary $binary" &&
+    echo "open_files $(ls -U "/proc/$1/fd" | wc -l) $(awk "/^Max open files/ {print \$4}" "/proc/$1/limits")"'
+  { sh -c "$inspect" sh "$life_pid" || { can_be_node && as_node "$inspect" "$life_pid"; }; } 2>/dev/null
+fi
 
-# starts_at_boot UNIT DEPTH: tests whether the default target pulls in a unit, directly or through other units.
-# `systemctl is-enabled` alone also succeeds for aliases, static units and units that are enabled only until a reboot.
-starts_at_boot() {
-  case $1 in "$default_target" | multi-user.target | basic.target | sysinit.target | timers.target) return 0 ;; esac
-  [ "$2" -lt 6 ] || return 1
-  case $(systemctl is-enabled -- "$1" 2>/dev/null) in masked* | transient | *-runtime) return 1 ;; esac
-  for parent in $(related_units WantedBy,RequiredBy,BoundBy,UpheldBy,TriggeredBy "$1"); do
-    ! (starts_at_boot "$parent" $(($2 + 1))) || return 0
-  done
-  return 1
+is_missing() { case $(LC_ALL=C stat -L -- "$1" 2>&1) in *"No such file"*) ;; *) false ;; esac; }
+
+# print_boot UNIT: loads the unit that has to start at boot for the node to return, and prints whether it does.
+print_boot() {
+  load_unit "$1"
+  node_requires=$u_Requires node_after=$u_After
+  echo "boot_unit $u_Id"
+  if starts_at_boot "$u_Id"; then
+    printf '%s\n' "starts_at_boot yes" "boot_state enabled"
+  else
+    boot_state=$(systemctl is-enabled -- "$u_Id" 2>/dev/null)
+    [ "$boot_state" != enabled ] || boot_state="enabled, but not for a target that the boot reaches"
+    printf '%s\n' "starts_at_boot no" "boot_state ${boot_state:-not-found}"
+  fi
 }
+
+print_unit() {
+  print_boot "$1"
+  echo "service $u_Id"
+  echo "restart Restart=$u_Restart"
+  echo "restart_prevented $u_RestartPreventExitStatus"
+  echo "restart_delay $(unit_seconds RestartUSec "$u_Id")"
+  echo "needs_reload $u_NeedDaemonReload"
+  if is_masked || [ "$u_LoadState" = masked ]; then echo "start_error $u_Id is masked"
+  elif [ "$u_LoadState" != loaded ]; then echo "start_error systemd cannot load $u_Id ($u_LoadState)"
+  fi
+  [ -z "$u_RootDirectory$u_RootImage" ] || return 0
+  {
+    printf '%s\n' "$u_ExecStart" | sed -n 's|^{ path=\(/[^;]*\) ; .*ignore_errors=no.*|ExecStart \1|p'
+    printf '%s\n' "$u_EnvironmentFiles" | sed -n 's|^\([^*]*\) (ignore_errors=no)$|EnvironmentFile \1|p'
+    case $u_WorkingDirectory in /run/*) ;; /*) echo "WorkingDirectory $u_WorkingDirectory" ;; esac
+  } | while read -r setting path; do
+    # A command that precedes ExecStart can write an environment file under /run.
+    case $setting$path in EnvironmentFile/run/*) continue ;; esac
+    ! is_missing "$path" || echo "start_error $path ($setting= of $u_Id) does not exist"
+  done
+}
+
+print_container() {
+  policy=$(as_root "$engine" container inspect --format '{{.HostConfig.RestartPolicy.Name}}' "$container") || return 0
+  echo "service $container"
+  echo "restart --restart=${policy:-no}"
+  case $engine:$policy in
+    docker:always | docker:unless-stopped) starter=docker.service ;;
+    podman:always) starter=podman-restart.service ;;
+    *) printf '%s\n' "starts_at_boot no" "boot_state --restart=${policy:-no}"; return ;;
+  esac
+  # The unit of a rootless engine belongs to the user's own systemd, and a snap has a unit of another name.
+  [ "$login_uid" = 0 ] || [ -n "$sudo" ] || [ "$engine" = docker ] || return 0
+  [ "$(unit_property LoadState "$starter")" != loaded ] || print_boot "$starter"
+}
+
 if [ -n "$node_unit" ]; then
-  unit_id=$(unit_property Id "$node_unit")
-  default_target=$(systemctl get-default)
-  echo "unit $unit_id"
-  echo "unit_state $(systemctl is-enabled -- "$unit_id" 2>/dev/null)"
-  ! starts_at_boot "$unit_id" 0 || echo "starts_at_boot yes"
-  echo "restart $(unit_property Restart "$unit_id")"
-  echo "restart_delay $(unit_seconds RestartUSec "$unit_id")"
+  print_unit "$node_unit"
+elif [ -n "$container" ] && container_says; then
+  if [ -n "$made_by" ] && [ "$(unit_property LoadState "$made_by")" = loaded ]; then print_unit "$made_by"; else print_container; fi
+elif [ -n "$manifest" ] && pod=$(manifest_text) && [ -n "$pod" ]; then
+  find_kubelet
+  [ -z "$kubelet_unit" ] || print_boot "$kubelet_unit"
+  policy=$(printf '%s\n' "$pod" | sed -n 's/^ *"\{0,1\}restartPolicy"\{0,1\}: *"\{0,1\}\([A-Za-z]*\).*/\1/p' | tail -n 1)
+  printf '%s\n' "service ${manifest##*/}" "restart restartPolicy: ${policy:-Always}"
 fi
 
 for directory; do
-  path=$(nearest_accessible "$(on_host "$directory" </dev/null)")
-  echo "disk $(df --block-size=1 --output=size,avail,fstype,source,target -- "$path" | tail -n 1)"
+  path=$(on_host "$directory" </dev/null)
+  if [ -z "$path" ]; then # not in a volume
+    place=container path=$node_root$directory
+  else
+    place=host path=$(realpath -m -- "$path")
+    case $path/ in /tmp/*) place=tmp ;; esac
+    [ -z "$manifest" ] || [ -e "$path" ] || ! is_missing "$path" || place=unknown # the volume has another path on the host
+  fi
+  usage=$(df --block-size=1 --output=size,avail,itotal,iavail,fstype,source,target -- "$(nearest_accessible "$path")" | tail -n 1)
+  read -r _ _ _ _ type _ mount_point <<END
+$usage
+END
+  echo "disk $place $(mount_at_boot "$mount_point" "$type" </dev/null) $usage"
 done

@@ -3,11 +3,14 @@
 # login user cannot tell.
 # include as_node.sh
 describe='
-started=$1 as=$2 user=$3
-shift 3
+started=$1 as=$2 uid=$3 groups=$4 root=$5
+shift 5
 for path; do
   flags=- size=0
-  if status=$(LC_ALL=C stat -L -c "%s %Y %U %G %A" -- "$path" 2>&1); then
+  case $path in /*) path=$root$path ;; esac
+  if [ -n "$root" ] && [ ! -d "$root/" ]; then
+    flags="?"
+  elif status=$(LC_ALL=C stat -L -c "%s %Y %u %g %A" -- "$path" 2>&1); then
     set -- $status
     size=$1 flags=e
     [ ! -d "$path" ] || flags=${flags}d
@@ -15,16 +18,25 @@ for path; do
     if [ "$as" = node ]; then
       for test in r w x; do ! test "-$test" "$path" || flags=$flags$test; done
     else # from the mode bits
-      case " $(id -Gn "$user") " in *" $4 "*) bits=5-7 ;; *) bits=8-10 ;; esac
-      [ "$3" != "$user" ] && [ "$user" != root ] || bits=2-4
+      case ,$groups, in *,$4,*) bits=5-7 ;; *) bits=8-10 ;; esac
+      [ "$3" != "$uid" ] && [ "$uid" != 0 ] || bits=2-4
+      [ "$uid" != 0 ] || flags=${flags}rw
       flags=$flags$(echo "$5" | cut -c "$bits" | tr st xx | tr -cd rwx)
+      # An access control list can grant more than the mode bits show.
+      case $flags in *r*) ;; *) case $(ls -Ld -- "$path") in ??????????+*) flags="?" ;; esac ;; esac
     fi
   else
     case $as$status in login*"Permission denied") flags="?" ;; *"Permission denied") flags=e ;; esac
+    # An absolute symlink in a container would be resolved on the host.
+    [ -z "$root" ] || [ ! -L "$path" ] || flags="?"
   fi
   echo "path $flags $size"
 done'
 started=0
 [ -z "$life_pid" ] || started=$(awk -v hz="$(getconf CLK_TCK)" \
   '/^btime/ {boot = $2} FILENAME != "/proc/stat" {sub(/.*\) /, ""); printf "%d", boot + $20 / hz + 1}' /proc/stat "/proc/$life_pid/stat")
-if can_be_node; then as_node sh -c "$describe" sh "$started" node "$node_user" "$@"; else sh -c "$describe" sh "$started" login "$node_user" "$@"; fi
+if { [ -z "$node_root" ] || [ "$login_uid" != 0 ]; } && can_be_node; then
+  as_node "$describe" "$started" node "$node_uid" "$node_groups" "$node_root" "$@"
+else
+  sh -c "$describe" sh "$started" login "$node_uid" "$node_groups" "$node_root" "$@"
+fi

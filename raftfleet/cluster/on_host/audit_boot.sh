@@ -1,0 +1,82 @@
+# Functions that determine what systemd starts and mounts at the next boot. They change nothing.
+# include unit.sh
+lasting_units='/etc/systemd/system /lib/systemd/system /usr/lib/systemd/system /usr/local/lib/systemd/system
+  /run/systemd/generator /run/systemd/generator.early /run/systemd/generator.late'
+
+# load_unit UNIT: sets a variable u_PROPERTY for each property that the audit uses. Values that repeat are joined by newlines.
+load_unit() {
+  set -- "$1" Id Names LoadState FragmentPath SourcePath Transient NeedDaemonReload Restart RestartPreventExitStatus \
+    ExecStart EnvironmentFiles WorkingDirectory RootDirectory RootImage Requires After TriggeredBy WantedBy RequiredBy \
+    BoundBy UpheldBy InactiveExitTimestampMonotonic ActiveEnterTimestampMonotonic
+  loaded=$1 wanted=
+  shift
+  for property; do eval "u_$property="; wanted=$wanted,$property; done
+  while IFS='=' read -r property value; do
+    case ,$wanted, in *,"$property",*) [ -z "$property" ] || eval "u_$property=\${u_$property:+\$u_$property\$newline}\$value" ;; esac
+  done <<END
+$(systemctl show --property="${wanted#,}" -- "$loaded" 2>/dev/null | sed 's/"//g; s/\\\\/\\/g')
+END
+}
+newline='
+'
+
+# is_masked: tests whether the loaded unit is masked on disk, which systemd notices only at the next reload.
+is_masked() { [ "/etc/systemd/system/$u_Id" -ef /dev/null ]; }
+
+# starts_at_boot UNIT [DEPTH]: tests whether the default target pulls in a unit, directly or through other units.
+# `systemctl is-enabled` also succeeds for aliases, static units and units that are enabled only until a reboot. The
+# dependencies that systemd has loaded can be outdated, so each is confirmed on disk.
+starts_at_boot() (
+  case $1 in default.target | multi-user.target | basic.target | sysinit.target | local-fs.target) exit 0 ;; esac
+  depth=$((${2:-0} + 1))
+  [ "$depth" -le 6 ] || exit 1
+  load_unit "$1"
+  [ -e "$u_FragmentPath" ] && ! is_masked || exit 1
+  case $u_FragmentPath in /run/systemd/generator*) [ -e "${u_SourcePath:-/}" ] || exit 1 ;; /run/*) exit 1 ;; esac
+  for name in $u_Names; do
+    for directory in $lasting_units; do
+      for link in "$directory"/*.wants/"$name" "$directory"/*.requires/"$name" "$directory"/*.upholds/"$name"; do
+        parent=${link#"$directory"/}
+        parent=${parent%/*}
+        [ ! -L "$link" ] || ! starts_at_boot "${parent%.*}" "$depth" || exit 0
+      done
+    done
+  done
+  for parent in $u_TriggeredBy; do ! starts_at_boot "$parent" "$depth" || exit 0; done
+  for parent in $u_WantedBy $u_RequiredBy $u_BoundBy $u_UpheldBy; do
+    declared=$(systemctl cat -- "$parent" 2>/dev/null | grep -E '^ *(Wants|Requires|BindsTo|Upholds) *=')
+    for name in $u_Names; do
+      case $declared in *"$name"* | *"${name%%@*}@%"*) ! starts_at_boot "$parent" "$depth" || exit 0 ;; esac
+    done
+  done
+  case $1 in *.target) [ "$u_Id" = "$(systemctl get-default)" ] ;; *) false ;; esac
+)
+
+# mount_at_boot MOUNT_POINT TYPE: prints `yes`, `no`, or `unordered` if the node's unit does not wait for the mount.
+# $node_requires and $node_after are the dependencies of the node's unit.
+mount_at_boot() (
+  [ -d /run/systemd/system ] || { echo unknown; exit; }
+  case $1:$2 in /:* | *:zfs) echo yes; exit ;; esac # ZFS mounts its datasets itself
+  mount_unit=$(systemd-escape --path --suffix=mount -- "$1")
+  case " $node_after " in *" $mount_unit "*) ordered=yes ;; *) ordered=unordered ;; esac
+  case " $node_requires " in *" $mount_unit "*) required=$ordered ;; *) required=no ;; esac
+  if options=$(findmnt --fstab --noheadings --output OPTIONS --mountpoint "$1"); then
+    case ,$options, in
+      *,x-systemd.automount,*) echo yes ;;
+      *,noauto,*) echo "$required" ;;
+      *,nofail,*) echo "$ordered" ;;
+      *) echo yes ;;
+    esac
+    exit
+  fi
+  load_unit "$mount_unit"
+  if [ -e "$u_FragmentPath" ] && [ "$u_SourcePath" != /etc/fstab ] && [ "$u_Transient" != yes ]; then
+    if starts_at_boot "$mount_unit"; then echo yes; else echo "$required"; fi
+  # The initramfs or a container manager made a mount that existed before systemd started its first service.
+  elif [ "$u_InactiveExitTimestampMonotonic" = "$u_ActiveEnterTimestampMonotonic" ] &&
+    [ "$u_ActiveEnterTimestampMonotonic" -le "$(unit_property ActiveEnterTimestampMonotonic sysinit.target)" ]; then
+    echo yes
+  else
+    echo no
+  fi
+)
