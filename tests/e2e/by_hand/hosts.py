@@ -32,7 +32,7 @@ Host *
   UserKnownHostsFile {known_hosts}
   BatchMode yes
 """
-NEW_KEY = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2"
+NEW_KEY = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
 
 
 @dataclass(frozen=True)
@@ -64,7 +64,9 @@ class Hosts:
         explain = f"journalctl --lines 30 --no-pager; {line}"
         self.on(host, f"timeout {seconds} sh -c {shlex.quote(loop)} || {{ {explain}; }}")
 
-    def give_certificates(self, directory: str, owner: str, *, addresses: bool = True) -> None:
+    def give_certificates(
+        self, directory: str, owner: str, *, addresses: bool = True, days: int = 2
+    ) -> None:
         """Put `ca.crt`, `server.crt` and `server.key` into a directory on every host.
 
         Without ``addresses``, the certificates are valid only for host names.
@@ -74,7 +76,7 @@ class Hosts:
         folder.mkdir(exist_ok=True)
 
         def create(name: str, options: str = "") -> None:
-            line = f"{NEW_KEY} -subj /CN={name} -keyout {name}.key -out {name}.crt {options}"
+            line = f"{NEW_KEY} -days {days} -subj /CN={name} -keyout {name}.key -out {name}.crt {options}"
             if not (folder / f"{name}.crt").exists():
                 subprocess.run(line.split(), cwd=folder, check=True, capture_output=True)
 
