@@ -14,6 +14,8 @@ from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.journal.events import HostConnected, HostLost
 from raftfleet.record import Record
 from raftfleet.transport import (
+    Command,
+    Exited,
     LocalOptions,
     UnreachableTransport,
     add_defaults,
@@ -51,7 +53,8 @@ class Connections:
     """A run's connections to hosts (transports), cached by host name and connection options.
 
     ``defaults`` are connection variables for hosts that do not set them. ``given`` maps host names
-    to existing transports, which are used instead of new connections.
+    to existing transports, which are used instead of new connections. With ``fail_fast``, a host
+    must also run a command within its connect timeout, and `connect_all` gives up on it for good.
     """
 
     def __init__(
@@ -61,7 +64,11 @@ class Connections:
         clock: Clock,
         defaults: Mapping[str, object] | None = None,
         given: Mapping[str, Transport] | None = None,
+        *,
+        fail_fast: bool = False,
     ) -> None:
+        self._fail_fast = fail_fast
+        self._abandoned: dict[str, Transport] = {}
         self._known_hosts = known_hosts
         self._defaults = defaults or {}
         self._given = given or {}
@@ -128,8 +135,8 @@ class Connections:
         first host has connected, the call waits at least that many seconds and then treats the
         remaining hosts as unreachable.
         """
-        named = {host.name: host for host in hosts}
-        transports = {name: self._get(host)[0] for name, host in named.items()}
+        named = {host.name: host for host in hosts if host.name not in self._abandoned}
+        transports = {h.name: self._abandoned.get(h.name) or self._get(h)[0] for h in hosts}
         timeout = math.inf if silent_timeout is None else silent_timeout
         for name, result in ask_all(
             list(named),
@@ -142,6 +149,8 @@ class Connections:
                 transports[name] = UnreachableTransport(
                     transports[name], _with_address(result, named[name])
                 )
+                if self._fail_fast:
+                    self._abandoned[name] = transports[name]
             elif isinstance(result, RaftfleetError) and not isinstance(result, UnreachableError):
                 raise result
         return transports
@@ -193,6 +202,8 @@ class Connections:
         began = self._clock.monotonic()
         try:
             transport.connect(timeout=timeout)
+            if self._fail_fast and not isinstance(options, LocalOptions):
+                _check_login(transport, options.connect_timeout)
         except UnreachableError as error:
             self._recorder.record(HostLost(host=transport.host, reason=error.message))
             raise
@@ -217,6 +228,14 @@ class Connections:
         if transports:
             with ThreadPoolExecutor(len(transports)) as pool:
                 list(pool.map(lambda transport: transport.close(), transports))
+
+
+def _check_login(transport: Transport, timeout: float) -> None:
+    if not isinstance(transport.run(Command("true"), timeout=timeout), Exited):
+        raise UnreachableError(
+            f"{transport.host} accepts the login, but did not run a command within {timeout:g} s",
+            hint="check the host's load, its disks, and the login user's shell start-up files",
+        )
 
 
 def _with_address(error: UnreachableError, host: Host) -> UnreachableError:

@@ -110,6 +110,7 @@ class Session:
             self.clock,
             options.connection,
             options.transports,
+            fail_fast=options.read_only and not options.retry,
         )
         self.signals = SignalHandler(self.recorder, immediately=options.read_only)
         self._codes: list[ExitCode] = []

@@ -78,7 +78,9 @@ def measure(nodes: int) -> float:
     """Print the medians for a cluster of this size, and return its wall time."""
     with (
         tempfile.TemporaryDirectory() as directory,
-        sandbox.running(f"bench-{os.getpid()}", nodes, disk_mb=512, init="systemd") as made,
+        sandbox.running(
+            f"bench-{os.getpid()}", nodes, disk_mb=512, init=sandbox.Init.SYSTEMD
+        ) as made,
     ):
         start_cluster(made, Path(directory))
         runs = [audit(Path(directory)) for _ in range(REPEATS)]

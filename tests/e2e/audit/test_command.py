@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import re
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet import sandbox
 from tests.audit.helpers import findings_of, stored_audits
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.e2e.by_hand.test_etcd_by_hand import start_etcd
@@ -76,16 +78,26 @@ def test_a_login_that_cannot_read_the_configuration_is_not_an_error(hosts: Hosts
 def test_a_host_that_hangs_is_reported_and_the_others_are_audited(
     hosts: Hosts, has_inventory: bool
 ) -> None:
-    # sshd accepts no connection until the host resumes it by itself.
+    # sshd accepts no connection until the file exists.
     signal = "systemctl kill --kill-whom=main ssh --signal"
-    hosts.on("n3", f"systemd-run -q sh -c '{signal} STOP; sleep 8; {signal} CONT'; sleep 0.5")
+    wait = "until rm /tmp/resume; do sleep 0.1; done"
+    hosts.on("n3", f"{signal} STOP; systemd-run -q sh -c '{wait}; {signal} CONT'")
     words = ("-i", "found.yml") if has_inventory else hosts.addresses.values()
     result = audit(hosts, *words, "-T", "2", code=4)
-    hosts.on("n3", "true")
+    Path(f"/proc/{sandbox.load(hosts.fleet.name).hosts[2].init_pid}/root/tmp/resume").touch()
     assert hosts.addresses["n3"] in result.facts.errors[0]
     assert "not-started-at-boot" in findings_of(result)
     assert "node-down" not in result.passed or not has_inventory
     assert not result.fails
+
+
+def test_a_host_that_hangs_after_the_login_is_tried_only_once(hosts: Hosts) -> None:
+    hosts.on(
+        "n3", "echo 'rm /etc/ssh/sshrc; sleep 60' >/etc/ssh/sshrc"
+    )  # only the next login hangs
+    result = audit(hosts, "-i", "found.yml", "-T", "2", code=4)
+    assert hosts.addresses["n3"] in result.facts.errors[0]
+    assert "not-started-at-boot" in findings_of(result)
 
 
 def test_a_stopped_node_is_a_finding(hosts: Hosts) -> None:
