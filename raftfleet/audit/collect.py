@@ -95,6 +95,9 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
     values = _on_each(nodes, read)
     if "machine" in needed:
         _merge_machines(nodes, values)
+        for facts in values:  # `raft_zone` takes precedence, so the product's zone is not needed
+            if facts.get("declared_zone") and isinstance(facts.get("zone"), UnknownFactError):
+                facts["zone"] = facts["declared_zone"]
     versions = sorted({version for node in nodes if (version := _known(node, "version"))})
     return ClusterFacts(
         cluster=target.name,

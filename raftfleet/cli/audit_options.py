@@ -44,7 +44,7 @@ def no_audit_option(function: Callable[..., int]) -> Callable[..., int]:
     return click.option(
         "--no-audit",
         is_flag=True,
-        help="Do not audit the cluster before and after a drill, and refuse no drill for a finding.",
+        help="Do not audit the cluster. No finding then refuses or fails a drill or a validation.",
     )(command)
 
 

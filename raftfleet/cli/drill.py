@@ -22,7 +22,6 @@ if TYPE_CHECKING:
     from raftfleet.checks.series import PercentileLimit
     from raftfleet.cluster import RaftView
     from raftfleet.drills.time_limits import TimeLimit
-    from raftfleet.plan.dry_run import DryRun
     from raftfleet.playbook import Playbook
     from raftfleet.session import ExportOptions, RunOptions, Session
     from raftfleet.session.shipped_drills import Step
@@ -203,7 +202,6 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
             say(_initial_state(session, view))
             if unknown_timing := query_timing(session):
                 say(f"warning: {unknown_timing}")
-        _report_fragile_groups(session, say)
         codes += session.features.describe(say, rehearse=rehearse)
         codes += _report_privileges(session, playbooks, say)
         for refusal in session.refusals() if rehearse or session.fleet.externally_managed else ():
@@ -212,9 +210,8 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
         unavailable = session.unsupported_faults(playbooks)
         for why in [*by_reason(unavailable), *session.check_watchdogs(playbooks)]:
             say(f"warning: {why}")
-        _report_recommendations(session, view, say)
         codes += _disk_full(options.runs, say)
-        _report_single_points(options, steps, say)
+        _report_findings(session, steps, say)
         plans = list(dry_run(session, steps, view, unavailable, seen, supervised=True))
         codes += _report_refusals(session, steps, playbooks, say, rehearse=rehearse)
         nodes = len(session.fleet.nodes)
@@ -223,29 +220,24 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
         return worst([*codes, *(plan.exit_code for plan in plans)])
 
 
-def _report_single_points(
-    options: RunOptions, steps: Sequence[Step], say: Callable[[str], None]
-) -> None:
-    """Print each host or zone that is a single point of failure for a cluster's quorum.
+def _report_findings(session: Session, steps: Sequence[Step], say: Callable[[str], None]) -> None:
+    """Print the audit's findings, and the single points of other clusters that a drill affects."""
+    from raftfleet.report.audit import finding_line, unchecked_line
+    from raftfleet.report.text import one_line
+    from raftfleet.session.audit import audit, audit_inventory, is_audit_enabled
+    from raftfleet.session.single_points import HOST_AND_ZONE_DRILLS, single_points
 
-    Nothing is printed unless ``steps`` includes a drill that takes down a whole host or zone.
-    """
-    from raftfleet.session.single_points import (
-        HOST_AND_ZONE_DRILLS,
-        describe_single_points,
-        single_points,
-    )
-
+    # A plan for nodes that raftfleet deploys also has to work before their hosts exist.
+    is_running = session.fleet.externally_managed or session.recorder.cluster_state.live()
+    result = (audit if is_running and is_audit_enabled(session.fleet) else audit_inventory)(session)
+    for finding in result.findings:
+        say(finding_line(finding) + ("" if finding.accepted else f". Fix: {one_line(finding.fix)}"))
+    if unchecked := unchecked_line(result):
+        say(unchecked)
     if any(step.path.stem in HOST_AND_ZONE_DRILLS for step in steps):
-        for line in describe_single_points(single_points(options), options):
-            say(line)
-
-
-def _report_fragile_groups(session: Session, say: Callable[[str], None]) -> None:
-    from raftfleet.journal.dynamic_groups import fragile_groups
-
-    if fragile := fragile_groups(session.recorder.cluster_state):
-        say(f"warning: {fragile}")
+        for point in single_points(session.options, [result]):
+            if point.cluster != result.facts.cluster:
+                say(f"warning: {point}")
 
 
 def _report_refusals(
@@ -257,21 +249,12 @@ def _report_refusals(
     rehearse: bool,
 ) -> Iterator[ExitCode]:
     """Print why a feature would refuse each drill now, and yield an exit code for each refusal."""
-    from raftfleet.plan.dry_run import dry_run
-    from raftfleet.session.playbook_kinds import is_drill
+    from raftfleet.session.applicability import refusal_of
 
     if not (rehearse or session.fleet.externally_managed):
         return  # a plan for nodes that raftfleet deploys contacts no host
-
-    def predict(step: Step) -> DryRun:
-        view, state = session.control().look(), session.recorder.cluster_state
-        return next(dry_run(session, [step], view, seen=state, supervised=True))
-
     for step, playbook in zip(steps, playbooks, strict=True):
-        try:
-            if is_drill(playbook):
-                session.features.admit(session.control(), playbook, partial(predict, step))
-        except TaskError as error:
+        if error := refusal_of(session, step, playbook):
             say(f"blocker: {step.path.stem}: {error}")
             yield error.exit_code
 
@@ -291,17 +274,6 @@ def _report_privileges(
         yield ExitCode.PASSED if reading else ExitCode.TASK_FAILED
     for hint in dict.fromkeys(privilege.hint for privilege in missing):
         say(f"hint: {hint}")
-
-
-def _report_recommendations(
-    session: Session, view: RaftView | None, say: Callable[[str], None]
-) -> None:
-    """Print the tuning advice that is known before a drill runs, from the cluster's configuration."""
-    from raftfleet.plan.recommendations import recommendations_before_drill
-    from raftfleet.report.text import one_line
-
-    for recommendation in recommendations_before_drill(session, view):
-        say(one_line(recommendation.sentence))
 
 
 def _disk_full(runs: Path, say: Callable[[str], None]) -> Iterator[ExitCode]:

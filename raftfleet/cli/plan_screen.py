@@ -19,6 +19,7 @@ __all__ = ["step_table", "summary_lines"]
 
 _WIDTH, _HEIGHT = 80, 23
 _NODES = 30
+_LEAST_ROOM = 6
 
 
 def summary_lines(plans: Sequence[DryRun], above: Sequence[str] = ()) -> Iterator[str]:
@@ -36,7 +37,7 @@ def summary_lines(plans: Sequence[DryRun], above: Sequence[str] = ()) -> Iterato
     last += [f"{text[0].upper()}{text[1:]}." for text in hashing]
     last.append("Add -v to see each step with its command and worst-case duration.")
     taken = sum(-(-cells(line) // _WIDTH) or 1 for line in [*above, *failures, *last])
-    room = _HEIGHT - taken - 1
+    room = max(_HEIGHT - taken - 1, _LEAST_ROOM)  # many findings must not displace the plan
     most = room if len(plans) <= room else room - 1
     share = (room - len(plans)) // len(plans)
     yield ""

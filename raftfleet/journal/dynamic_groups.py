@@ -24,7 +24,6 @@ if TYPE_CHECKING:
 __all__ = [
     "DYNAMIC",
     "can_elect",
-    "fragile_groups",
     "has_no_successor",
     "is_changing",
     "is_fragile",
@@ -77,15 +76,6 @@ def is_fragile(cluster_state: ClusterState, group: str) -> bool:
     """Return whether a Raft group is dynamic and needs every one of its replicas to accept writes."""
     known = cluster_state.dynamic.get(group)
     return known is not None and len(known.replicas) <= needed_to_write(cluster_state, group)
-
-
-def fragile_groups(cluster_state: ClusterState) -> str:
-    """Return a warning that names the dynamic Raft groups that need all their replicas, or ""."""
-    names = some_of(g for g in sorted(cluster_state.dynamic) if is_fragile(cluster_state, g))
-    return names and (
-        "these Raft groups need all of their replicas, so a fault on one of their nodes makes them "
-        f"unavailable, and the quorum guard does not prevent that: {names}"
-    )
 
 
 def has_no_successor(cluster_state: ClusterState, group: str) -> bool:

@@ -29,10 +29,12 @@ __all__ = [
     "audit_json",
     "audit_junit",
     "audit_markdown",
+    "finding_line",
     "markdown_lines",
     "read_audits",
     "show_audit",
     "show_finding",
+    "unchecked_line",
     "unchecked_lines",
 ]
 
@@ -59,6 +61,22 @@ def _label(finding: AuditFinding) -> str:
 
 def _title(finding: AuditFinding) -> str:
     return f"{finding.rule} ({_listed(finding.nodes)})"
+
+
+def finding_line(finding: AuditFinding) -> str:
+    """Return a finding in one line: its first observation, and the other affected objects."""
+    first = finding.observations[0]
+    others = [item for item in finding.items if item not in first]
+    also = f"; also {_listed(others)}" if others else ""
+    return one_line(f"{_label(finding)}: {_title(finding)}: {first}{also}")
+
+
+def unchecked_line(audit: Audit) -> str:
+    """Return one line that names the unchecked rules and the privileges they need, or ""."""
+    rules = [*dict.fromkeys(entry.rule for entry in audit.unchecked)]
+    causes = [*dict.fromkeys(f"needs {e.needs}" if e.needs else e.reason for e in audit.unchecked)]
+    because = "; ".join(causes[:2]) + ("; ..." if causes[2:] else "")
+    return one_line(f"not checked: {_listed(rules)} ({because})") if rules else ""
 
 
 def unchecked_lines(audit: Audit) -> list[str]:

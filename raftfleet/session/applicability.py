@@ -28,6 +28,7 @@ from raftfleet.record import Record
 from raftfleet.systems.protocol import PARTS
 from raftfleet.transport import Command
 
+from .playbook_kinds import is_drill
 from .privileges import by_reason
 from .single_points import why_quorum_at_risk
 
@@ -42,7 +43,7 @@ if TYPE_CHECKING:
     from .session import Session
     from .shipped_drills import Step
 
-__all__ = ["Applicability", "assess", "declarations", "why_fault_inapplicable"]
+__all__ = ["Applicability", "assess", "declarations", "refusal_of", "why_fault_inapplicable"]
 
 _TIMEOUT: Final = 10.0
 _RARE_SYNCS: Final = 10.0
@@ -95,6 +96,21 @@ def assess(session: Session, drills: Sequence[tuple[Step, Playbook]]) -> Iterato
         (plan,) = dry_run(session, [step], healthy, unsupported, supervised=True)
         precautions = tuple(effect for effect in plan.side_effects if PRECAUTION in effect)
         yield Applicability(_why_incomplete(plan), impact_of(plan.actions).seconds, precautions)
+
+
+def refusal_of(session: Session, step: Step, playbook: Playbook) -> TaskError | None:
+    """Return the error with which a feature, such as the audit, would refuse a drill now."""
+
+    def predict() -> DryRun:
+        view, state = session.control().look(), session.recorder.cluster_state
+        return next(dry_run(session, [step], view, seen=state, supervised=True))
+
+    try:
+        if is_drill(playbook):
+            session.features.admit(session.control(), playbook, predict)
+    except TaskError as error:
+        return error
+    return None
 
 
 def why_fault_inapplicable(control: Control, module: str, requirements: Iterable[str]) -> str:

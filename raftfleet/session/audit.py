@@ -7,13 +7,21 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
+import msgspec
+
 from raftfleet.audit import Target, collect, evaluate, load_rules
+from raftfleet.audit.declared import declared_facts, finds_single_points
+from raftfleet.checks.recommendations import from_configuration
+from raftfleet.cluster.inspection.tunable_settings import tunable_settings
 from raftfleet.drills.declaration import Declaration, with_limits
+from raftfleet.errors import UsageError
+from raftfleet.inventory.booleans import as_boolean
 from raftfleet.journal.audit import AcceptedFinding
 from raftfleet.systems import system_named
 from raftfleet.systems.unread_config import ASSUME_DEFAULTS
 
 from .acceptances import AcceptanceList
+from .cluster_variables import cluster_variable
 from .fleet import offline_fleet
 from .options import ExportOptions
 from .raftfleet_toml import project_settings
@@ -27,13 +35,16 @@ if TYPE_CHECKING:
     from raftfleet.errors import Mark
     from raftfleet.journal.audit import Audit
 
+    from .fleet import Fleet
     from .options import RunOptions
 
 __all__ = [
     "audit",
     "audit_again",
     "audit_clusters",
+    "audit_inventory",
     "for_audit",
+    "is_audit_enabled",
     "parse_accepted_findings",
     "read_rules",
 ]
@@ -61,6 +72,33 @@ def audit(
     )
     rules = rules.only(only) if only else rules
     return evaluate(collect(target, rules), rules)
+
+
+def audit_inventory(session: Session) -> Audit:
+    """Audit only the placement and the settings that the inventory declares. No host is contacted."""
+    rules, accepted = read_rules(session)
+    system, nodes = session.fleet.system, session.fleet.nodes
+    advice = from_configuration(tunable_settings(system, nodes, {}))
+    facts = declared_facts(
+        session.related.selected_name,
+        session.related.topology(),
+        system.votes(nodes[0]).to_go_on(len(nodes)),
+        now=round(session.clock.wall()),
+        recommendations=msgspec.to_builtins(advice),
+    )
+    facts = msgspec.structs.replace(
+        facts, system=system.name, product=system.name, accepted=accepted
+    )
+    return evaluate(facts, rules.only(finds_single_points))
+
+
+def is_audit_enabled(fleet: Fleet) -> bool:
+    """Return False if `--no-audit` or `raft_audit` switches off the audits of a cluster."""
+    value, _ = cluster_variable(fleet, "raft_audit")
+    enabled = True if value is None else as_boolean(value)
+    if enabled is None:
+        raise UsageError(f"`raft_audit` is {value!r}", hint="set it to true or false")
+    return enabled
 
 
 def read_rules(session: Session) -> tuple[RuleSet, tuple[AcceptedFinding, ...]]:

@@ -1,4 +1,4 @@
-"""Finds the hosts and zones whose loss alone would cost a cluster its quorum."""
+"""Lists the single points of failure that the audit finds, for all clusters of an inventory."""
 
 from __future__ import annotations
 
@@ -6,33 +6,28 @@ import dataclasses
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.cluster.related.topology import by_cluster
+from raftfleet.audit.declared import declared_facts, finds_single_points
+from raftfleet.audit.derived import with_derived
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.values import majority
 from raftfleet.record import Record
 
+from .audit import audit
 from .fleet import offline_fleet
 from .options import ExportOptions
 from .session import Session
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator
 
     from raftfleet.cluster import Control
-    from raftfleet.cluster.related.topology import Placement, Topology
+    from raftfleet.cluster.related.topology import Topology
+    from raftfleet.journal.audit import Audit, ClusterFacts
 
     from .clusters import InventoryCluster
     from .options import RunOptions
 
-__all__ = [
-    "HOST_AND_ZONE_DRILLS",
-    "Quorum",
-    "SinglePoint",
-    "describe_single_points",
-    "find_single_points",
-    "single_points",
-    "why_quorum_at_risk",
-]
+__all__ = ["HOST_AND_ZONE_DRILLS", "Quorum", "SinglePoint", "single_points", "why_quorum_at_risk"]
 
 HOST_AND_ZONE_DRILLS: Final = ("host-loss", "host-partition", "zone-loss", "zone-partition")
 """The built-in drills that inject a fault into all clusters on a host or in a zone."""
@@ -72,11 +67,11 @@ class SinglePoint(Record, frozen=True):
         )
 
 
-def single_points(options: RunOptions) -> list[SinglePoint]:
+def single_points(options: RunOptions, audits: Iterable[Audit] = ()) -> list[SinglePoint]:
     """Return each host and zone whose loss alone would cost a cluster of the inventory its quorum.
 
-    Externally managed clusters are queried for their voters and settings. Nothing is changed. If a
-    cluster cannot be queried, all its nodes count as voters.
+    Externally managed clusters are queried for their voters and settings, unless ``audits`` already
+    has them. Nothing is changed. If a cluster cannot be queried, all its nodes count as voters.
     """
     variables = {name: value for name, value in options.extra_vars.items() if name != "raft_group"}
     options = dataclasses.replace(
@@ -88,45 +83,23 @@ def single_points(options: RunOptions) -> list[SinglePoint]:
         exports=ExportOptions(),
     )
     with Session(options) as session:
-        quorums = {cluster.name: _quorum(session, cluster) for cluster in session.fleet.clusters}
-        return find_single_points(session.related.topology(), quorums)
+        clusters, topology = session.fleet.clusters, session.related.topology()
+    known = {entry.facts.cluster: entry.facts for entry in audits}
+    facts = [known.get(c.name) or _placement(options, c, topology) for c in clusters]
+    points = [point for of_cluster in facts for point in _points(of_cluster, topology)]
+    return sorted(points, key=lambda point: point.kind)
 
 
-def _quorum(session: Session, cluster: InventoryCluster) -> Quorum:
-    """Return a cluster's voters and quorum size, from its nodes or else from the inventory."""
+def _placement(options: RunOptions, cluster: InventoryCluster, topology: Topology) -> ClusterFacts:
+    """Return a cluster's placement and voters, from its nodes or else from the inventory."""
+    options, quorum = options.for_group(cluster.group), _assumed_quorum(cluster.name, topology)
+    with suppress(RaftfleetError), Session(options) as session:
+        if session.fleet.externally_managed:
+            return audit(session, finds_single_points).facts
     with suppress(RaftfleetError):
-        if session.related.fleet(cluster.group).externally_managed:
-            control = session.related.control(cluster.group)
-            control.cluster.settings.compare()
-            control.cluster.describe()
-            control.look_at_reachable()
-            state = control.recorder.cluster_state
-            reported = [
-                voters for group in state.fixed_groups for voters in state.voters(group) or ()
-            ]
-            voters = cluster.hosts if state.votes.elsewhere or not reported else reported[0]
-            return Quorum(tuple(voters), state.votes.to_go_on(len(voters)))
-    with suppress(RaftfleetError):
-        fleet = offline_fleet(session.options.for_group(cluster.group))
-        votes = fleet.system.votes(fleet.nodes[0])
-        return Quorum(cluster.hosts, votes.to_go_on(len(cluster.hosts)))
-    return _assumed_quorum(cluster.hosts, has_coordinator=bool(cluster.depends_on))
-
-
-def find_single_points(topology: Topology, quorums: Mapping[str, Quorum]) -> list[SinglePoint]:
-    """Return each host and zone whose loss alone would cost a cluster its quorum.
-
-    ``quorums`` maps each cluster's name to its voters and the number of them that it needs.
-    """
-    points = []
-    for kind, name, placements in _failure_domains(topology):
-        for cluster, lost in by_cluster(placements).items():
-            quorum = quorums[cluster]
-            remaining = len(set(quorum.voters).difference(lost))
-            if remaining < quorum.needed:
-                dependents = tuple(topology.dependents_of([cluster]))
-                points.append(SinglePoint(kind, name, cluster, remaining, quorum, dependents))
-    return points
+        fleet = offline_fleet(options)
+        quorum = fleet.system.votes(fleet.nodes[0]).to_go_on(len(cluster.hosts))
+    return declared_facts(cluster.name, topology, quorum)
 
 
 def why_quorum_at_risk(control: Control, kind: str) -> str:
@@ -136,40 +109,42 @@ def why_quorum_at_risk(control: Control, kind: str) -> str:
     considered, but the broken quorum can be that of any cluster. Other clusters are not queried, so
     all their nodes count as voters.
     """
-    topology, own = control.other_clusters.topology, control.other_clusters.name
-    quorums = {
-        name: _assumed_quorum(nodes, has_coordinator=bool(topology.depends_on.get(name)))
-        for name, nodes in by_cluster(topology.placements).items()
-    }
-    votes, voters = control.system.votes(control.cluster.settings.nodes[0]), quorums[own].voters
-    quorums[own] = Quorum(voters, votes.to_go_on(len(voters)))
+    topology, tested = control.other_clusters.topology, control.other_clusters.name
+    quorums = {p.cluster: _assumed_quorum(p.cluster, topology) for p in topology.placements}
+    nodes = control.cluster.settings.nodes
+    quorums[tested] = control.system.votes(nodes[0]).to_go_on(len(nodes))
     domains = {
-        name
-        for its_kind, name, placements in _failure_domains(topology)
-        if its_kind == kind and own in by_cluster(placements)
+        _host_name(p.machine, topology) if kind == "host" else p.zone
+        for p in topology.placements
+        if p.cluster == tested
     }
-    points = find_single_points(topology, quorums)
+    points = (
+        point
+        for name, quorum in quorums.items()
+        for point in _points(declared_facts(name, topology, quorum), topology)
+    )
     return next((str(p) for p in points if p.kind == kind and p.name in domains), "")
 
 
-def _assumed_quorum(nodes: tuple[str, ...], *, has_coordinator: bool) -> Quorum:
-    return Quorum(nodes, 1 if has_coordinator else majority(len(nodes)))
+def _assumed_quorum(cluster: str, topology: Topology) -> int:
+    size = sum(placement.cluster == cluster for placement in topology.placements)
+    return 1 if topology.depends_on.get(cluster) else majority(size)
 
 
-def _failure_domains(topology: Topology) -> Iterator[tuple[str, str, Sequence[Placement]]]:
-    for machine in dict.fromkeys(placement.machine for placement in topology.placements):
-        placements = topology.on_machines([machine])
-        yield "host", placements[0].node, placements
-    for zone in sorted({placement.zone for placement in topology.placements} - {""}):
-        yield "zone", zone, topology.in_zone(zone)
+def _host_name(machine: str, topology: Topology) -> str:
+    return topology.on_machines([machine])[0].node
 
 
-def describe_single_points(points: Sequence[SinglePoint], options: RunOptions) -> list[str]:
-    """Return the lines in which `--plan` reports the hosts and zones that a quorum depends on."""
-    if points:
-        return [f"warning: {point}" for point in points]
-    hosts = offline_fleet(options).inventory.hosts.values()
-    zoned = any("raft_zone" in host.variables for host in hosts)
-    if zoned:
-        return ["every cluster keeps its quorum if any single host or zone is lost"]
-    return ["every cluster keeps its quorum if any single host is lost (no `raft_zone` is set)"]
+def _points(facts: ClusterFacts, topology: Topology) -> Iterator[SinglePoint]:
+    shared = with_derived(facts).values
+    machines = {placement.node: placement.machine for placement in topology.placements}
+    for point in shared.get("single_points", ()):
+        kind, name = point["kind"], point["name"]
+        yield SinglePoint(
+            kind,
+            _host_name(machines[name], topology) if kind == "host" else name,
+            facts.cluster,
+            point["remaining"],
+            Quorum(tuple(shared["voters"]), shared["quorum"]),
+            tuple(topology.dependents_of([facts.cluster])),
+        )

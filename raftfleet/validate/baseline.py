@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from raftfleet.errors import UsageError
+from raftfleet.journal.dynamic_groups import some_of
 
 from .outcomes import Change, Outcome, Result
 from .record import latest_validation
@@ -21,6 +22,8 @@ from .wording import measured
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from pathlib import Path
+
+    from raftfleet.journal.audit import Audit
 
     from .outcomes import AttemptResult, Bounds, ClusterResult, DrillResult
 
@@ -66,6 +69,10 @@ def changes_since(old: Sequence[ClusterResult], new: Sequence[ClusterResult]) ->
                 Change(NOT_COMPARED, cluster.name, "", "the baseline does not include it")
             )
             continue
+        changes += [
+            Change(kind, cluster.name, "", text)
+            for kind, text in _audit_changes(earlier.audit, cluster.audit)
+        ]
         drills = {drill.drill: drill for drill in earlier.drills}
         for drill in cluster.drills:
             found = _drill_changes(drills.pop(drill.drill, None), drill)
@@ -75,6 +82,34 @@ def changes_since(old: Sequence[ClusterResult], new: Sequence[ClusterResult]) ->
             changes.append(Change(NOT_COMPARED, cluster.name, "", text))
     changes += [Change(NOT_COMPARED, name, "", "only the baseline includes it") for name in before]
     return sorted(changes, key=lambda change: _KINDS.index(change.kind))
+
+
+def _audit_changes(old: Audit | None, new: Audit | None) -> Iterator[tuple[str, str]]:
+    if old is None or new is None:
+        if old or new:
+            yield (
+                NOT_COMPARED,
+                f"{'only the baseline has an' if old else 'the baseline has no'} audit",
+            )
+        return
+    before = {finding.rule: finding for finding in old.findings}
+    unchecked = {entry.rule for entry in old.unchecked}
+    for finding in new.findings:
+        rule, earlier = finding.rule, before.pop(finding.rule, None)
+        if earlier is None and rule in unchecked:
+            yield NOT_COMPARED, f"the finding {rule} was not checked in the baseline"
+        elif earlier is None:
+            yield REGRESSED, f"new finding {rule} ({finding.severity})"
+        elif finding.fails and not earlier.fails:
+            was = "accepted" if earlier.accepted else earlier.severity
+            yield REGRESSED, f"the finding {rule} is critical, was {was}"
+        elif added := {*finding.nodes, *finding.items} - {*earlier.nodes, *earlier.items}:
+            yield REGRESSED, f"the finding {rule} now also affects {some_of(sorted(added))}"
+    for rule in before:
+        if any(entry.rule == rule for entry in new.unchecked):
+            yield NOT_COMPARED, f"the baseline's finding {rule} could not be checked"
+        else:
+            yield IMPROVED, f"the finding {rule} is gone"
 
 
 def _drill_changes(old: DrillResult | None, new: DrillResult) -> Iterator[tuple[str, str]]:

@@ -5,11 +5,13 @@ from __future__ import annotations
 import ipaddress
 import sys
 import threading
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, Protocol
 
-from raftfleet.checks.recommendations import from_configuration
+import msgspec
+
+from raftfleet.checks.recommendations import Recommendation, from_configuration
 from raftfleet.errors import ExitCode, RaftfleetError, TaskError, UnreachableError, UsageError
 from raftfleet.journal.events import DrillStarted
 from raftfleet.record import Record
@@ -17,7 +19,8 @@ from raftfleet.redaction import mask_concealed
 from raftfleet.report import LiveConsole, Terminal
 from raftfleet.report.event_warnings import warning_of
 from raftfleet.session import ExportOptions, Session
-from raftfleet.session.applicability import assess
+from raftfleet.session.applicability import assess, refusal_of
+from raftfleet.session.audit import audit, is_audit_enabled
 from raftfleet.session.heal import heal
 from raftfleet.session.left_down import nodes_left_down
 from raftfleet.session.messages import say, warn
@@ -27,10 +30,12 @@ from .objectives import accepted_failures, limits_of
 from .record import ClusterPlan, PlannedDrill
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, Sequence
 
     from raftfleet.journal.events import Event
+    from raftfleet.playbook import Playbook
     from raftfleet.session import InventoryCluster, RunOptions
+    from raftfleet.session.shipped_drills import Step
 
     from .suite import SuiteDrill
 
@@ -60,10 +65,14 @@ class Job(Protocol):
 
 
 class Survey(Record, frozen=True):
-    """A worker's job to check a cluster's health and find the drills that apply. It changes no host."""
+    """A worker's job to check a cluster's health, find the drills that apply, and audit it.
+
+    It changes no host. With ``predicts_refusals``, it also finds the drills that would be refused.
+    """
 
     cluster: InventoryCluster
     drills: tuple[SuiteDrill, ...]
+    predicts_refusals: bool = False
 
     def run(self, options: RunOptions, context: Context) -> ClusterPlan:
         """Return the drills and limits for one cluster, with ``problem`` set if it cannot be drilled."""
@@ -87,16 +96,31 @@ class Survey(Record, frozen=True):
                     f"`max_failover` cannot be checked, because {self.cluster.system} has no leader",
                     hint="set `max_failover` only for the other clusters, and `max_outage` for this one",
                 )
-            try:
-                self._complete(plan, session)
-            except (TaskError, UnreachableError) as error:
-                plan.problem = plan.problem or _described(error)
+            prepared: Sequence[tuple[Step, Playbook]] = ()
+            with _noting_problem(plan):
+                prepared = session.prepare(
+                    [drill.step(session.options.extra_vars) for drill in self.drills]
+                )
+                self._complete(plan, session, prepared)
+            if is_audit_enabled(session.fleet):  # also if the cluster cannot be drilled
+                with _noting_problem(plan):
+                    self._audit(plan, session, prepared)
         return plan
 
-    def _complete(self, plan: ClusterPlan, session: Session) -> None:
-        prepared = session.prepare(
-            [drill.step(session.options.extra_vars) for drill in self.drills]
-        )
+    def _audit(
+        self, plan: ClusterPlan, session: Session, prepared: Sequence[tuple[Step, Playbook]]
+    ) -> None:
+        plan.audit = audit(session)
+        advice = plan.audit.facts.shared.values.get("recommendations", ())
+        plan.recommendations = msgspec.convert(advice, tuple[Recommendation, ...])
+        if self.predicts_refusals and not plan.problem:
+            for drill, (step, playbook) in zip(plan.drills, prepared, strict=True):
+                if not drill.inapplicable and (error := refusal_of(session, step, playbook)):
+                    drill.refusal, drill.seconds = _described(error), 0.0
+
+    def _complete(
+        self, plan: ClusterPlan, session: Session, prepared: Sequence[tuple[Step, Playbook]]
+    ) -> None:
         for feature in session.features:
             plan.messaging += tuple(
                 feature.survey(lambda text: warn(f"cluster {plan.name}: {text}"))
@@ -116,6 +140,14 @@ class Survey(Record, frozen=True):
             for precaution in applicability.precautions:
                 warn(f"cluster {plan.name}: {precaution.removeprefix('warning: ')}")
         session.check_failover([playbook for _, playbook in prepared])
+
+
+@contextmanager
+def _noting_problem(plan: ClusterPlan) -> Iterator[None]:
+    try:
+        yield
+    except (TaskError, UnreachableError) as error:
+        plan.problem = plan.problem or _described(error)
 
 
 class Drill(Record, frozen=True):

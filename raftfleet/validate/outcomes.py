@@ -14,6 +14,7 @@ from raftfleet.checks import Severity, Verdict
 from raftfleet.checks.recommendations import Recommendation
 from raftfleet.errors import ExitCode
 from raftfleet.journal import phrases
+from raftfleet.journal.audit import Audit
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -151,9 +152,14 @@ class DrillResult(msgspec.Struct, frozen=True, kw_only=True):
         return next(reversed(self.completed), None)
 
     @property
+    def refused(self) -> bool:
+        """Whether the drill did not start, because the audit predicted lasting damage."""
+        return bool(self.final and self.final.refused)
+
+    @property
     def label(self) -> str:
         """The outcome for display, such as "failed (accepted)" or "passed (retried)"."""
-        if self.final and self.final.refused:
+        if self.refused:
             return "refused"
         remarks = ["accepted"] * bool(self.accepted) + ["retried"] * (len(self.completed) > 1)
         return f"{self.outcome} ({', '.join(remarks)})" if remarks else str(self.outcome)
@@ -178,7 +184,8 @@ class ClusterResult(msgspec.Struct, frozen=True, kw_only=True):
     """The results of the drills on one cluster.
 
     ``problem`` explains why the cluster could not be drilled further, why no drill ran, or which
-    messaging client could not send. A cluster with a problem does not pass.
+    messaging client could not send. A cluster with a problem does not pass. ``audit`` is None if
+    the cluster was not audited.
     """
 
     name: str
@@ -188,6 +195,7 @@ class ClusterResult(msgspec.Struct, frozen=True, kw_only=True):
     objectives: tuple[Objective, ...] = ()
     problem: str = ""
     recommendations: tuple[Recommendation, ...] = ()
+    audit: Audit | None = None
 
 
 class Change(msgspec.Struct, frozen=True):
@@ -235,11 +243,9 @@ class Result(msgspec.Struct, frozen=True, kw_only=True):
 def tally(clusters: Iterable[ClusterResult]) -> str:
     """Count the drills of these clusters by outcome, as in "7 passed, 1 failed (accepted)"."""
     counts = Counter(
-        (drill.outcome, bool(drill.accepted)) for cluster in clusters for drill in cluster.drills
+        "refused" if drill.refused else f"{drill.outcome}{' (accepted)' * bool(drill.accepted)}"
+        for cluster in clusters
+        for drill in cluster.drills
     )
-    return ", ".join(
-        f"{count} {outcome}{' (accepted)' * accepted}"
-        for outcome in Outcome
-        for accepted in (False, True)
-        if (count := counts[outcome, accepted])
-    )
+    order = [f"{outcome}{suffix}" for outcome in Outcome for suffix in ("", " (accepted)")]
+    return ", ".join(f"{counts[label]} {label}" for label in [*order, "refused"] if counts[label])

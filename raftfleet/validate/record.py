@@ -16,6 +16,7 @@ import msgspec
 from raftfleet.checks.recommendations import Recommendation
 from raftfleet.errors import JournalError, UsageError
 from raftfleet.journal import list_runs, write_file
+from raftfleet.journal.audit import Audit
 from raftfleet.journal.run_folder import VALIDATION, is_validation
 from raftfleet.redaction import same_without_secrets
 
@@ -56,6 +57,7 @@ class PlannedDrill(msgspec.Struct, kw_only=True):
         inapplicable: Why the drill does not apply to the cluster, or "" if it does.
         seconds: The expected duration.
         exclusive: Whether no other drill is allowed to run at the same time.
+        refusal: Why the audit would refuse the drill now, or "". Only `--plan` predicts this.
     """
 
     name: str
@@ -63,6 +65,7 @@ class PlannedDrill(msgspec.Struct, kw_only=True):
     seconds: float = 0.0
     exclusive: bool = False
     attempts: list[Attempt] = []
+    refusal: str = ""
 
 
 class ClusterPlan(msgspec.Struct, kw_only=True):
@@ -77,6 +80,7 @@ class ClusterPlan(msgspec.Struct, kw_only=True):
         limits: The user's limits in seconds, under keys such as ``failover`` and ``outage``.
         problem: Why the cluster cannot be drilled (any further), or "" if it can.
         recommendations: The changes of settings that follow from the configuration alone.
+        audit: The audit before the drills, or None if the cluster was not audited.
     """
 
     name: str
@@ -90,6 +94,7 @@ class ClusterPlan(msgspec.Struct, kw_only=True):
     drills: list[PlannedDrill] = []
     problem: str = ""
     recommendations: tuple[Recommendation, ...] = ()
+    audit: Audit | None = None
 
 
 class Validation(msgspec.Struct, kw_only=True):

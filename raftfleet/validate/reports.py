@@ -11,6 +11,7 @@ from raftfleet.checks import Severity, judge
 from raftfleet.errors import UsageError
 from raftfleet.journal import read_journal, write_file
 from raftfleet.journal.run_folder import REPORT
+from raftfleet.report.audit import audit_cases, markdown_lines, unchecked_lines
 from raftfleet.report.junit import Suite, suites_xml
 from raftfleet.report.junit_cases import Case
 from raftfleet.report.markdown import escaped
@@ -81,6 +82,7 @@ def as_html(result: Result) -> str:
         started=dt.datetime.fromtimestamp(result.started, tz=dt.UTC).strftime("%Y-%m-%d %H:%M UTC"),
         regressed={(c.cluster, c.drill) for c in result.changes if c.kind == REGRESSED},
         wording=wording,
+        unchecked_lines=unchecked_lines,
     )
 
 
@@ -113,6 +115,10 @@ def _markdown_lines(result: Result) -> Iterator[str]:
         title = escaped(f"{cluster.name} ({cluster.product})")
         yield f"#### {title}: {wording.cluster_verdict(cluster)}\n"
         yield from (f"- {escaped(text)}" for text in _details(cluster))
+        if cluster.audit:
+            shown = tuple(wording.audit_findings(cluster))
+            yield f"\nAudit: {cluster.audit.tally}\n"
+            yield from markdown_lines(msgspec.structs.replace(cluster.audit, findings=shown))
         yield ""
     yield from (f"{escaped(line)}\n" for line in wording.opt_in_lines(result.needs_opt_in))
 
@@ -135,7 +141,7 @@ def _details(cluster: ClusterResult) -> Iterator[str]:
     yield from filter(None, [wording.scope(cluster)])
     for drill in cluster.drills:
         yield from (f"{drill.drill}, {label}: {text}" for label, text in wording.remarks(drill))
-    yield from (recommendation.sentence for recommendation in cluster.recommendations)
+    yield from (recommendation.sentence for recommendation in wording.recommendations(cluster))
     for drill in cluster.drills:
         if drill.outcome is Outcome.NOT_APPLICABLE:
             yield f"{drill.drill}, {drill.outcome}: {drill.reason}"
@@ -145,7 +151,7 @@ def _details(cluster: ClusterResult) -> Iterator[str]:
 
 
 def as_junit(result: Result) -> str:
-    """Return JUnit XML with a test suite per cluster and a test case per drill.
+    """Return JUnit XML with a test suite per cluster and a test case per drill and audit rule.
 
     The XML has a failure or an error exactly if the validation did not pass.
     """
@@ -153,6 +159,7 @@ def as_junit(result: Result) -> str:
     for cluster in result.clusters:
         where = f"raftfleet.validate.{cluster.name}"
         cases = [_junit_case(drill, where) for drill in cluster.drills]
+        cases += audit_cases(cluster.audit) if cluster.audit else []
         if cluster.problem:
             cases.append(
                 Case("cluster", where, 0.0, "error", cluster.problem, cluster.problem, "cluster")

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from raftfleet.clock import Clock
+    from raftfleet.journal.audit import Audit
     from raftfleet.session import InventoryCluster, RunOptions
 
     from .jobs import Job
@@ -53,6 +54,9 @@ class Listener(Protocol):
 
     def message(self, cluster: str, text: str) -> None:
         """Show a line of text about a cluster, or about the validation if ``cluster`` is empty."""
+
+    def audited(self, audit: Audit) -> None:
+        """Show the audit of a cluster, before its drills start."""
 
     def tick(self, progress: Progress) -> None:
         """Update the display of the progress. This is called about once per second."""
@@ -95,13 +99,16 @@ class Runner:
         self._clock = clock
         self._parallel = parallel
 
-    def survey(self, clusters: Sequence[InventoryCluster]) -> list[ClusterPlan]:
-        """Check each cluster's health, and return which drills apply to it.
+    def survey(
+        self, clusters: Sequence[InventoryCluster], *, predict_refusals: bool = False
+    ) -> list[ClusterPlan]:
+        """Check each cluster's health, audit it, and return which drills apply to it.
 
         Raises `UsageError` if a cluster has an invalid setting.
         """
         drills = tuple(self._drills.values())
-        replies = self._on_each({c.name: Survey(c, drills) for c in clusters}, self._options)
+        jobs = {cluster.name: Survey(cluster, drills, predict_refusals) for cluster in clusters}
+        replies = self._on_each(jobs, self._options)
         plans = []
         for cluster in clusters:
             reply = replies[cluster.name]
@@ -125,13 +132,18 @@ class Runner:
     ) -> None:
         """Prepare a stored validation for `--continue`, by planning its unfinished clusters again.
 
-        Faults and test keys that its earlier runs left on those clusters are removed first.
+        Faults and test keys that its earlier runs left on those clusters are removed first. A cluster
+        is also unfinished if its audit failed or was incomplete, or if a drill was refused.
         """
         evaluate = Attempts(folder)
+        for drill in (drill for plan in validation.clusters for drill in plan.drills):
+            drill.attempts = [entry for entry in drill.attempts if not evaluate(entry).refused]
         unfinished = {
             plan.name: plan
             for plan in validation.clusters
-            if plan.problem or any(is_pending(drill, evaluate) for drill in plan.drills)
+            if plan.problem
+            or (plan.audit and (plan.audit.fails or plan.audit.facts.errors))
+            or any(is_pending(drill, evaluate) for drill in plan.drills)
         }
         if missing := unfinished.keys() - {cluster.name for cluster in clusters}:
             raise UsageError(

@@ -8,6 +8,7 @@ import msgspec
 
 from raftfleet.checks import Verdict
 from raftfleet.journal.run_folder import REPORT
+from raftfleet.report.audit import finding_line, show_finding, unchecked_line
 from raftfleet.report.text import aligned, one_line, wrapped
 from raftfleet.session.messages import say
 
@@ -16,6 +17,7 @@ from .outcomes import Outcome
 from .record import blocker
 from .wording import (
     OBJECTIVES,
+    audit_findings,
     change_text,
     cluster_verdict,
     duration,
@@ -23,6 +25,7 @@ from .wording import (
     headline,
     objective_text,
     opt_in_lines,
+    recommendations,
     remarks,
     scope,
 )
@@ -32,6 +35,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from raftfleet.checks.recommendations import Recommendation
+    from raftfleet.journal.audit import Audit, AuditFinding
     from raftfleet.report import JsonLines, Terminal
 
     from .outcomes import AttemptResult, ClusterResult, DrillResult, Result
@@ -43,7 +47,7 @@ if TYPE_CHECKING:
 __all__ = ["ProgressDisplay", "expected_seconds", "show_plan", "show_result", "show_wrapped"]
 
 _WIDEST: Final = 120
-_MOST_LINES: Final = 6
+_MOST_LINES: Final = 8
 _STYLES: Final[dict[str, str]] = {
     Outcome.PASSED: "green",
     Outcome.FAILED: "red",
@@ -53,6 +57,7 @@ _STYLES: Final[dict[str, str]] = {
     Verdict.FAIL: "red",
     REGRESSED: "red",
     "missed": "red",
+    "refused": "red",
 }
 
 
@@ -75,11 +80,25 @@ def _show_by_reason(terminal: Terminal, label: str, reasons: Iterable[tuple[str,
         )
 
 
-def _show_recommendations(terminal: Terminal, recommendations: Iterable[Recommendation]) -> None:
-    for recommendation in recommendations:
+def _show_recommendations(terminal: Terminal, advice: Iterable[Recommendation]) -> None:
+    for recommendation in advice:
         show_wrapped(terminal, f"recommended: {recommendation.change}", 2, "bold")
         for label, text in recommendation.details:
             show_wrapped(terminal, f"{label}: {text}", 4)
+
+
+def _show_audit(terminal: Terminal, audit: Audit, findings: Iterable[AuditFinding]) -> None:
+    """Print the findings that fail a validation in full, and the others briefly."""
+    show_wrapped(terminal, f"audit: {audit.tally}", 2, "red" if audit.fails else "")
+    for finding in findings:
+        if finding.fails:
+            show_finding(terminal, finding, 4)
+            continue
+        entry = finding.accepted
+        remark = f"Until {entry.expires}: {entry.reason}" if entry else f"Fix: {finding.fix}"
+        show_wrapped(terminal, f"{finding_line(finding)}. {remark}", 4, "dim" if entry else "")
+    if unchecked := unchecked_line(audit):
+        show_wrapped(terminal, unchecked, 4, "yellow")
 
 
 # --- the plan ----------------------------------------------------------------------------------
@@ -95,7 +114,7 @@ def show_plan(
 ) -> None:
     """Print which drills would run on each cluster, which would not and why, and the duration."""
     for plan in plans:
-        drills = [drill for drill in plan.drills if not drill.inapplicable]
+        drills = [drill for drill in plan.drills if not (drill.inapplicable or drill.refusal)]
         seconds = sum(drill.seconds for drill in drills)
         about = f", about {duration(seconds)}" if seconds else ""
         title = (
@@ -106,6 +125,9 @@ def show_plan(
             terminal.line(f"  {line}")
         inapplicable = [(d.name, d.inapplicable) for d in plan.drills if d.inapplicable]
         _show_by_reason(terminal, Outcome.NOT_APPLICABLE, inapplicable)
+        _show_by_reason(
+            terminal, "refused", [(d.name, d.refusal) for d in plan.drills if d.refusal]
+        )
         if plan.limits:
             limits = (f"{OBJECTIVES[name]} {limit:g} s" for name, limit in plan.limits.items())
             show_wrapped(terminal, f"objectives: {', '.join(limits)}", 2)
@@ -115,7 +137,10 @@ def show_plan(
         if conflicts := schedule.conflicts[plan.name]:
             text = f"not in parallel with: {', '.join(conflicts)} (a shared host or a dependency)"
             show_wrapped(terminal, text, 2)
-        _show_recommendations(terminal, plan.recommendations)
+        if plan.audit:
+            _show_audit(terminal, plan.audit, plan.audit.findings)
+        else:
+            _show_recommendations(terminal, plan.recommendations)
         if problem := blocker(plan, plans):
             show_wrapped(terminal, f"blocker: {problem}", 2, "red")
         terminal.line()
@@ -151,6 +176,16 @@ class ProgressDisplay:
         self._terminal.clear()
         say(f"{cluster}: {text}" if cluster else text)
 
+    def audited(self, audit: Audit) -> None:
+        """Print the findings that fail the validation, or the whole audit as JSON."""
+        cluster = audit.facts.cluster
+        if self._lines is not None:
+            self._lines.more("validation.audited", cluster=cluster, **msgspec.to_builtins(audit))
+            return
+        for finding in audit.findings:
+            if finding.fails:
+                self.message(cluster, finding_line(finding))
+
     def tick(self, progress: Progress) -> None:
         """Redraw the running drills and the remaining time, if the output is a terminal."""
         if not (self._quiet or self._lines):
@@ -173,6 +208,7 @@ class ProgressDisplay:
             )
         elif not (self._quiet and attempt.outcome is Outcome.PASSED):
             outcome = "interrupted" if attempt.outcome is Outcome.NOT_RUN else attempt.outcome
+            outcome = "refused" if attempt.refused else outcome
             left = f", {_left(progress)}" if progress.seconds_left else ""
             self._terminal.parts(
                 (f"[{progress.done}/{progress.total}] {cluster} {drill}: ", ""),
@@ -242,7 +278,9 @@ def _show_cluster(terminal: Terminal, cluster: ClusterResult) -> None:
         show_wrapped(terminal, text, 2, _STYLES.get(objective.status, ""))
     if measured := scope(cluster):
         show_wrapped(terminal, measured, 2)
-    _show_recommendations(terminal, cluster.recommendations)
+    _show_recommendations(terminal, recommendations(cluster))
+    if cluster.audit:
+        _show_audit(terminal, cluster.audit, audit_findings(cluster))
 
 
 def _row_style(drill: DrillResult) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+from contextlib import closing
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -20,7 +21,7 @@ from raftfleet.session.fleet import offline_fleet
 from raftfleet.session.messages import warn
 from raftfleet.session.options import PROJECT
 from raftfleet.session.raftfleet_toml import project_settings
-from raftfleet.session.single_points import describe_single_points, single_points
+from raftfleet.session.single_points import single_points
 
 from .baseline import read_baseline
 from .record import Validation, blocker, resume_validation, write_validation
@@ -93,15 +94,16 @@ class Validator:
         )
 
     def show_plan(self, terminal: Terminal, lines: JsonLines | None) -> bool:
-        """Print the plan as text or JSON, and return whether every cluster can be drilled."""
+        """Print the plan as text or JSON, and return whether every planned drill can run."""
         with signals_as_ctrl_c():
-            plans = self._runner.survey(self._clusters)
-            points = single_points(self._options)
+            plans = self._runner.survey(self._clusters, predict_refusals=True)
+            audits = {plan.name: plan.audit for plan in plans if plan.audit}
+            points = single_points(self._options, audits.values())
         schedule = Schedule(plans, self._parallel)
         if lines is None:
-            for line in describe_single_points(points, self._options):
-                show_wrapped(terminal, line, style="yellow" if points else "")
-            terminal.line()
+            for point in points:
+                if point.cluster not in audits:
+                    show_wrapped(terminal, f"warning: {point}", style="yellow")
             show_plan(terminal, plans, self._selection, schedule)
         else:
             lines.more(
@@ -111,7 +113,7 @@ class Validator:
                 needs_opt_in=self._selection.needs_opt_in,
                 seconds=round(expected_seconds(plans, schedule)),
             )
-        return not any(blocker(plan, plans) for plan in plans)
+        return not any(blocker(p, plans) or any(d.refusal for d in p.drills) for p in plans)
 
     def validate(self, *, resume: bool) -> tuple[Path, Result]:
         """Run the selected drills on all clusters, and return the output directory and the result.
@@ -126,6 +128,7 @@ class Validator:
                 self._runner.resume(folder, validation, self._clusters)
             else:
                 folder, validation = self._begin()
+        self._announce(validation, resumed=resume)
         validation.baseline = self._baseline or validation.baseline
         write_validation(folder, validation)
         set_latest(folder)
@@ -141,11 +144,19 @@ class Validator:
             options=self._fixed_options(),
             needs_opt_in=dict(self._selection.needs_opt_in),
         )
+        return make_run_folder(self._options.runs, "validate", self._clock), validation
+
+    def _announce(self, validation: Validation, *, resumed: bool) -> None:
+        """Show and export the audits before any drill starts, and show the expected duration."""
+        destinations = msgspec.structs.replace(self._options.exports, metrics_port=None)
+        with closing(Exports(destinations, PROJECT)) as exports:
+            for audit in filter(None, (plan.audit for plan in validation.clusters)):
+                self._listener.audited(audit)
+                exports.deliver_audit(audit)
         ready = [plan for plan in validation.clusters if not plan.problem]
-        if seconds := expected_seconds(ready, Schedule(ready, self._parallel)):
+        if not resumed and (seconds := expected_seconds(ready, Schedule(ready, self._parallel))):
             names = ", ".join(plan.name for plan in ready)
             self._listener.message("", f"validating {names}: about {duration(seconds)}")
-        return make_run_folder(self._options.runs, "validate", self._clock), validation
 
     def _fixed_options(self) -> dict[str, str]:
         request = self._request

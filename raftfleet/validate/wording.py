@@ -16,6 +16,9 @@ from .outcomes import Outcome, tally
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from raftfleet.checks.recommendations import Recommendation
+    from raftfleet.journal.audit import AuditFinding
+
     from .outcomes import (
         AttemptResult,
         Bounds,
@@ -28,6 +31,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "OBJECTIVES",
+    "audit_findings",
     "change_text",
     "cluster_verdict",
     "duration",
@@ -36,6 +40,7 @@ __all__ = [
     "measured",
     "objective_text",
     "opt_in_lines",
+    "recommendations",
     "remarks",
     "scope",
 ]
@@ -84,6 +89,9 @@ def headline(result: Result) -> str:
     """Summarise a validation in one line, without its verdict."""
     count = len(result.clusters)
     text = f"{count} cluster{'s' * (count != 1)}: {tally(result.clusters) or 'no drills'}"
+    audits = [cluster.audit for cluster in result.clusters if cluster.audit]
+    if critical := sum(finding.fails for audit in audits for finding in audit.findings):
+        text += f"; {critical} critical finding{'s' * (critical != 1)}"
     untested = dict.fromkeys(name for each in result.clusters for name in _messaging(each).untested)
     return f"{text}; message delivery not tested with {', '.join(untested)}" if untested else text
 
@@ -113,7 +121,7 @@ def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:
     for attempt in drill.completed[:-1]:
         yield "first attempt", f"{attempt.outcome}: {attempt.reason}"
     if drill.outcome in {Outcome.FAILED, Outcome.INCONCLUSIVE}:
-        yield str(drill.outcome), drill.reason
+        yield "refused" if drill.refused else str(drill.outcome), drill.reason
         problems = drill.final.problems if drill.final else ()
         yield from (("log", problem.message) for problem in problems if problem.explains)
         if drill.hint and not drill.accepted:
@@ -138,6 +146,18 @@ def _first_per_check(drill: DrillResult, severity: Severity) -> list[str]:
         if problem.severity is severity:
             messages.setdefault(problem.check, problem.message)
     return list(messages.values())
+
+
+def recommendations(cluster: ClusterResult) -> list[Recommendation]:
+    """Return the recommendations to show. The audit reports those that no drill has measured."""
+    return [advice for advice in cluster.recommendations if advice.drill or not cluster.audit]
+
+
+def audit_findings(cluster: ClusterResult) -> list[AuditFinding]:
+    """Return the findings to show. A warning is omitted if a drill's recommendation replaces it."""
+    measured = {advice.name for advice in recommendations(cluster)}
+    findings = cluster.audit.findings if cluster.audit else ()
+    return [f for f in findings if f.critical or f.accepted or f.rule not in measured]
 
 
 def cluster_verdict(cluster: ClusterResult) -> str:

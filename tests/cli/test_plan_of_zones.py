@@ -75,7 +75,7 @@ def test_a_host_loss_kills_and_restarts_the_nodes_of_every_cluster(planner: Plan
     printed = planner.plan(THREE_ZONES, "host-loss", "--cluster", "db")
     assert targets(printed, "kill") == ["d1 (store)", "k1 (kv)", "p1"]
     assert targets(printed, "start|etcd") == ["d1 (store)", "p1", "k1 (kv)"]
-    assert "every cluster keeps its quorum if any single host or zone is lost" in printed
+    assert "would cost" not in printed
 
 
 def test_a_zone_is_partitioned_once_per_host(planner: Planner) -> None:
@@ -91,6 +91,14 @@ def test_the_quorum_of_another_cluster_is_guarded(planner: Planner, drill: str) 
     assert "store: stopping d1, d2, d3 would cost the quorum" in printed
     assert "losing zone a would cost store its quorum" in printed
     assert not targets(printed, "kill|partition")
+
+
+def test_any_plan_shows_the_findings_of_the_inventory_without_contacting_a_host(
+    planner: Planner,
+) -> None:
+    printed = planner.plan(TWO_ZONES, "crash", "--cluster", "store")
+    assert "critical: quorum-in-one-zone (d1, d2, d3): losing zone a would cost" in printed
+    assert "would cost kv" not in printed
 
 
 def test_the_loss_of_a_quorum_can_be_allowed(planner: Planner) -> None:

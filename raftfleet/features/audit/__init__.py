@@ -8,7 +8,7 @@ FEATURE = Feature(
     variables={
         "raft_audit": (
             "`true`",
-            "Whether drills use the audit: to refuse a drill that would cause lasting damage, to detect new findings after it, and to name known defects. `--no-audit` sets it to false.",
+            "Whether `validate` audits the cluster first, and whether drills use the audit: to refuse a drill that would cause lasting damage, to detect new findings after it, and to name known defects. `--no-audit` sets it to false.",
         ),
         "raft_ignore_findings": (
             "",

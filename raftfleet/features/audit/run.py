@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from raftfleet.audit import Target, collect, evaluate, load_rules
 from raftfleet.drills.declaration import Declaration, with_limits
 from raftfleet.errors import UsageError, nearest
-from raftfleet.inventory.booleans import as_boolean
+from raftfleet.session.audit import is_audit_enabled
 from raftfleet.session.cluster_variables import cluster_variable
 from raftfleet.session.feature_run import FeatureRun
 
@@ -45,7 +45,7 @@ class AuditRun(FeatureRun):
 
     def check(self) -> None:
         """Raise an error for an invalid audit file, or if an ignored finding names no rule."""
-        if not self._is_enabled:
+        if not is_audit_enabled(self.run.fleet):
             return
         fleet = self.run.fleet
         known = {*self._rules(fleet.system).names}
@@ -61,7 +61,7 @@ class AuditRun(FeatureRun):
     def admit(self, control: Control, playbook: Playbook, predict: Callable[[], DryRun]) -> None:
         """Raise `TaskError` if the audit predicts that the drill would cause lasting damage."""
         self._events = []
-        if not self._is_enabled:
+        if not is_audit_enabled(self.run.fleet):
             return
         supervision = control.cluster.supervision() if self.run.fleet.externally_managed else {}
         killable = any(node.killer for node in supervision.values())
@@ -105,14 +105,6 @@ class AuditRun(FeatureRun):
                 after=True,
             ),
         )
-
-    @property
-    def _is_enabled(self) -> bool:
-        value, _ = cluster_variable(self.run.fleet, "raft_audit")
-        enabled = True if value is None else as_boolean(value)
-        if enabled is None:
-            raise UsageError(f"`raft_audit` is {value!r}", hint="set it to true or false")
-        return enabled
 
     @property
     def _ignored(self) -> set[str]:
