@@ -207,7 +207,7 @@ class ProgressDisplay:
                 seconds_left=round(progress.seconds_left),
             )
         elif not (self._quiet and attempt.outcome is Outcome.PASSED):
-            outcome = "interrupted" if attempt.outcome is Outcome.NOT_RUN else attempt.outcome
+            outcome = "interrupted" if attempt.outcome is Outcome.NOT_RUN else attempt.outcome.value
             outcome = "refused" if attempt.refused else outcome
             left = f", {_left(progress)}" if progress.seconds_left else ""
             self._terminal.parts(
