@@ -119,9 +119,9 @@ rules:
     item: item.mount
     when: item.mounted_at_boot == 'no' or item.mounted_at_boot == 'unknown' and undef('the host does not run systemd')
     critical: not keeps_quorum
-    evidence: "{{ item.mount }} has no entry in /etc/fstab without `noauto`, and no enabled mount unit"
+    evidence: "{{ item.mount }} has no enabled mount unit, and its entry in /etc/fstab is missing, has `noauto` or names a source that does not exist"
     consequence: after a reboot, the node fails to start or starts without its data
-    fix: add the file system to /etc/fstab, and set `RequiresMountsFor=` in the node's unit
+    fix: add or correct the entry in /etc/fstab, and set `RequiresMountsFor=` in the node's unit
 
   data-mount-not-awaited:
     about: A data directory is mounted with `nofail`, and the node's unit does not wait for the mount.
@@ -145,7 +145,7 @@ rules:
     fix: move the data directory to a volume
 
   unit-cannot-start:
-    about: The node's unit is masked or deleted, or it names a binary, an environment file or a working directory that does not exist.
+    about: The node's unit is masked or deleted, its binary is missing or not executable, or its environment file or working directory does not exist.
     kind: restart
     applies: not deployed and supervisor == 'systemd'
     for_each: start_errors

@@ -109,17 +109,25 @@ class _Check:
         own = self._nodes[node] if node else Facts()
         direct = self._rules.direct(template)
         for name in sorted(direct):
-            _require(own if self._is_of_node(name) else self._shared, name)
+            self._require(node, own if self._is_of_node(name) else self._shared, name)
         indirect = sorted(filter(self._is_of_node, self._rules.used_by(template) - direct))
         complete = []
         for other, facts in self._nodes.items():
             try:
                 for name in indirect:
-                    _require(facts, name)
+                    self._require(other, facts, name)
                 complete.append(facts.values)
             except UnknownFactError as error:
                 self._skip(other, error)
         return Scope((own.values, self._shared.values, {"nodes": complete}))
+
+    def _require(self, node: str, facts: Facts, name: str) -> None:
+        """Raise for an unknown fact. A fact that is known only in part keeps the rule from passing."""
+        why = facts.unknown.get(name, _NOT_COLLECTED)
+        if name not in facts.values:
+            raise UnknownFactError(why.reason, why.needs)
+        if name in facts.unknown:
+            self._skip(node, UnknownFactError(why.reason, why.needs))
 
     def _match(self, node: str) -> _Match | None:
         rule = self._rule
@@ -193,12 +201,6 @@ class _Check:
         for item in match.items[:_DESCRIBED_ITEMS] or [None]:
             text = self._optional(match, self._rule.evidence, {"item": item})
             yield match.node, _text(text or self._rule.about)
-
-
-def _require(facts: Facts, name: str) -> None:
-    if name not in facts.values:
-        why = facts.unknown.get(name, _NOT_COLLECTED)
-        raise UnknownFactError(why.reason, why.needs)
 
 
 def _value(scope: Scope, template: str) -> Any:

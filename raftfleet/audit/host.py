@@ -36,10 +36,9 @@ _RESTART_FACTS: Final = (
     "start_errors",
     "needs_reload",
 )
-_PROCESS_FACTS: Final = ("replaced_binary", "open_files")
+_PROCESS_FACTS: Final = ("running", "replaced_binary", "open_files")
 HOST_FACTS: Final = (
     "host_id",
-    "running",
     "user",
     "disks",
     "clock_offset",
@@ -73,18 +72,22 @@ def supervisor_kind(shell: HostShell) -> str:
     return "commands" if supervisor and supervisor.externally_managed else "none"
 
 
-def read_host(shell: HostShell, directories: Sequence[str], timeout: float) -> dict[str, Any]:
-    """Return the `HOST_FACTS` of a node. An unknown fact has an `UnknownFactError` as its value."""
+def read_host(
+    shell: HostShell, directories: Sequence[str], timeout: float, *, responds: bool
+) -> dict[str, Any]:
+    """Return the `HOST_FACTS` of a node. An unknown fact has an `UnknownFactError` as its value.
+
+    A node that ``responds`` to status requests is running, even if its process is not visible.
+    """
     reply = shell.ask("audit_host.sh", *directories, timeout=timeout)
     return {
         "host_id": reply.last("machine"),
-        "running": "running" in reply,
         "user": plain(reply.last("user")),
         "disks": _disks(reply, directories),
         "clock_offset": _clock_offset(reply),
         **_boot_facts(reply),
         **_restart_facts(reply, in_container=_is_in_container(shell)),
-        **_process_facts(reply),
+        **_process_facts(reply, responds=responds),
     }
 
 
@@ -116,24 +119,33 @@ def _restart_facts(reply: Reply, *, in_container: bool) -> dict[str, Any]:
     killed = {"137"} if in_container else {"KILL", "SIGKILL"}
     if restarts and (prevented := killed & {*reply.last("restart_prevented").split()}):
         restarts, policy = False, f"RestartPreventExitStatus={min(prevented)}"
+    errors = [plain(error) for error in reply.all("start_error")]
+    hidden = plain(reply.last("start_hidden"))
     return {
         "service": plain(reply.last("service")),
         "restarts": restarts,
         "restart_policy": policy,
         "restart_delay": number(reply.last("restart_delay")),
-        "start_errors": [plain(error) for error in reply.all("start_error")],
+        "start_errors": _hidden(hidden, errors) if hidden else errors,
         "needs_reload": reply.last("needs_reload") == "yes",
     }
 
 
-def _process_facts(reply: Reply) -> dict[str, Any]:
+def _process_facts(reply: Reply, *, responds: bool) -> dict[str, Any]:
     if "open_files" not in reply:
-        hidden = UnknownFactError("the login user cannot inspect the node's process", ROOT)
-        down = UnknownFactError("the node is not running")
-        return dict.fromkeys(_PROCESS_FACTS, hidden if "running" in reply else down)
+        process = reply.last("running")
+        if process:
+            unknown = UnknownFactError("the login user cannot inspect the node's process", ROOT)
+        elif responds:
+            unknown = UnknownFactError("the node's supervisor does not report its process")
+        else:
+            unknown = UnknownFactError("the node is not running")
+        running = responds or {"yes": True, "": False}.get(process, unknown)
+        return {**dict.fromkeys(_PROCESS_FACTS, unknown), "running": running}
     binary, deleted, _ = plain(reply.last("binary")).partition(" (deleted)")
     used, _, limit = reply.last("open_files").partition(" ")
     return {
+        "running": True,
         "replaced_binary": binary if deleted else "",
         "open_files": {"used": int(used), "limit": int(number(limit))},
     }
@@ -155,6 +167,10 @@ def _disks(reply: Reply, directories: Sequence[str]) -> list[dict[str, Any]] | U
     return disks or UnknownFactError("the data directory is unknown")
 
 
+def _hidden(path: str, partial: list[Any]) -> UnknownFactError:
+    return UnknownFactError(f"the login user cannot inspect {path}", ROOT, partial)
+
+
 def _is_in_container(shell: HostShell) -> bool:
     variables = shell.supervisor.variables if shell.supervisor else {}
     return "container" in variables or "manifest" in variables
@@ -164,13 +180,16 @@ def read_paths(shell: HostShell, paths: Sequence[str], timeout: float) -> list[d
     """Describe files and directories as the node's user sees them."""
     if not paths:
         return []
-    reply, described = shell.ask("audit_paths.sh", *paths, timeout=timeout), []
+    reply, described, hidden = shell.ask("audit_paths.sh", *paths, timeout=timeout), [], []
     for path, line in zip(paths, reply.all("path"), strict=True):
         flags, size = line.split()
         if flags == "?":
-            raise UnknownFactError(f"the login user cannot inspect {path}", ROOT)
+            hidden.append(path)
+            continue
         properties = {name: letter in flags for name, letter in _FLAGS.items()}
         described.append({"path": path, "size": int(size), **properties})
+    if hidden:
+        raise _hidden(hidden[0], described)
     return described
 
 
@@ -200,17 +219,21 @@ def read_certificates(
     requests = dict(_certificate_request(shell, source) for source in sources)
     reply = shell.ask("audit_certificates.sh", *requests.values(), timeout=timeout)
     results = [line for line in reply.text.splitlines() if line.startswith(("pem", "failed"))]
-    pems: dict[str, bytes] = {}
+    pems, failures = {}, []
     for source, line in zip(requests, results, strict=True):
         key, _, value = line.partition(" ")
         if line == "failed denied":
-            raise UnknownFactError(f"the login user cannot read {source}", ROOT)
-        if key == "failed":
-            raise UnknownFactError(f"cannot read the certificate of {source}: {value}")
-        pems[source] = b64decode(value)
+            failures.append((f"the login user cannot read {source}", ROOT))
+        elif key == "failed":
+            failures.append((f"cannot read the certificate of {source}: {value}", ""))
+        else:
+            pems[source] = b64decode(value)
     from .certificates import describe_certificates  # noqa: PLC0415 - slow to import
 
-    return describe_certificates(pems)
+    described = describe_certificates(pems)
+    if failures:
+        raise UnknownFactError(*failures[0], described)
+    return described
 
 
 def _certificate_request(shell: HostShell, source: Any) -> tuple[str, str]:

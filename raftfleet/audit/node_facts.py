@@ -97,7 +97,7 @@ class NodeFacts:
         """Return a fact. Raises `UnknownFactError` if it cannot be read."""
         value = self.outcome(name)
         if isinstance(value, UnknownFactError):
-            raise value
+            raise UnknownFactError(value.unknown.reason, value.unknown.needs)
         return value
 
     def outcome(self, name: str) -> Any:
@@ -207,7 +207,8 @@ class NodeFacts:
         directories = []
         with suppress(UnknownFactError):
             directories = self.get("data_directories")
-        return host.read_host(self._shell, directories, self._seconds())
+        responds = not isinstance(self.outcome("state"), UnknownFactError)
+        return host.read_host(self._shell, directories, self._seconds(), responds=responds)
 
     def _read_process(self) -> dict[str, Any]:
         setup = read_setup(self._system, self._shell, self._seconds())
@@ -229,8 +230,10 @@ class NodeFacts:
             "config": parse_config(self._rules.format, planned.files.values()),
         }
         if running is None:
-            down = UnknownFactError("the node is not running")
-            facts |= dict.fromkeys(("arguments", "options", "environment"), down)
+            why = self.outcome("open_files")  # tells a stopped process from a hidden process
+            if not isinstance(why, UnknownFactError):
+                why = UnknownFactError("the node is not running")
+            facts |= dict.fromkeys(("arguments", "options", "environment"), why)
         elif not setup.knows_environment:
             reason = "the login user cannot read the environment of the node's process"
             facts["environment"] = UnknownFactError(reason, ROOT)
@@ -244,6 +247,7 @@ class NodeFacts:
                 if file["size"] and not file["directory"]:
                     raise UnknownFactError(f"the login user cannot read {file['path']}", ROOT)  # noqa: TRY301 - as above
         except UnknownFactError as error:
+            error.partial = None
             facts |= dict.fromkeys(("files", "missing_files", "text", "config"), error)
         return facts
 
@@ -260,9 +264,13 @@ class NodeFacts:
         scope = self._scope(fact.uses)
         if not fact.source:
             return _value(scope, fact.value)
-        response = self._request(fact, scope)
         if not fact.value:
-            return response["answer"]
+            return self._request(fact, scope)["answer"]
+        try:
+            response = self._request(fact, scope)
+        except UnknownFactError as error:
+            error.partial = None  # `value` expects the whole answer
+            raise
         try:
             return _value(scope.over(response), fact.value)
         except TemplatingError as error:

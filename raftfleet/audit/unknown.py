@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
 from raftfleet.journal.audit import Unknown
 
@@ -12,8 +12,12 @@ ROOT: Final = "root, or `ansible_become` with sudo for all commands"
 
 
 class UnknownFactError(Exception):
-    """A fact cannot be read. Everything that depends on it is then unknown, never a default."""
+    """A fact cannot be read. Everything that depends on it is then unknown, never a default.
 
-    def __init__(self, reason: str, needs: str = "") -> None:
+    Attributes:
+        partial: The entries of a list that could be read. A rule can report them, but cannot pass.
+    """
+
+    def __init__(self, reason: str, needs: str = "", partial: list[Any] | None = None) -> None:
         super().__init__(reason)
-        self.unknown = Unknown(reason, needs)
+        self.unknown, self.partial = Unknown(reason, needs), partial

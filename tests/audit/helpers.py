@@ -14,6 +14,8 @@ from raftfleet.systems import system_named
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from tests.e2e.conftest import Fleet
+
 NOW = 1_800_000_000
 
 
@@ -55,6 +57,15 @@ def stored_audits(path: Path) -> dict[str, Audit]:
     """Return the audits in a JSON file, by the name of their system."""
     stored = msgspec.json.decode(path.read_bytes(), type=StoredAudit)
     return {audit.facts.system: audit for audit in stored.clusters}
+
+
+def run_audit(fleet: Fleet, *options: str | Path, system: str = "etcd") -> Audit:
+    """Run `raftfleet audit`, and return the result for one system."""
+    path = fleet.folder / "audit.json"
+    path.unlink(missing_ok=True)
+    output = fleet.run("audit", "--json", path, *options)
+    assert path.exists(), output.text
+    return stored_audits(path)[system]
 
 
 def findings_of(audit: Audit) -> dict[str, AuditFinding]:

@@ -67,6 +67,14 @@ def test_an_unknown_fact_is_never_a_pass(tmp_path: Path, rule: dict[str, str]) -
     assert [(u.nodes, u.explanation) for u in audit.unchecked] == [(("n2",), "denied (needs root)")]
 
 
+def test_a_list_that_is_read_in_part_can_give_a_finding_but_no_pass(tmp_path: Path) -> None:
+    facts = cluster_facts("etcd", {"copies": [1]})
+    facts.nodes["n1"].unknown["copies"] = DENIED
+    for limit, findings in ((1, 0), (2, 1)):
+        audit = evaluate(facts, own_rules(tmp_path, for_each="copies", when=f"item < {limit}"))
+        assert (audit.passed, len(audit.findings), len(audit.unchecked)) == ((), findings, 1)
+
+
 def test_an_unknown_fact_on_one_node_does_not_hide_a_finding_on_another(tmp_path: Path) -> None:
     audit = audited(own_rules(tmp_path, when="copies < 2"), 1, DENIED, 3)
     assert [finding.nodes for finding in audit.findings] == [("n1",)]

@@ -15,6 +15,7 @@ from raftfleet.cluster import access_to
 from raftfleet.systems.queries import MARK, ProgramQuery
 from raftfleet.testing.system import toy_node
 from raftfleet.transport import SshOptions, make_transport
+from tests.audit.helpers import findings_of, run_audit
 from tests.cluster.bench import TIMEOUT
 from tests.e2e.conftest import Fleet, need_hosts, only_in_soak, sandbox_fleet
 from tests.e2e.test_attach import HOSTS, allow, documented_rights, log_in_as_ops
@@ -180,6 +181,15 @@ def test_the_host_restarts_its_container_after_the_controller_was_killed(contain
     healed = containers.run("heal", "-i", containers.inventory)
     assert healed.code == 0, healed.text
     assert "started" not in healed.text
+
+
+@only_in_soak
+def test_an_audit_reads_the_restart_policy_and_the_volume(containers: Fleet) -> None:
+    audit = run_audit(containers, "-i", containers.inventory)
+    assert {"node-down", "not-restarted-after-crash", "data-in-container"} <= {*audit.passed}
+    assert findings_of(audit)["data-lost-at-reboot"].items == ("/etcd",)
+    # These hosts do not run systemd.
+    assert "not-started-at-boot" in {unchecked.rule for unchecked in audit.unchecked}
 
 
 def test_init_detects_the_container(containers: Fleet) -> None:

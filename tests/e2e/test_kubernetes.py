@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 import pytest
 import yaml
 
+from tests.audit.helpers import run_audit
 from tests.kubernetes.control_planes import control_planes, on
 from tests.requirements import need
 
@@ -60,6 +61,14 @@ def test_init_finds_the_pods_and_does_not_copy_their_private_keys(planes: Fleet)
     assert f"\n        raft_static_pod: {MANIFEST}\n" in written
     assert "# api_host_key_file: /etc/kubernetes/pki/etcd/server.key\n" in written
     assert "BEGIN" not in written
+
+
+@only_in_soak
+def test_an_audit_reads_the_pods_and_their_certificates(planes: Fleet) -> None:
+    audit = run_audit(planes, "-i", planes.inventory)
+    assert {"node-down", "not-restarted-after-crash", "missing-file"} <= {*audit.passed}
+    for node in audit.facts.nodes.values():
+        assert any("pki/etcd/server.crt" in c["source"] for c in node.values["certificates"])
 
 
 @pytest.mark.parametrize(

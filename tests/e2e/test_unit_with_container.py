@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.audit.helpers import findings_of, run_audit
 from tests.e2e.conftest import Fleet, only_in_soak, sandbox_hosts
 from tests.e2e.test_attach import HOSTS
 from tests.e2e.test_containers import CGROUPS, DEVICES, RUN, members, on
@@ -77,6 +78,14 @@ def test_init_finds_the_unit_and_the_container(fleet: Fleet) -> None:
     text = (fleet.inventory / "found.yml").read_text()
     assert "raft_service: etcd.service" in text
     assert "raft_container: etcd" in text
+
+
+@only_in_soak
+def test_an_audit_reads_the_unit_and_the_volume(fleet: Fleet) -> None:
+    audit = run_audit(fleet, "-i", fleet.inventory)
+    rules = {"not-started-at-boot", "not-restarted-after-crash", "unit-cannot-start"}
+    assert rules <= {*audit.passed}
+    assert findings_of(audit)["data-lost-at-reboot"].items == ("/etcd",)
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ lasting_units='/etc/systemd/system /lib/systemd/system /usr/lib/systemd/system /
 # load_unit UNIT: sets a variable u_PROPERTY for each property that the audit uses. Values that repeat are joined by newlines.
 load_unit() {
   set -- "$1" Id Names LoadState FragmentPath SourcePath Transient NeedDaemonReload Restart RestartPreventExitStatus \
-    ExecStart EnvironmentFiles WorkingDirectory RootDirectory RootImage Requires After TriggeredBy WantedBy RequiredBy \
+    ExecStartPre ExecStart EnvironmentFiles WorkingDirectory RootDirectory RootImage Requires After TriggeredBy WantedBy RequiredBy \
     BoundBy UpheldBy InactiveExitTimestampMonotonic ActiveEnterTimestampMonotonic
   loaded=$1 wanted=
   shift
@@ -42,7 +42,9 @@ starts_at_boot() (
       done
     done
   done
-  for parent in $u_TriggeredBy; do ! starts_at_boot "$parent" "$depth" || exit 0; done
+  for parent in $u_TriggeredBy; do # a socket starts nothing until a client connects
+    case $parent in *.socket) ;; *) ! starts_at_boot "$parent" "$depth" || exit 0 ;; esac
+  done
   for parent in $u_WantedBy $u_RequiredBy $u_BoundBy $u_UpheldBy; do
     declared=$(systemctl cat -- "$parent" 2>/dev/null | grep -E '^ *(Wants|Requires|BindsTo|Upholds) *=')
     for name in $u_Names; do
@@ -52,16 +54,35 @@ starts_at_boot() (
   case $1 in *.target) [ "$u_Id" = "$(systemctl get-default)" ] ;; *) false ;; esac
 )
 
+# mode_of PATH: prints the permissions as `ls -l` does, or `missing`, or `hidden` if the login user cannot tell.
+mode_of() {
+  status=$(LC_ALL=C stat -L -c %A -- "$1" 2>&1) ||
+    { [ -n "$sudo" ] && is_permitted /bin/sh -c : && status=$(as_root /bin/sh -c 'LC_ALL=C stat -L -c %A -- "$0"' "$1" 2>&1); }
+  case $status in *"No such file"* | *"Not a directory") echo missing ;; *" "*) echo hidden ;; *) echo "$status" ;; esac
+}
+
+# is_gone SOURCE: tests whether the device or directory of an entry in /etc/fstab does not exist. It does not use
+# blkid, which writes a cache.
+is_gone() {
+  case $1 in
+    UUID=*) [ -d /dev/disk/by-uuid ] && [ ! -e "/dev/disk/by-uuid/${1#UUID=}" ] ;;
+    //* | *:* | *\\*) false ;;
+    /*) [ "$(mode_of "$1")" = missing ] ;;
+    *) false ;;
+  esac
+}
+
 # mount_at_boot MOUNT_POINT TYPE: prints `yes`, `no`, or `unordered` if the node's unit does not wait for the mount.
 # $node_requires and $node_after are the dependencies of the node's unit.
 mount_at_boot() (
-  [ -d /run/systemd/system ] || { echo unknown; exit; }
   case $1:$2 in /:* | *:zfs) echo yes; exit ;; esac # ZFS mounts its datasets itself
+  [ -d /run/systemd/system ] || { echo unknown; exit; }
   mount_unit=$(systemd-escape --path --suffix=mount -- "$1")
   case " $node_after " in *" $mount_unit "*) ordered=yes ;; *) ordered=unordered ;; esac
   case " $node_requires " in *" $mount_unit "*) required=$ordered ;; *) required=no ;; esac
-  if options=$(findmnt --fstab --noheadings --output OPTIONS --mountpoint "$1"); then
-    case ,$options, in
+  if entry=$(findmnt --fstab --first-only --raw --noheadings --output SOURCE,OPTIONS --mountpoint "$1"); then
+    ! is_gone "${entry%% *}" || { echo no; exit; }
+    case ,${entry#* }, in
       *,x-systemd.automount,*) echo yes ;;
       *,noauto,*) echo "$required" ;;
       *,nofail,*) echo "$ordered" ;;

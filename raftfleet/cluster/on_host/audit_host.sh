@@ -12,9 +12,12 @@ if [ -n "$life_pid" ]; then
   inspect='binary=$(readlink "/proc/$1/exe") && echo "binary $binary" &&
     echo "open_files $(ls -U "/proc/$1/fd" | wc -l) $(awk "/^Max open files/ {print \$4}" "/proc/$1/limits")"'
   { sh -c "$inspect" sh "$life_pid" || { can_be_node && as_node "$inspect" "$life_pid"; }; } 2>/dev/null
+elif [ "$login_uid" != 0 ]; then # the process can be hidden from this user
+  if [ -n "$node_unit" ]; then [ "$(unit_property MainPID "$node_unit")" = 0 ]
+  elif [ -n "$container" ]; then held_down
+  else [ -e /proc/1 ] && { [ -z "$manifest" ] || [ -n "$(manifest_text)" ]; }
+  fi || echo "running hidden"
 fi
-
-is_missing() { case $(LC_ALL=C stat -L -- "$1" 2>&1) in *"No such file"*) ;; *) false ;; esac; }
 
 # print_boot UNIT: loads the unit that has to start at boot for the node to return, and prints whether it does.
 print_boot() {
@@ -42,20 +45,32 @@ print_unit() {
   fi
   [ -z "$u_RootDirectory$u_RootImage" ] || return 0
   {
-    printf '%s\n' "$u_ExecStart" | sed -n 's|^{ path=\(/[^;]*\) ; .*ignore_errors=no.*|ExecStart \1|p'
+    binaries='s|^{ path=\(/[^;]*\) ; .*ignore_errors=no.*|'
+    printf '%s\n' "$u_ExecStartPre" | sed -n "${binaries}ExecStartPre \\1|p"
+    printf '%s\n' "$u_ExecStart" | sed -n "${binaries}ExecStart \\1|p"
     printf '%s\n' "$u_EnvironmentFiles" | sed -n 's|^\([^*]*\) (ignore_errors=no)$|EnvironmentFile \1|p'
     case $u_WorkingDirectory in /run/*) ;; /*) echo "WorkingDirectory $u_WorkingDirectory" ;; esac
   } | while read -r setting path; do
     # A command that precedes ExecStart can write an environment file under /run.
     case $setting$path in EnvironmentFile/run/*) continue ;; esac
-    ! is_missing "$path" || echo "start_error $path ($setting= of $u_Id) does not exist"
+    case $setting:$(mode_of "$path") in
+      *:missing) echo "start_error $path ($setting= of $u_Id) does not exist" ;;
+      *:hidden) echo "start_hidden $path" ;;
+      Exec*:*[xst]*) ;;
+      Exec*) echo "start_error $path ($setting= of $u_Id) is not executable" ;;
+    esac
   done
 }
 
+container_policy() { as_root "$engine" container inspect --format '{{.HostConfig.RestartPolicy.Name}}' "$container"; }
+
 print_container() {
-  policy=$(as_root "$engine" container inspect --format '{{.HostConfig.RestartPolicy.Name}}' "$container") || return 0
+  policy=$(container_policy) || return 0
   echo "service $container"
   echo "restart --restart=${policy:-no}"
+  # Only recent releases of Podman start containers with `unless-stopped` at boot.
+  [ "$engine:$policy" != podman:unless-stopped ] ||
+    case $(unit_property ExecStart podman-restart.service) in *should-start-on-boot*) policy=always ;; esac
   case $engine:$policy in
     docker:always | docker:unless-stopped) starter=docker.service ;;
     podman:always) starter=podman-restart.service ;;
@@ -68,6 +83,10 @@ print_container() {
 
 if [ -n "$node_unit" ]; then
   print_unit "$node_unit"
+  # A unit that only starts its container leaves restarts to the engine.
+  if [ "$u_Restart" = no ] && [ -n "$container" ] && container_says && policy=$(container_policy); then
+    [ "${policy:-no}" = no ] || echo "restart --restart=$policy"
+  fi
 elif [ -n "$container" ] && container_says; then
   if [ -n "$made_by" ] && [ "$(unit_property LoadState "$made_by")" = loaded ]; then print_unit "$made_by"; else print_container; fi
 elif [ -n "$manifest" ] && pod=$(manifest_text) && [ -n "$pod" ]; then
@@ -84,7 +103,7 @@ for directory; do
   else
     place=host path=$(realpath -m -- "$path")
     case $path/ in /tmp/*) place=tmp ;; esac
-    [ -z "$manifest" ] || [ -e "$path" ] || ! is_missing "$path" || place=unknown # the volume has another path on the host
+    [ -z "$manifest" ] || [ "$(mode_of "$path")" != missing ] || place=unknown # the volume has another path on the host
   fi
   usage=$(df --block-size=1 --output=size,avail,itotal,iavail,fstype,source,target -- "$(nearest_accessible "$path")" | tail -n 1)
   read -r _ _ _ _ type _ mount_point <<END

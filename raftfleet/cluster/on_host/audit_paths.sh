@@ -22,8 +22,8 @@ for path; do
       [ "$3" != "$uid" ] && [ "$uid" != 0 ] || bits=2-4
       [ "$uid" != 0 ] || flags=${flags}rw
       flags=$flags$(echo "$5" | cut -c "$bits" | tr st xx | tr -cd rwx)
-      # An access control list can grant more than the mode bits show.
-      case $flags in *r*) ;; *) case $(ls -Ld -- "$path") in ??????????+*) flags="?" ;; esac ;; esac
+      # An access control list overrides the bits of the group and of others.
+      [ "$bits" = 2-4 ] || case $(ls -Ld -- "$path") in ??????????+*) flags="?" ;; esac
     fi
   else
     case $as$status in login*"Permission denied") flags="?" ;; *"Permission denied") flags=e ;; esac

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.audit.helpers import findings_of, stored_audits
+from tests.audit.helpers import findings_of, run_audit
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.e2e.by_hand.test_etcd_by_hand import start_etcd
 from tests.e2e.conftest import only_in_soak
@@ -65,11 +65,7 @@ class Etcd:
             return list(pool.map(run, names))
 
     def audit(self, *options: str) -> Audit:
-        path = self.hosts.fleet.folder / "audit.json"
-        path.unlink(missing_ok=True)
-        output = self.hosts.fleet.run("audit", "-i", "found.yml", "--json", path, *options)
-        assert path.exists(), output.text
-        return stored_audits(path)["etcd"]
+        return run_audit(self.hosts.fleet, "-i", "found.yml", *options)
 
     def assert_critical(self, rule: str, *options: str) -> None:
         audit = self.audit(*options)
@@ -86,7 +82,8 @@ class Etcd:
 
     def await_writes(self, names: tuple[str, ...] = ALL) -> None:
         write = "etcdctl --command-timeout 1s put key value"
-        self.on(names, f"timeout 40 sh -c 'until {write}; do sleep 0.2; done'")
+        wait = f"timeout 40 sh -c 'until {write}; do sleep 0.2; done' 2>/dev/null"
+        self.on(names, f"{wait} || {{ journalctl -u etcd -n 15 >&2; false; }}")
 
 
 @pytest.fixture(scope="module")
@@ -97,6 +94,9 @@ def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Etcd]:
         assert hosts.init("-o", "found.yml").code == 0
         cluster = Etcd(hosts)
         cluster.on(ALL, f"mkdir -p $(dirname {DROP_IN}); {RELOAD}")
+        cluster.on(
+            ALL, "useradd -mp '*' auditor; cp -rL ~/.ssh ~auditor; chown -R auditor ~auditor"
+        )
         yield cluster
 
 
@@ -114,15 +114,34 @@ def test_an_audit_changes_nothing_and_checks_every_rule(etcd: Etcd) -> None:
 
 
 def test_an_unprivileged_login_passes_no_rule_that_it_cannot_check(etcd: Etcd) -> None:
-    etcd.on(ALL, "useradd -m -p '*' auditor; cp -rL ~/.ssh ~auditor; chown -R auditor ~auditor")
     audit = etcd.audit("-e", "ansible_user=auditor")
     needs = {unchecked.rule: unchecked.needs for unchecked in audit.unchecked}
     assert "root" in needs["open-files"]
     assert "root" in needs["binary-replaced"]
     assert needs.keys().isdisjoint(audit.passed)
     assert {"not-started-at-boot", "data-not-mounted-at-boot", "disk-space"} <= {*audit.passed}
+    assert findings_of(audit).keys() <= findings_of(etcd.audit()).keys()
 
 
+@only_in_soak
+def test_hidden_files_and_processes_are_not_checked(etcd: Etcd) -> None:
+    private = "install -d -m 700 /etc/private; touch /etc/private/env"
+    files = drop_in("EnvironmentFile=/etc/private/env", "ExecStartPre=/etc/passwd")
+    etcd.on(("n1",), f"{private}; {files}")
+    etcd.on(("n2",), "mount -o remount,hidepid=2 /proc")
+    audit = etcd.audit("-e", "ansible_user=auditor")
+    etcd.on(("n1",), UNDO)
+    etcd.on(("n2",), "mount -o remount,hidepid=0 /proc")
+    n1, n2, _ = etcd.hosts.addresses.values()
+    unchecked = {(entry.rule, entry.nodes) for entry in audit.unchecked if "root" in entry.needs}
+    assert ("unit-cannot-start", (n1,)) in unchecked
+    assert any(rule == "pending-changes" and n2 in nodes for rule, nodes in unchecked)
+    assert "node-down" in audit.passed
+    (evidence,) = findings_of(audit)["unit-cannot-start"].evidence
+    assert evidence.text == "/etc/passwd (ExecStartPre= of etcd.service) is not executable"
+
+
+@only_in_soak
 def test_boot_and_restart_are_read_from_what_systemd_would_do(etcd: Etcd) -> None:
     units = "/etc/systemd/system"
     unlink = f"rm {units}/multi-user.target.wants/etcd.service"
@@ -158,9 +177,10 @@ WEAKNESSES = {  # how to plant it, the event, and the fix
     "invalid-configuration": (drop_in("Environment=DAEMON_ARGS=--no-such=1"), RESTART, UNDO),
     "data-not-writable": (f"chown -R root {DATA}", RESTART, f"chown -R etcd {DATA}"),
     "data-not-mounted-at-boot": (
-        f"{DISK}; mount --bind /opt/disk {DATA}; systemctl start etcd",
+        f"{DISK}; mount --bind /opt/disk {DATA}; systemctl start etcd;"
+        f"[ $(hostname) = n2 ] || echo '/opt/gone {DATA} none bind' >/etc/fstab",
         REBOOT,
-        f"echo '/opt/disk {DATA} none bind' >>/etc/fstab",
+        f"echo '/opt/disk {DATA} none bind' >/etc/fstab",
     ),
 }
 
@@ -248,7 +268,8 @@ def test_a_reboot_empties_data_in_memory(etcd: Etcd) -> None:
         etcd.await_writes()
         return etcd.on(("n1",), "etcdctl get precious --print-value-only") == ["1"]
 
-    etcd.on(ALL, f"{STOP}; echo 'tmpfs {DATA} tmpfs size=400m' >/etc/fstab; {REBOOT}")
+    etcd.on(ALL, f"{STOP}; echo 'tmpfs {DATA} tmpfs size=400m' >/etc/fstab")
+    etcd.on(ALL, REBOOT)
     etcd.await_writes()
     etcd.assert_critical("data-lost-at-reboot")
     assert not survives_reboot()
