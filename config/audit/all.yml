@@ -34,6 +34,7 @@ facts:
   data_paths: {paths: data_directories}
   # Other missing files can be optional defaults of the product.
   missing_configuration: missing_files | select('in', (next_arguments + next_environment.values() | list) | join(' ')) | list
+  temporary_files: (required_files + files | list) | select('match', '/(tmp|dev/shm)/') | unique | list
   certificates: {certificates: certificate_files + tls_ports}
 
 rules:
@@ -96,7 +97,7 @@ rules:
     consequence: after a crash, the node stays down until someone starts it
     fix: >-
       {% if restart_policy is match('Restart=') %}set `Restart=on-failure` in a drop-in of {{ service }}
-      {% elif restart_policy is match('RestartPrevent') %}remove that value from `RestartPreventExitStatus=`
+      {% elif restart_policy is search('ExitStatus=') %}remove that value from `{{ restart_policy.split('=')[0] }}=`
       {% else %}change the restart policy of {{ service }} to always restart{% endif %}
 
   data-lost-at-reboot:
@@ -110,6 +111,15 @@ rules:
     evidence: "{{ item.path }} is {{ 'under /tmp, which the system cleans' if item.place == 'tmp' else 'in memory (' ~ item.type ~ ')' }}"
     consequence: after a reboot, the node has lost its data
     fix: move the data directory to a persistent disk
+
+  file-lost-at-reboot:
+    about: A configuration file, or another file that the next start needs, is under /tmp or /dev/shm.
+    kind: return
+    applies: not deployed and supervisor == 'systemd'
+    for_each: temporary_files
+    evidence: "{{ item }} is in a directory that the system cleans"
+    consequence: after a reboot, the node cannot start unless something creates the file again
+    fix: move the file to a persistent directory, such as /etc
 
   data-not-mounted-at-boot:
     about: A data directory is on a file system that the next boot does not mount. That is critical if rebooting each host in turn would end the quorum.
@@ -145,7 +155,7 @@ rules:
     fix: move the data directory to a volume
 
   unit-cannot-start:
-    about: The node's unit is masked or deleted, its binary is missing or not executable, or its environment file or working directory does not exist.
+    about: The node's unit or a unit that it requires is masked or deleted, its binary is missing or not executable, or its environment file or working directory does not exist.
     kind: restart
     applies: not deployed and supervisor == 'systemd'
     for_each: start_errors

@@ -117,8 +117,9 @@ def _restart_facts(reply: Reply, *, in_container: bool) -> dict[str, Any]:
     sufficient = _RESTARTS_AFTER_FAILURE + (() if in_container else _RESTARTS_AFTER_SIGNAL)
     restarts = re.split("[= ]", policy)[-1] in sufficient
     killed = {"137"} if in_container else {"KILL", "SIGKILL"}
-    if restarts and (prevented := killed & {*reply.last("restart_prevented").split()}):
-        restarts, policy = False, f"RestartPreventExitStatus={min(prevented)}"
+    for setting, *statuses in map(str.split, reply.all("restart_prevented")):
+        if restarts and (prevented := killed & {*statuses}):
+            restarts, policy = False, f"{setting}={min(prevented)}"
     errors = [plain(error) for error in reply.all("start_error")]
     hidden = plain(reply.last("start_hidden"))
     return {

@@ -6,8 +6,8 @@ lasting_units='/etc/systemd/system /lib/systemd/system /usr/lib/systemd/system /
 # load_unit UNIT: sets a variable u_PROPERTY for each property that the audit uses. Values that repeat are joined by newlines.
 load_unit() {
   set -- "$1" Id Names LoadState FragmentPath SourcePath Transient NeedDaemonReload Restart RestartPreventExitStatus \
-    ExecStartPre ExecStart EnvironmentFiles WorkingDirectory RootDirectory RootImage Requires After TriggeredBy WantedBy RequiredBy \
-    BoundBy UpheldBy InactiveExitTimestampMonotonic ActiveEnterTimestampMonotonic
+    SuccessExitStatus ExecStartPre ExecStart EnvironmentFiles WorkingDirectory RootDirectory RootImage Requires After \
+    TriggeredBy WantedBy RequiredBy BoundBy UpheldBy InactiveExitTimestampMonotonic ActiveEnterTimestampMonotonic
   loaded=$1 wanted=
   shift
   for property; do eval "u_$property="; wanted=$wanted,$property; done

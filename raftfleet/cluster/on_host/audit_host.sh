@@ -37,12 +37,19 @@ print_unit() {
   print_boot "$1"
   echo "service $u_Id"
   echo "restart Restart=$u_Restart"
-  echo "restart_prevented $u_RestartPreventExitStatus"
+  echo "restart_prevented RestartPreventExitStatus $u_RestartPreventExitStatus"
+  [ "$u_Restart" = always ] || echo "restart_prevented SuccessExitStatus $u_SuccessExitStatus"
   echo "restart_delay $(unit_seconds RestartUSec "$u_Id")"
   echo "needs_reload $u_NeedDaemonReload"
   if is_masked || [ "$u_LoadState" = masked ]; then echo "start_error $u_Id is masked"
   elif [ "$u_LoadState" != loaded ]; then echo "start_error systemd cannot load $u_Id ($u_LoadState)"
   fi
+  [ -z "$u_Requires" ] || systemctl show --property=Id,LoadState -- $u_Requires | while IFS='=' read -r property value; do
+    case $property=$value in
+      Id=*) required=$value ;;
+      LoadState=masked | LoadState=not-found) echo "start_error $required (Requires= of $u_Id) is $value" ;;
+    esac
+  done
   [ -z "$u_RootDirectory$u_RootImage" ] || return 0
   {
     binaries='s|^{ path=\(/[^;]*\) ; .*ignore_errors=no.*|'

@@ -151,13 +151,15 @@ def test_boot_and_restart_are_read_from_what_systemd_would_do(etcd: Etcd) -> Non
         ("n2",), f"{unlink}; printf '{parent}' >{units}/app.target; systemctl enable app.target"
     )
     etcd.on(("n3",), f"{unlink}; systemctl enable --runtime etcd; echo '[Service]' >{DROP_IN}")
+    etcd.on(("n2",), drop_in("SuccessExitStatus=SIGKILL", "[Unit]", "Requires=gone.service"))
     findings = findings_of(etcd.audit())
     etcd.on(
         ALL, f"rm -rf {DROP_IN} {units}/app.target /run/systemd/system/*; systemctl enable etcd"
     )
-    n1, _, n3 = etcd.hosts.addresses.values()
+    n1, n2, n3 = etcd.hosts.addresses.values()
+    assert findings["unit-cannot-start"].nodes == (n2,)
     assert findings["not-started-at-boot"].nodes == (n1, n3)
-    assert findings["not-restarted-after-crash"].nodes == (n1,)
+    assert findings["not-restarted-after-crash"].nodes == (n1, n2)
     assert n3 in findings["unit-changed"].nodes
 
 
@@ -165,6 +167,7 @@ KEY_FILES = "Environment=ETCD_PEER_CERT_FILE=/etc/gone.crt ETCD_PEER_KEY_FILE=/e
 TLS_PEERS = "sed -i '/LISTEN_PEER/s,http:,https:,' /etc/default/etcd"
 UNDO = f"rm -f {DROP_IN}; sed -i s,https:,http:, /etc/default/etcd; {RELOAD}"
 DISK = f"{STOP}; mv {DATA} /opt/disk; install -d -o etcd {DATA}"
+STALE_FSTAB_ON_N3 = f"[ $(hostname) != n3 ] || echo '/opt/gone {DATA} none bind,nofail' >/etc/fstab"
 WEAKNESSES = {  # how to plant it, the event, and the fix
     "not-started-at-boot": ("systemctl disable etcd", REBOOT, "systemctl enable etcd"),
     "unit-cannot-start": (drop_in("EnvironmentFile=/etc/gone"), RESTART, UNDO),
@@ -177,8 +180,7 @@ WEAKNESSES = {  # how to plant it, the event, and the fix
     "invalid-configuration": (drop_in("Environment=DAEMON_ARGS=--no-such=1"), RESTART, UNDO),
     "data-not-writable": (f"chown -R root {DATA}", RESTART, f"chown -R etcd {DATA}"),
     "data-not-mounted-at-boot": (
-        f"{DISK}; mount --bind /opt/disk {DATA}; systemctl start etcd;"
-        f"[ $(hostname) = n2 ] || echo '/opt/gone {DATA} none bind' >/etc/fstab",
+        f"{DISK}; mount --bind /opt/disk {DATA}; systemctl start etcd; {STALE_FSTAB_ON_N3}",
         REBOOT,
         f"echo '/opt/disk {DATA} none bind' >/etc/fstab",
     ),
