@@ -158,6 +158,7 @@ def _merge_machines(nodes: Sequence[NodeFacts], values: Sequence[dict[str, Any]]
 def _facts(outcomes: Mapping[str, Any]) -> Facts:
     unknown = {name: v.unknown for name, v in outcomes.items() if isinstance(v, UnknownFactError)}
     known = {name: value for name, value in outcomes.items() if name not in unknown}
+    known |= {name: partial for name in unknown if (partial := outcomes[name].partial)}
     # The round trip through JSON makes a stored audit give the same findings.
     values = msgspec.json.decode(msgspec.json.encode(known, enc_hook=_as_builtin))
     return Facts(

@@ -31,7 +31,10 @@ class Unknown(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Facts(msgspec.Struct, frozen=True):
-    """The facts about one node or about a whole cluster, by name. Values are JSON data."""
+    """The facts about one node or about a whole cluster, by name. Values are JSON data.
+
+    A list that could be read only in part is in both ``values`` and ``unknown``.
+    """
 
     values: dict[str, Any] = {}
     unknown: dict[str, Unknown] = {}
