@@ -141,7 +141,7 @@ def _process_facts(reply: Reply, *, responds: bool) -> dict[str, Any]:
             unknown = UnknownFactError("the node's supervisor does not report its process")
         else:
             unknown = UnknownFactError("the node is not running")
-        running = responds or {"yes": True, "": False}.get(process, unknown)
+        running = responds or (unknown if process == "hidden" else process == "yes")
         return {**dict.fromkeys(_PROCESS_FACTS, unknown), "running": running}
     binary, deleted, _ = plain(reply.last("binary")).partition(" (deleted)")
     used, _, limit = reply.last("open_files").partition(" ")
