@@ -52,7 +52,7 @@ _SHORTEST: Final = 3
 _RESULT_KEYS: Final = frozenset(
     {"msg", "start", "end", "delta", "skip_reason", "ansible_loop_var", "state", "mode", "owner", "group"}
 )  # fmt: skip
-_NO_VALUES: Final = frozenset({"true", "false", "none", "null", "yes", "no"})
+_NO_VALUES: Final = frozenset({"true", "false", "none", "null", "yes", "no", "off"})
 _WHOLE_WORD: Final = 8  # a shorter concealed value is masked only where it is a whole word
 # Keys that are not secret although they are inside a value with a name such as `credentials`.
 _PUBLIC_KEYS: Final = frozenset({"user", "username", "name", "host", "port", "type", "method"})

@@ -159,6 +159,11 @@ def test_a_password_that_is_an_ordinary_word_is_masked_only_as_a_credential(word
     assert masked_event(event) == replace(event, result=shown)
 
 
+def test_a_switch_with_a_secret_name_does_not_mask_other_switches() -> None:
+    register_secrets({"server": {"old_passwords": "OFF", "allow_empty_password": "off"}})
+    assert redact("fsync is off, and log_bin is OFF") == "fsync is off, and log_bin is OFF"
+
+
 def test_the_identifiers_in_events_are_never_masked() -> None:
     register_secrets({"passwords": ["defragment", "node-1", "shard-1"]})
     began = ev.OperationSkipped(name="defragment", node="node-1", reason="no defragment")
