@@ -3,7 +3,7 @@ facts:
   server:
     secret: true
     needs: &client permission to run the mariadb client as `galera_user`
-    ask: {sql: SHOW GLOBAL VARIABLES;}
+    ask: {sql: SHOW GLOBAL VARIABLES WHERE Variable_name NOT LIKE '%password%';}
     value: fields if fields.wsrep_on is defined else undef('the query failed')
   counters:
     needs: *client
@@ -27,7 +27,7 @@ facts:
       { {{ arguments | reject('match', '--wsrep[-_](new[-_]cluster|start[-_]position)') | map('quote') | join(' ') }}
       {{ plugins | map('regex_replace', '^', '--plugin-load-add=') | map('quote') | join(' ') }} --help --verbose
       --datadir=/dev/null/none --loose-aria-log-dir-path=/dev/null/none --skip-log-bin --skip-log-error 2>&1; echo "exit $?"; }
-      | sed -n -e "s/\(unknown variable '[^=]*\)=.*/\1'/" -e '/^wsrep-sst-auth/d' -e '/\[ERROR\]/p; /^error:/p; /^exit /p; /^-----/,${/^[a-z]/p;}'
+      | sed -n -e "s/\(unknown variable '[^=]*\)=.*/\1'/" -e '/^wsrep-sst-auth/d; /^[a-z-]*password/d' -e '/\[ERROR\]/p; /^error:/p; /^exit /p; /^-----/,${/^[a-z]/p;}'
     value: answer
   planned:
     secret: true
@@ -116,7 +116,12 @@ facts:
   total_weight:
     about: The weight of the primary component, including arbitrators.
     once: true
-    value: counters.wsrep_cluster_weight | int
+    value: counters.wsrep_cluster_weight | int or undef('the node is not in the primary component')
+  node_state:
+    about: "`Synced`, or the state in which the node does not serve as a full member."
+    value: >-
+      counters.wsrep_cluster_status if counters.wsrep_cluster_status != 'Primary'
+      else 'set to reject queries' if server.wsrep_reject_queries != 'NONE' else counters.wsrep_local_state_comment
   site:
     about: The node's `raft_zone`, or else its `gmcast.segment`.
     value: "'zone ' ~ declared_zone if declared_zone else 'segment ' ~ provider['gmcast.segment']"
@@ -186,6 +191,9 @@ facts:
         else echo "problem=the login in wsrep_sst_auth is rejected"; fi
       fi
     value: answer | regex_findall('(?m)^problem=(.*)')
+  only_donor:
+    about: The donor in `wsrep_sst_donor` if it is the only node that may be used, or an empty string.
+    value: planned.wsrep_sst_donor if ',' not in planned.wsrep_sst_donor else ''
   gcache:
     about: The size of the GCache, the bytes that were replicated since the node started, and the seconds since then.
     value: >-
@@ -259,6 +267,14 @@ rules:
     consequence: if that zone fails, the other nodes lose the primary component and refuse all queries
     fix: spread the weight over at least three zones. An arbitrator (garbd) is enough in the third
 
+  node-not-synced:
+    about: A running node is outside the primary component, desynchronized, in a state transfer, or set to reject queries.
+    kind: placement
+    when: node_state != 'Synced'
+    evidence: the node is {{ node_state }}
+    consequence: the node cannot take over the clients of a failed node, or serve as its donor
+    fix: wait for a state transfer or a backup to end. Otherwise reset `wsrep_desync` and `wsrep_reject_queries`, or see the node's log
+
   quorum-ignored:
     about: "`pc.ignore_sb` or `pc.ignore_quorum` lets a node accept writes without a quorum."
     kind: setting
@@ -291,6 +307,14 @@ rules:
     evidence: "{{ item }}"
     consequence: a state snapshot transfer to or from this node fails, so a node that needs a full copy cannot rejoin
     fix: install the method's programs on every node, and give the user in `wsrep_sst_auth` the privileges that mariadb-backup needs
+
+  single-sst-donor:
+    about: "`wsrep_sst_donor` names one node, without the trailing comma that allows other donors."
+    kind: restart
+    when: only_donor
+    evidence: wsrep_sst_donor is {{ only_donor }}
+    consequence: the node cannot rejoin while that donor is unavailable
+    fix: append a comma to `wsrep_sst_donor` in the option files
 
   small-gcache:
     about: At the average write rate, the GCache holds less than 15 minutes of writes.

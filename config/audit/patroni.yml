@@ -37,7 +37,7 @@ facts:
       sql: >-
         SELECT json_object_agg(name, current_setting(name))::jsonb
         || jsonb_build_object('libraries', (SELECT setting FROM pg_config WHERE name = 'PKGLIBDIR'))
-        FROM pg_settings WHERE name !~ '_command$|conninfo' AND name !~ '[.]';
+        FROM pg_settings WHERE name !~ '_command$|conninfo|pass|[.]';
     value: json
 
   # --- the next restart ------------------------------------------------------------------------------------------------
@@ -158,7 +158,7 @@ facts:
         FROM pg_settings WHERE name IN ('archive_mode', 'archive_command', 'archive_library', 'archive_timeout', 'fsync',
         'full_page_writes', 'synchronous_commit', 'wal_level', 'wal_log_hints', 'wal_keep_size', 'max_slot_wal_keep_size',
         'max_connections', 'max_wal_senders', 'max_replication_slots', 'max_prepared_transactions', 'max_locks_per_transaction',
-        'max_worker_processes', 'shared_preload_libraries', 'shared_buffers', 'work_mem', 'ssl', 'password_encryption', 'TimeZone',
+        'max_worker_processes', 'shared_preload_libraries', 'shared_buffers', 'work_mem', 'ssl', 'TimeZone',
         'statement_timeout', 'default_transaction_isolation', 'default_transaction_read_only', 'autovacuum');
     value: json
 
@@ -263,6 +263,23 @@ facts:
         SELECT to_json(CASE WHEN NOT pg_is_in_recovery() THEN 'primary' WHEN pg_is_wal_replay_paused() THEN 'paused in its replay'
         ELSE coalesce((SELECT coalesce(status, 'streaming') FROM pg_stat_wal_receiver), 'not connected') END);
     value: json
+  fixed_standbys:
+    about: >-
+      For a `synchronous_standby_names` that Patroni does not manage: how many standbys a commit waits for, and how many of the
+      listed standbys are connected.
+    applies: leader and patroni_mode == 'asynchronous' and patroni_synchronous_commit not in ['local', 'off', false]
+    needs: *superuser
+    ask:
+      sql: >-
+        SELECT json_build_object('names', names,
+        'required', CASE WHEN names = '' THEN 0 ELSE coalesce(substring(names FROM '(\d+)\s*[(]')::int, 1) END,
+        'connected', (SELECT count(*) FROM pg_stat_replication WHERE sync_priority > 0))
+        FROM current_setting('synchronous_standby_names') names WHERE pg_has_role('pg_read_all_stats', 'usage');
+    value: json
+  retains_wal:
+    about: Whether a replica that was down can get the WAL that it missed, from a replication slot or from the archive.
+    value: >-
+      postgresql.use_slots | default(true) | bool or postgresql.recovery_conf.restore_command | default('', true) != ''
   watchdog_mode: local.watchdog.mode | default('automatic') | string | lower
   watchdog_device:
     about: The watchdog device, or none if `watchdog.mode` is off.
@@ -291,8 +308,12 @@ facts:
     ask:
       sql: >-
         SELECT json_build_object('on', current_setting('archive_mode') <> 'off' AND coalesce(current_setting('archive_library', true), '') = '',
+        'library', current_setting('archive_mode') <> 'off' AND current_setting('archive_library', true) <> '',
         'command', current_setting('archive_command'));
     value: json
+  archives:
+    about: Whether the node is configured to archive WAL as the primary. A placeholder such as `/bin/true` does not count.
+    value: archiving.library or archiving.on and archiving.command is not match('\s*((/usr)?(/bin/)?true|:|cd [.]|exit 0)?\s*(#|$)')
   # The commands run only on the primary, so they are inspected instead. Quoted text can be meant for another host.
   archive_programs: >-
     archiving.command | regex_replace('"[^"]*"|\x27[^\x27]*\x27|#.*|[$][(][^)]*[)]', '""')
@@ -357,8 +378,8 @@ facts:
         THEN 'the last attempt to archive ' || last_failed_wal || ' failed'
         WHEN started IS NULL AND current_setting('server_version_num')::int >= 140000 AND since < now() - interval '2 s'
         THEN 'the archiver has failed and exited, as it does if the program of archive_command is missing'
-        WHEN greatest(since, last_archived_time, started, pg_postmaster_start_time()) < now() - interval '5 min' AND started IS NOT NULL
-        THEN 'the archiver has failed to archive any file for five minutes'
+        WHEN greatest(since, last_archived_time, started, pg_postmaster_start_time()) < now() - interval '1 min' AND started IS NOT NULL
+        THEN 'the archiver has failed to archive any file for more than a minute'
         ELSE '' END) FROM pg_stat_archiver, waiting, archiver;
     value: json
   rewinds:
@@ -483,6 +504,18 @@ rules:
     consequence: if the primary's host fails, the cluster accepts no writes until that host returns
     fix: remove the tag `nofailover` or `nosync` from a replica and reload Patroni, or repair its replication
 
+  no-spare-synchronous-standby:
+    about: "`synchronous_standby_names` is set outside Patroni's synchronous mode, and commits need every standby that it lists."
+    kind: placement
+    applies: fixed_standbys
+    when: fixed_standbys.required > 0 and fixed_standbys.connected <= fixed_standbys.required
+    critical: true
+    evidence: >-
+      synchronous_standby_names is {{ fixed_standbys.names }}: a commit waits for {{ fixed_standbys.required }} of
+      {{ fixed_standbys.connected }} connected standbys
+    consequence: if such a standby fails, every commit hangs until it returns, because Patroni does not replace it
+    fix: remove the parameter, and run `patronictl edit-config -s synchronous_mode=true`
+
   replica-not-streaming:
     about: A replica is not receiving or not replaying the primary's WAL.
     kind: data
@@ -501,6 +534,16 @@ rules:
       else watchdog_device.path ~ (' is not writable for ' ~ user if watchdog_device.exists else ' does not exist') }}
     consequence: if only Patroni hangs, PostgreSQL keeps accepting writes after a replica is promoted, and those writes are lost
     fix: load a watchdog module such as softdog, give the device to Patroni's user, and set `watchdog.mode` to `automatic` or `required`
+
+  ttl-too-short:
+    about: "`loop_wait` + 2 * `retry_timeout` is more than `ttl`."
+    kind: setting
+    when: patroni_loop_wait | int + 2 * patroni_retry_timeout | int > patroni_ttl | int
+    evidence: ttl is {{ patroni_ttl }}, loop_wait is {{ patroni_loop_wait }} and retry_timeout is {{ patroni_retry_timeout }}
+    consequence: >-
+      the leader lock can expire before a partitioned primary demotes itself, so two nodes accept writes. Recent versions of Patroni
+      lower the other two values instead
+    fix: raise `ttl`, or lower `loop_wait` and `retry_timeout`, with `patronictl edit-config`
 
   single-dcs-endpoint:
     about: Patroni's configuration names only one member of etcd or ZooKeeper, on another host.
@@ -535,6 +578,17 @@ rules:
     evidence: "WAL archiving fails: {{ archiver_problem }}"
     consequence: point-in-time recovery ends at the last archived file, and WAL accumulates until the disk is full
     fix: find the error of `archive_command` in PostgreSQL's log on this node
+    after_drill: true
+
+  primary-does-not-archive:
+    about: A replica is configured to archive WAL, but the primary is not.
+    kind: role
+    when: leader and not archives and nodes | selectattr('archives') | list
+    evidence: >-
+      the primary does not archive WAL, unlike {{ nodes | selectattr('archives') | map(attribute='node') | join(', ') }}:
+      its archive_mode is off, or its archive_command does nothing
+    consequence: point-in-time recovery ends at this node's promotion
+    fix: set `archive_mode` and `archive_command` with `patronictl edit-config`, remove local overrides, and restart if that is pending
     after_drill: true
 
   script-unusable:
@@ -597,6 +651,15 @@ rules:
     consequence: >-
       after a reboot, a former primary can accept writes outside Patroni's control, or Patroni's PostgreSQL cannot open its port
     fix: disable the unit. On Debian, also write `manual` to the cluster's start.conf
+
+  wal-not-retained:
+    about: "`use_slots` is off and there is no `restore_command`, so only `wal_keep_size` retains WAL for a replica that is down."
+    kind: headroom
+    applies: cluster_size > 1
+    when: not retains_wal
+    evidence: use_slots is off, and recovery_conf has no restore_command
+    consequence: a replica that misses more WAL than `wal_keep_size` cannot catch up until someone runs `patronictl reinit`
+    fix: run `patronictl edit-config -s postgresql.use_slots=true`, or set `postgresql.recovery_conf.restore_command`
 
   inactive-slot:
     about: A replication slot without a consumer retains more WAL than `max_wal_size`.

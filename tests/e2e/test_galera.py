@@ -8,6 +8,7 @@ import pytest
 
 from tests.requirements import need
 
+from .audit.sql import check_sound
 from .conftest import Fleet, only_in_soak, shipped_fleet, soak_only
 from .operations import maintain
 from .test_existing_cluster import on
@@ -37,6 +38,10 @@ def galera(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
     need("galera_new_cluster")
     with shipped_fleet(tmp_path_factory.mktemp("galera"), "galera") as made:
         yield made
+
+
+def test_the_audit_finds_nothing_critical(galera: Fleet) -> None:
+    check_sound(galera, "galera")
 
 
 def test_keys_are_read_in_batches(galera: Fleet) -> None:

@@ -13,6 +13,7 @@ import yaml
 from raftfleet import sandbox
 from raftfleet.errors import SandboxError
 from raftfleet.sandbox.tools import require_systemd
+from tests.e2e.audit.sql import check_sound
 from tests.e2e.client_loop import PatroniMember
 from tests.e2e.conftest import REPOSITORY, Fleet, need_hosts, only_in_soak
 from tests.e2e.daemon import until
@@ -130,6 +131,10 @@ def switch(fleet: Fleet, mode: str) -> None:
         lambda: ("sync_standby" in requests.get(f"{api}/cluster", timeout=10).text) == waits,
         f"{mode} replication",
     )
+
+
+def test_the_audit_finds_nothing_critical(patroni: Fleet) -> None:
+    check_sound(patroni, "patroni")
 
 
 @only_in_soak

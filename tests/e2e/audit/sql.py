@@ -29,6 +29,17 @@ def findings(hosts: Hosts, system: str, *options: str) -> dict[str, AuditFinding
     return findings_of(audit)
 
 
+def check_unprivileged(hosts: Hosts, system: str, unchecked: str) -> None:
+    """Check that a login without sudo gets no false alarm, and learns what a rule needs."""
+    for host in hosts:
+        hosts.on(
+            host, "useradd -m -p '*' auditor; cp -rL ~/.ssh ~auditor; chown -R auditor ~auditor"
+        )
+    audit = audit_of(hosts.fleet, system, "-e", "ansible_user=auditor")
+    assert findings_of(audit).keys() <= {"known-defects", "no-watchdog"}
+    assert any(entry.needs for entry in audit.unchecked if entry.rule == unchecked)
+
+
 def check_sound(fleet: Fleet, system: str) -> None:
     """Check that a cluster has no critical finding, few warnings and no unchecked rule."""
     audit = audit_of(fleet, system)

@@ -13,7 +13,7 @@ from tests.e2e.by_hand.test_galera_by_hand import CONFIG, STATUS
 from tests.e2e.conftest import only_in_soak
 from tests.requirements import need
 
-from .sql import NO_RESTART, audit_of, findings
+from .sql import NO_RESTART, audit_of, check_unprivileged, findings
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -75,17 +75,22 @@ def test_a_cluster_from_the_vendors_guide_has_no_finding_of_these_rules(hosts: H
     assert findings(hosts, "galera").keys() <= {"known-defects"}
 
 
+def test_an_unprivileged_login(hosts: Hosts) -> None:
+    check_unprivileged(hosts, "galera", "unreplicated-tables")
+
+
 def test_weaknesses_of_the_next_restart(hosts: Hosts) -> None:
     hosts.give_certificates("/etc/tls", "mysql")
     plant(hosts, "n1", "wsrep_sst_auht = sst:mistyped")
-    plant(hosts, "n2", "wsrep_sst_method = mariabackup", "wsrep_sst_auth = sst:mistyped")
+    backup = ("wsrep_sst_method = mariabackup", "wsrep_sst_auth = sst:mistyped")
+    plant(hosts, "n2", *backup, "wsrep_sst_donor = n1")
     address = f"wsrep_cluster_address = gcomm://{hosts.addresses['n1']}"
     plant(hosts, "n3", address, "ssl_cert = /etc/tls/server.crt", "ssl_key = /etc/tls/gone.key")
-    sql(hosts, "n3", "SET GLOBAL wsrep_sync_wait = 1")
+    sql(hosts, "n3", "SET GLOBAL wsrep_sync_wait = 1, GLOBAL wsrep_desync = ON")
     try:
         audit = findings_of(audit_of(hosts.fleet, "galera"))
     finally:
-        sql(hosts, "n3", "SET GLOBAL wsrep_sync_wait = 0")
+        sql(hosts, "n3", "SET GLOBAL wsrep_sync_wait = 0, GLOBAL wsrep_desync = OFF")
         for host in hosts:
             plant(hosts, host)
     assert "wsrep_sst_auht" in audit["invalid-configuration"].evidence[0].text
@@ -94,8 +99,10 @@ def test_weaknesses_of_the_next_restart(hosts: Hosts) -> None:
     assert audit["missing-file"].items == ("/etc/tls/gone.key",)
     assert audit["certificate-expiry"].items == ("/etc/tls/server.crt",)
     assert audit["settings-differ"].items == ("wsrep_sync_wait",)
-    changed = {"wsrep_sst_method", "wsrep_cluster_address", "wsrep_sync_wait"}
-    assert {*audit["pending-changes"].items} == changed
+    assert audit["single-sst-donor"].nodes == (hosts.addresses["n2"],)
+    assert audit["node-not-synced"].nodes == (hosts.addresses["n3"],)
+    changed = ("cluster_address", "desync", "sst_donor", "sst_method", "sync_wait")
+    assert {*audit["pending-changes"].items} == {f"wsrep_{name}" for name in changed}
     assert "mistyped" not in (hosts.fleet.folder / "audit.json").read_text()
 
 

@@ -14,7 +14,7 @@ from tests.e2e.by_hand.test_etcd_by_hand import start_etcd
 from tests.e2e.conftest import only_in_soak
 from tests.requirements import need
 
-from .sql import NO_RESTART, audit_of, findings
+from .sql import NO_RESTART, audit_of, check_unprivileged, findings
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -103,6 +103,12 @@ def switch_over(hosts: Hosts, old: str, new: str) -> None:
     until_true(hosts, new, STREAMING)
 
 
+def drill_switchover(hosts: Hosts, new: str, *options: str, code: int) -> str:
+    output = hosts.drill("switchover", "-e", f"to={hosts.addresses[new]}", *options)
+    assert output.code == code, output.text
+    return output.text
+
+
 def crash(hosts: Hosts, host: str) -> None:
     hosts.on(host, "systemctl kill --signal KILL patroni")
 
@@ -147,6 +153,21 @@ def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
         yield made
 
 
+def test_an_unprivileged_login(hosts: Hosts) -> None:
+    check_unprivileged(hosts, "patroni", "slot-lost-in-failover")
+
+
+def test_a_replica_that_is_down_is_only_a_warning(hosts: Hosts) -> None:
+    _, replica, _ = settled(hosts)
+    crash(hosts, replica)
+    try:
+        audit = findings_of(audit_of(hosts.fleet, "patroni"))
+    finally:
+        hosts.on(replica, "systemctl restart patroni")
+    assert audit["node-down"].nodes == (hosts.addresses[replica],)
+    assert [rule for rule, finding in audit.items() if finding.critical] == []
+
+
 @pytest.mark.proves("patroni", "slot-lost-in-failover")
 def test_a_switchover_loses_slots_unlogged_tables_and_the_archive(hosts: Hosts) -> None:
     old, new, _ = settled(hosts)
@@ -160,7 +181,10 @@ def test_a_switchover_loses_slots_unlogged_tables_and_the_archive(hosts: Hosts) 
     assert len(before["archive-command-unusable"].nodes) == 2
     assert "archiving-fails" not in before
 
-    switch_over(hosts, old, new)
+    assert "--ignore-finding slot-lost-in-failover" in drill_switchover(hosts, new, code=2)
+    assert hosts.on(old, psql(HAS_SLOT)) == "t"
+    ignored = "raft_ignore_findings=slot-lost-in-failover,unlogged-tables"
+    assert "archiving-fails" in drill_switchover(hosts, new, "-e", ignored, code=3)
     assert hosts.on(new, psql(HAS_SLOT)) == "f"
     assert hosts.on(new, psql("SELECT count(*) FROM carts")) == "0"
     assert findings(hosts, "patroni")["archiving-fails"].nodes == (hosts.addresses[new],)
@@ -176,6 +200,46 @@ def test_a_switchover_loses_slots_unlogged_tables_and_the_archive(hosts: Hosts) 
     switch_over(hosts, new, old)
     assert hosts.on(old, psql(HAS_SLOT)) == "t"
     configure(hosts, slots=None)
+    hosts.on(old, psql("DROP TABLE carts"))
+    until_true(hosts, old, f"SELECT NOT ({HAS_SLOT})")
+
+
+def test_a_drill_fails_if_the_new_primary_is_not_configured_to_archive(hosts: Hosts) -> None:
+    old, new, _ = settled(hosts)
+    reload = psql("SELECT pg_reload_conf()")
+    command = psql("ALTER SYSTEM SET archive_command = 'test -f %p'")
+    hosts.on(old, f"{command}; {reload}")
+    try:
+        assert "primary-does-not-archive" in drill_switchover(hosts, new, code=3)
+    finally:
+        hosts.on(old, f"{psql('ALTER SYSTEM RESET ALL')}; {reload}")
+
+
+@pytest.mark.proves("patroni", "no-spare-synchronous-standby")
+def test_commits_hang_without_the_only_listed_standby(hosts: Hosts) -> None:
+    primary, standby, _ = settled(hosts)
+
+    def commits_after_crash(table: str) -> bool:
+        crash(hosts, standby)
+        until_true(hosts, primary, "SELECT count(*) = 1 FROM pg_stat_replication")
+        response = hosts.on(primary, f"{psql(f'CREATE TABLE {table} ()')} || true")
+        hosts.on(standby, "systemctl restart patroni")
+        settled(hosts)
+        return response == "CREATE TABLE"
+
+    def wait_for(names: str) -> None:
+        configure(hosts, postgresql={"parameters": {"synchronous_standby_names": names or None}})
+        until_true(
+            hosts, primary, f"SELECT current_setting('synchronous_standby_names') = '{names}'"
+        )
+
+    wait_for(standby)
+    assert findings(hosts, "patroni")["no-spare-synchronous-standby"].critical
+    assert not commits_after_crash("hangs")
+    wait_for("ANY 1 (n1, n2, n3)")
+    assert "no-spare-synchronous-standby" not in findings(hosts, "patroni")
+    assert commits_after_crash("commits")
+    wait_for("")
 
 
 def test_weaknesses_of_the_next_restart(hosts: Hosts) -> None:
@@ -200,6 +264,24 @@ def test_weaknesses_of_the_next_restart(hosts: Hosts) -> None:
     assert "work_mem" in audit["pending-changes"].items
     assert hosts.addresses[second] in audit["peer-login-fails"].nodes
     assert "mistyped" not in (hosts.fleet.folder / "audit.json").read_text()
+
+
+def test_unsafe_settings_and_missing_scripts(hosts: Hosts) -> None:
+    primary, first, _ = settled(hosts)
+    weak = {"callbacks": {"on_role_change": "/opt/move-address"}, "use_pg_rewind": False}
+    configure(hosts, postgresql=weak | {"parameters": {"fsync": "off"}})
+    hosts.on(first, psql("SELECT pg_wal_replay_pause()"))
+    until_true(hosts, primary, "SELECT current_setting('fsync') = 'off'")
+    try:
+        audit = findings(hosts, "patroni")
+    finally:
+        hosts.on(first, psql("SELECT pg_wal_replay_resume()"))
+        sound = {"callbacks": None, "use_pg_rewind": True, "parameters": {"fsync": None}}
+        configure(hosts, postgresql=sound)
+    assert audit["fsync-off"].items == ("fsync",)
+    assert audit["script-unusable"].items == ("on_role_change",)
+    assert audit["replica-not-streaming"].nodes == (hosts.addresses[first],)
+    assert "cannot-rewind" in audit
 
 
 @pytest.mark.proves("patroni", "failover-paused")

@@ -1,0 +1,129 @@
+"""Galera's audit rules, each with the weakness and with a near miss."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from .given_facts import GivenNode
+from .helpers import check_rule
+
+QUORUM = {"pc.ignore_sb": False, "pc.ignore_quorum": False, "pc.recovery": True}
+HELP = """\
+wsrep-cluster-address                                        {address}
+wsrep-new-cluster                                            FALSE
+wsrep-on                                                     TRUE
+wsrep-sst-donor                                              {donor}
+exit 0
+"""
+
+
+def node(address: str = "gcomm://a,b", donor: str = "", **given: Any) -> GivenNode:
+    """Return a node for which `mariadbd --help --verbose` prints these values."""
+    usual = {"parsed": HELP.format(address=address, donor=donor), "manager_bootstraps": "0"}
+    return GivenNode("galera", **usual | given)
+
+
+@pytest.mark.parametrize(("engine", "critical"), [("MyISAM", True), ("MEMORY", False)])
+def test_unreplicated_tables_are_critical_unless_they_are_in_memory(
+    engine: str, critical: bool
+) -> None:
+    finding = check_rule("galera", "unreplicated-tables", {}, engine_tables=[["shop.a", engine]])
+    assert finding
+    assert (finding.items, finding.critical) == (("shop.a",), critical)
+
+
+def test_an_engine_that_wsrep_mode_replicates_is_not_reported() -> None:
+    server = "wsrep_on\tON\nwsrep_mode\tREPLICATE_ARIA\n"
+    tables = node(server=server, engine_tables="table=shop.a=Aria\ntable=shop.b=MyISAM\n")
+    assert [name for name, _ in tables["engine_tables"]] == ["shop.b"]
+
+
+@pytest.mark.parametrize(
+    ("weights", "total", "affected"),
+    [((2, 1, 1), 4, ("n1",)), ((2, 2, 1), 5, None), ((2, 1, 1), 5, None)],
+)
+def test_a_node_with_half_of_the_weight(
+    weights: tuple[int, ...], total: int, affected: tuple[str] | None
+) -> None:
+    nodes = [{"weight": weight} for weight in weights]
+    finding = check_rule("galera", "weight-on-one-node", *nodes, total_weight=total)
+    assert (finding and finding.nodes) == affected
+
+
+@pytest.mark.parametrize(
+    ("sites", "arbitrators", "affected"),
+    [("aab", 0, ("n1", "n2")), ("abc", 0, None), ("aaa", 0, None), ("aabb", 1, None)],
+)
+def test_a_segment_with_half_of_the_weight(
+    sites: str, arbitrators: int, affected: tuple[str, ...] | None
+) -> None:
+    nodes = [{"site": site, "weight": 1} for site in sites]
+    total = len(sites) + arbitrators
+    finding = check_rule("galera", "weight-in-one-zone", *nodes, total_weight=total)
+    assert (finding and finding.nodes) == affected
+
+
+@pytest.mark.parametrize(
+    ("given", "bootstraps"),
+    [
+        ({}, False),
+        ({"address": "gcomm://"}, True),
+        ({"address": "gcomm://?pc.wait_prim=no"}, True),
+        ({"next_environment": {"MYSQLD_OPTS": "--wsrep-new-cluster"}}, True),
+        ({"manager_bootstraps": "1"}, True),
+        # galera_new_cluster passes the option to one start only.
+        ({"arguments": ["mariadbd", "--wsrep-new-cluster"], "next_arguments": ["mariadbd"]}, False),
+    ],
+)
+def test_whether_the_next_start_bootstraps(given: dict[str, Any], bootstraps: bool) -> None:
+    assert bool(node(**given)["bootstrap_setting"]) is bootstraps
+
+
+def test_seed_hosts_are_read_without_ports_and_options() -> None:
+    address = "gcomm://db1:4567, [fd00::2]:4567,10.0.0.3?pc.wait_prim=no"
+    assert node(address)["seed_hosts"] == ["db1", "fd00::2", "10.0.0.3"]
+
+
+def test_a_trailing_comma_allows_other_donors() -> None:
+    assert node(donor="db1")["only_donor"] == "db1"
+    assert not node(donor="db1,")["only_donor"]
+
+
+@pytest.mark.parametrize(
+    ("rule", "weak", "fix"),
+    [
+        ("bootstrap-left-on", {"bootstrap_setting": "it is gcomm://"}, {"bootstrap_setting": ""}),
+        (
+            "incomplete-cluster-address",
+            {"bootstrap_setting": "", "seeds": [1, 2]},
+            {"seeds": [2, 2]},
+        ),
+        ("node-not-synced", {"node_state": "Donor/Desynced"}, {"node_state": "Synced"}),
+        (
+            "quorum-ignored",
+            {"quorum_options": QUORUM | {"pc.ignore_sb": True}},
+            {"quorum_options": QUORUM},
+        ),
+        (
+            "no-automatic-recovery",
+            {"quorum_options": QUORUM | {"pc.recovery": False}},
+            {"quorum_options": QUORUM},
+        ),
+        ("commits-not-synced", {"galera_flush_log": 2}, {"galera_flush_log": 3}),
+        ("sst-unusable", {"sst_problems": ["socat is not installed"]}, {"sst_problems": []}),
+        ("single-sst-donor", {"only_donor": "db1"}, {"only_donor": ""}),
+        (
+            "small-gcache",
+            {"gcache": {"size": 100, "seconds": 1000, "written": 200}},
+            {"gcache": {"size": 100, "seconds": 10, "written": 50}},
+        ),
+    ],
+)
+def test_a_weakness_is_reported_until_it_is_fixed(
+    rule: str, weak: dict[str, Any], fix: dict[str, Any]
+) -> None:
+    finding = check_rule("galera", rule, weak | fix, weak, weak | fix)
+    assert finding
+    assert (finding.nodes, finding.critical) == (("n2",), False)
