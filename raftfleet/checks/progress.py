@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from raftfleet.analysis.outages import Outage
     from raftfleet.journal.values import Timing
 
-__all__ = ["PROGRESS", "longest_outage"]
+__all__ = ["PROGRESS", "longest_outage", "outage_budget"]
 
 _NAME = "progress"
 _HINT_OFTEN = (
@@ -62,7 +62,7 @@ It is applied twice: as a fraction of that time, and as an additional number of 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     yield from _demotions(window)
-    budget = _budget(window)
+    budget = outage_budget(window)
     too_long = [outage for outage in window.outages if _is_too_long(window, outage, budget)]
     everywhere = [outage for outage in too_long if not outage.via]
     for outage in window.outages:
@@ -237,7 +237,7 @@ def _demotions(window: DrillFacts) -> Iterator[Finding]:
             severity = Severity.GAP
             text += f". However, {' and '.join(failsafe.silent)} missed status polls shortly before"
         cause = failsafe.fault.name
-        stated = "outage" in window.drill.stated and outages[0].bounds.lo > _budget(window)
+        stated = "outage" in window.drill.stated and outages[0].bounds.lo > outage_budget(window)
         yield Finding(
             _NAME, severity, text, leader, t=demoted.hi, cause=cause, stated=stated, hint=hint
         )
@@ -305,7 +305,8 @@ def _timing(window: DrillFacts) -> Timing | None:
     return window.cluster.timing if window.cluster else None
 
 
-def _budget(window: DrillFacts) -> float:
+def outage_budget(window: DrillFacts) -> float:
+    """Return the drill's outage limit, or the default that follows from the cluster's timeouts."""
     given = window.drill.budget.get("outage")
     if given is not None:
         return given

@@ -60,7 +60,7 @@ class SeriesRun(Record, frozen=True):
         """Return the duration of this run's longest failover or outage, or None if it had none.
 
         ``what`` selects the measurement, such as "failover" or "outage". Outages include those of
-        client endpoints, and the stalls of producers and consumers.
+        client endpoints and the application's topics, and the stalls of producers and consumers.
         """
         drills = self.judgement.drills
         of_clients = (
@@ -68,7 +68,8 @@ class SeriesRun(Record, frozen=True):
             for drill in drills
             for client in drill.features.clients
         )
-        return longest_of([*(drill.longest.get(what) for drill in drills), *of_clients])
+        keys = (what, f"topic {what}")
+        return longest_of([*(d.longest.get(key) for d in drills for key in keys), *of_clients])
 
     def in_brief(self) -> SeriesRun:
         """Return a smaller copy of this run's results, so that a long series fits in memory.

@@ -34,6 +34,7 @@ FEATURES: Final = (
     "dcs",
     "endpoints",
     "messaging",
+    "topics",
     "latency",
     "kubernetes",
     "probes",

@@ -108,7 +108,7 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         failover=_worst([_bounds(drill.longest.get("failover")) for drill in drills]),
         expected_failover=max(filter(math.isfinite, expected), default=None),
         outage=_worst(
-            [_bounds(drill.longest.get("outage")) for drill in drills]
+            [_bounds(d.longest.get(key)) for d in drills for key in ("outage", "topic outage")]
             + [_bounds(client.counted) for client in clients]
         ),
         latency=_worst([_bounds(drill.longest.get("latency")) for drill in drills]),

@@ -27,6 +27,8 @@ class StatusCapability(Protocol):
     Every node reports the Raft groups in `groups`. It reports any other Raft group only while it
     holds a replica, with all replicas as ``voters``. See docs/guides/write-an-adapter.md.
     """
+    lists_topics: bool = False
+    """Whether the adapter implements `topics`."""
     vote_order: VoteOrder = VoteOrder.TERM
     """How the Raft library compares votes. Some libraries allow several leaders in one term."""
     answers_alone: bool = True
@@ -67,6 +69,15 @@ class StatusCapability(Protocol):
         """
         del at, timeout
         return ""
+
+    def topics(self, at: Access, *, timeout: float) -> Mapping[str, int]:
+        """Return the number of replicas of each topic or queue of which a node holds one, by name.
+
+        A drill calls this once, to learn of those that `status` omits. Each is taken to need a
+        majority of its replicas. Raises `AccessError`.
+        """
+        del at, timeout
+        return {}
 
     def is_simulated(self, at: Access, *, timeout: float) -> bool:
         """Return whether a node runs a simulator instead of the real product. The default is False.

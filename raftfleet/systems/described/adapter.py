@@ -7,7 +7,10 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+import msgspec
+
 from raftfleet.inventory import mark_of
+from raftfleet.inventory.marked import plain
 from raftfleet.journal.values import Interval, MayLose, Votes
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.redaction import register_secrets
@@ -70,6 +73,7 @@ class Described(System):
         self.name = description.name
         self.groups = (description.status.name or description.name,)
         self.dynamic_groups = description.status.groups is not None
+        self.lists_topics = description.topics is not None
         self.description = description
         self.driver = description.driver
         self.messaging = listeners_of(description)
@@ -319,6 +323,16 @@ class Described(System):
         """Return the ID of the node's cluster, or "" if the description has no `cluster_id` query."""
         part = self.description.cluster_id
         return self._client(at).send(part.ask, timeout=timeout).text(part.value) if part else ""
+
+    def topics(self, at: Access, *, timeout: float) -> Mapping[str, int]:
+        """Return the result of the description's `topics` query."""
+        if (part := self.description.topics) is None:
+            return {}
+        value = self._client(at).send(part.ask, timeout=timeout).value(part.value)
+        try:
+            return msgspec.convert(plain(value), dict[str, int])
+        except msgspec.ValidationError as error:
+            raise AccessError(f"`topics` must map names to numbers: {error}") from None
 
     def data_size(self, at: Access, *, timeout: float) -> int | None:
         """Return the size of the node's data in bytes, or None if there is no query for it.

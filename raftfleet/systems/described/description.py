@@ -535,6 +535,7 @@ class Description(Record, frozen=True):
         lacks: Maps each unsupported feature, such as ``membership``, to an explanation.
         version: The query for the product's version.
         cluster_id: The query for an ID that only the nodes of one cluster share.
+        topics: The query for the topics and queues of which a node holds a replica.
     """
 
     name: str
@@ -566,6 +567,7 @@ class Description(Record, frozen=True):
     data: str = ""
     version: ReadSection | None = None
     cluster_id: ReadSection | None = None
+    topics: ReadSection | None = None
     watchdog: str = ""
     """An expression for the watchdog device that a node opens as leader."""
     after_start: AfterStartSection | None = None

@@ -45,6 +45,7 @@ TOP: Final = {
     "votes": "How the leader is elected, and how many nodes a write needs.",
     "version": "How to read a node's version: `{ask: {api: /info}, value: json.version}`.",
     "cluster_id": "How to read an ID that only the nodes of one cluster share, in the same form as `version`. `raftfleet init` uses it to distinguish several clusters.",
+    "topics": "How to list the topics, queues or streams of which the node holds a replica, in the same form as `version`. The value maps each name to its number of replicas, of which a majority must be available. Use the names of `status.groups`.",
     "settings": "How to read variables from the running cluster.",
     "discovery": "How to read variables from a node's command line and configuration files.",
     "recommendations": "Rules that propose a better value for a setting, by the name of the rule.",
@@ -165,7 +166,7 @@ QUERY: Final = {
     "ask": _ASK,
     "value": "An expression that extracts the result from the response. Required.",
 }
-"""`version`, `cluster_id`, `setup.missing`, `setup.definition` and `messaging.NAME.limits`"""
+"""`version`, `cluster_id`, `topics`, `setup.missing`, `setup.definition` and `messaging.NAME.limits`"""
 
 SETTINGS: Final = {
     "ask": _ASK,

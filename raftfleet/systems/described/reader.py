@@ -113,6 +113,7 @@ class _Reader:
             data=top.template("data", self._known),
             version=self._query("version"),
             cluster_id=self._query("cluster_id"),
+            topics=self._query("topics"),
             watchdog=top.expression("watchdog", ("config",)),
             after_start=self._after_start(),
             starts_within=read_seconds(top.section("start", keys.START), "within", self._known),

@@ -1,0 +1,1 @@
+"""Measures whether the application's own topics, queues and streams were available during a drill."""

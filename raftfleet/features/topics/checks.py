@@ -1,0 +1,77 @@
+"""`topics-available`: the application's topics, queues and streams must stay available.
+
+A partition or queue is unavailable while it has no leader, or fewer replicas than its quorum or
+`min.insync.replicas`. That time counts against `max_outage`, except while the drill leaves the whole
+cluster without a quorum. Without such a limit, it is a warning if too few replicas were running, or
+if the outage lasted longer than an election should.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.analysis.outages import SHORTEST_SEEN
+from raftfleet.checks.finding import Check, Finding, Severity, Topic
+from raftfleet.checks.missing_evidence import HINT_GAP
+from raftfleet.checks.progress import outage_budget
+from raftfleet.journal.dynamic_groups import some_of
+
+from .result import TOO_FEW_REPLICAS, Topics, merged
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.analysis.drill import DrillFacts
+
+    from .result import TopicOutage
+
+__all__ = ["TOPICS_AVAILABLE"]
+
+_NAME: Final = "topics-available"
+_HINT_REPLICAS: Final = "`raftfleet audit` lists the topics and queues that need more replicas"
+_HINT_LEADER: Final = "see their leaders in report.html, and shorten the failure detection timeouts"
+
+
+def _judge(drill: DrillFacts) -> Iterator[Finding]:
+    topics, limit = drill.result(Topics), drill.drill.budget.get("outage")
+    if topics.problems:
+        text = f"the application's topics and queues could not be listed on {topics.problems[0]}"
+        yield Finding(_NAME, Severity.WARNING, text, hint="run the drill again")
+    if not topics.outages:
+        return
+    budget, source = outage_budget(drill), drill.drill.stated.get("outage", f"budget {limit} s")
+
+    def severity_of(outage: TopicOutage) -> Severity | None:
+        if limit is not None and outage.counted.lo > limit:
+            return Severity.VIOLATION
+        if limit is not None and outage.counted.hi > limit and not drill.cut:
+            return Severity.GAP
+        allowed = SHORTEST_SEEN if outage.reason == TOO_FEW_REPLICAS else budget
+        is_notable = outage.counted.lo > allowed and not drill.drill.allow_quorum_loss
+        return Severity.WARNING if is_notable else None
+
+    remarks = {
+        Severity.VIOLATION: f", over the limit ({source})",
+        Severity.GAP: f", and it is unknown whether that exceeded the limit ({source})",
+        Severity.WARNING: "",
+    }
+    for severity, remark in remarks.items():
+        for outage in merged(each for each in topics.outages if severity_of(each) is severity):
+            text = (
+                f"{some_of(outage.names)} had {outage.reason}, and {_was(outage)} unavailable for "
+                f"at least {outage.counted.lo:.1f} s{remark}"
+            )
+            text += f": {outage.cause}" if outage.cause else ""
+            hint = HINT_GAP if severity is Severity.GAP else _HINT_LEADER
+            hint = _HINT_REPLICAS if outage.reason == TOO_FEW_REPLICAS else hint
+            stated = severity is not Severity.WARNING
+            yield Finding(
+                _NAME, severity, text, t=outage.start, cause=outage.cause, stated=stated, hint=hint
+            )
+
+
+def _was(outage: TopicOutage) -> str:
+    return "was" if len(outage.names) == 1 else "the worst of them was"
+
+
+TOPICS_AVAILABLE = Check(_NAME, _judge, hint=_HINT_REPLICAS, topic=Topic.AVAILABILITY)

@@ -1,0 +1,99 @@
+"""The availability of the application's topics and queues in the verdict and in `summary.json`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, TypedDict
+
+from raftfleet.checks import Verdict
+from raftfleet.journal.dynamic_groups import some_of
+from raftfleet.report.feature_report import FeatureReport
+from raftfleet.report.json_values import json_interval
+from raftfleet.report.rows import ResultRow
+from raftfleet.report.text import duration_range, one_line
+
+from .checks import TOPICS_AVAILABLE
+from .result import Topics, merged
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.checks import DrillJudgement
+    from raftfleet.report.rows import Rows
+    from raftfleet.report.verdict_summary import DrillSummary
+
+__all__ = ["TopicsReport"]
+
+
+class UnavailableTopics(TypedDict):
+    """The partitions or queues that were unavailable for one reason.
+
+    ``lasted`` is the longest outage among them. ``counted`` omits the time in which the drill left
+    the cluster without a quorum, and is compared with `max_outage`.
+    """
+
+    names: list[str]
+    reason: str
+    lasted: list[float | None] | None
+    counted: list[float | None] | None
+
+
+class TopicAvailability(TypedDict):
+    """The outages of the application's topics, and how many had their leaders observed or not."""
+
+    outages: list[UnavailableTopics]
+    observed: int
+    unobserved: int
+
+
+class _Keys(TypedDict):
+    """``topics`` holds the availability of the application's partitions, queues and streams."""
+
+    topics: TopicAvailability
+
+
+class TopicsReport(FeatureReport):
+    """Shows which of the application's topics and queues were unavailable."""
+
+    json_type = _Keys
+
+    def rows(self, drill: DrillSummary, rows: Rows) -> None:
+        """Add the line `topics`, if the application has any."""
+        topics = drill.features[Topics]
+        if not (text := "; ".join(_phrases(topics))):
+            return
+        findings = [finding for finding in drill.look_at if finding.check == TOPICS_AVAILABLE.name]
+        doubt = Verdict.INCONCLUSIVE if findings or topics.unobserved else Verdict.PASS
+        verdict = Verdict.worst([Verdict.of(findings), doubt])
+        rows.add([ResultRow("topics", one_line(text), verdict)], before=("load", "lost"))
+        if Verdict.of(findings) is not Verdict.PASS:
+            row = next(row for row in rows if row.about == "outage")
+            text = row.text.replace(" is met", " is met by the drill's own writes")
+            rows.replace("outage", text, row.verdict)
+
+    def json(self, drill: DrillJudgement) -> _Keys:
+        """Return the key `topics`."""
+        topics = drill.features[Topics]
+        outages = [
+            UnavailableTopics(
+                names=list(outage.names),
+                reason=outage.reason,
+                lasted=json_interval(outage.lasted),
+                counted=json_interval(outage.counted),
+            )
+            for outage in merged(topics.outages)
+        ]
+        observed, unobserved = len(topics.observed), len(topics.unobserved)
+        return {"topics": {"outages": outages, "observed": observed, "unobserved": unobserved}}
+
+
+def _phrases(topics: Topics) -> Iterator[str]:
+    for outage in merged(topics.outages):
+        took = f"{'at worst ' * (len(outage.names) > 1)}{duration_range(outage.lasted)}"
+        yield f"{some_of(outage.names, 3)} unavailable for {took} ({outage.reason})"
+    if topics.observed and not topics.outages:
+        yield f"no outage in the {len({*topics.observed})} observed"
+    if topics.unobserved:
+        names = some_of(sorted({*topics.unobserved}), 3)
+        yield f"elections were not measured for {names}"
+    if topics.problems:
+        yield "the list of topics and queues is incomplete"

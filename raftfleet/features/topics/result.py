@@ -1,0 +1,199 @@
+"""The longest outage of each of the application's topics and queues in a drill."""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from functools import cache
+from typing import TYPE_CHECKING, Final, Self
+
+from msgspec.structs import replace
+
+from raftfleet.analysis.feature_results import FeatureResult
+from raftfleet.analysis.outages import SHORTEST_SEEN, outage_cause
+from raftfleet.analysis.spans import joined, longest_of, within, without
+from raftfleet.journal.cluster_state import SETTLES
+from raftfleet.journal.dynamic_groups import needed_to_write, newest_status
+from raftfleet.journal.values import Interval, majority
+from raftfleet.record import Record
+
+from .availability import Periods, downtimes, leaderships, more_than, reassigned
+from .events import TopicsListed
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.spans import TimeSpan
+
+__all__ = ["TOO_FEW_REPLICAS", "TopicOutage", "Topics", "merged"]
+
+TOO_FEW_REPLICAS: Final = "too few replicas"
+_NO_LEADER: Final = "no leader"
+_NOT_IN_SYNC: Final = "no leader, or too few in-sync replicas"
+_OWN: Final = "raftfleet"
+_INSTANT: Final = 0.001
+
+
+class TopicOutage(Record, frozen=True):
+    """The longest time for which some partitions or queues could accept no message.
+
+    Attributes:
+        lasted: Its bounds in seconds. There is no upper bound if it outlasted the drill.
+        counted: Its bounds without the time in which the drill left the cluster no quorum.
+        cause: The fault to which it is attributed, such as "kill of n1", or "".
+    """
+
+    names: tuple[str, ...]
+    reason: str
+    lasted: Interval
+    counted: Interval
+    start: float
+    cause: str
+
+
+class Topics(FeatureResult, frozen=True):
+    """The availability of the application's partitions, queues and streams.
+
+    Attributes:
+        observed: The names of those whose leaders were observed.
+        unobserved: The names of the others that can fail over. Their elections are not measured.
+        problems: Why a node's topics could not be listed.
+    """
+
+    outages: tuple[TopicOutage, ...] = ()
+    observed: tuple[str, ...] = ()
+    unobserved: tuple[str, ...] = ()
+    problems: tuple[str, ...] = ()
+
+    @classmethod
+    def of(cls, drill: DrillFacts) -> Self:
+        """Measure the topics and queues in one drill."""
+        problems = tuple(f"{e.node}: {e.problem}" for e in drill.of(TopicsListed) if e.problem)
+        topics = _topics(drill)
+        if not topics:
+            return cls(problems=problems)
+        measure = _Measurement(drill)
+        return cls(
+            tuple(filter(None, map(measure.outage, topics))),
+            tuple(topic.name for topic in topics if topic.observed),
+            tuple(topic.name for topic in topics if topic.spare and not topic.observed),
+            problems,
+        )
+
+    def in_brief(self) -> Self:
+        """Return the result with one outage for each reason."""
+        return replace(self, outages=tuple(merged(self.outages)), observed=())
+
+    @property
+    def longest(self) -> Mapping[str, Interval | None]:
+        """The longest outage that counts against `max_outage`, as ``topic outage``."""
+        counted = longest_of(outage.counted for outage in self.outages)
+        return {"topic outage": counted} if counted else {}
+
+
+def merged(outages: Iterable[TopicOutage]) -> list[TopicOutage]:
+    """Return one outage for each reason, with all names and the longest duration. The worst is first."""
+    by_reason = defaultdict(list)
+    for outage in sorted(outages, key=lambda outage: -outage.counted.lo):
+        by_reason[outage.reason].append(outage)
+    return [
+        replace(
+            similar[0],
+            names=tuple(sorted({name for outage in similar for name in outage.names})),
+            lasted=longest_of(outage.lasted for outage in similar) or similar[0].lasted,
+            counted=longest_of(outage.counted for outage in similar) or similar[0].counted,
+        )
+        for similar in by_reason.values()
+    ]
+
+
+class _Topic(Record, frozen=True):
+    """A partition or queue with replicas on ``nodes``, of which it can lose ``spare``."""
+
+    name: str
+    nodes: tuple[str, ...]
+    spare: int
+    observed: bool
+    assigned: bool = False
+
+
+def _topics(drill: DrillFacts) -> list[_Topic]:
+    """Return the application's topics from the status, and from the nodes' lists if it omits them."""
+    state, listings, topics = drill.after, drill.of(TopicsListed), []
+    # A Raft group that the complete lists omit is internal, such as RabbitMQ's stream coordinator.
+    is_complete = listings and not any(listing.problem for listing in listings)
+    listed = {name for listing in listings for name in listing.replicas}
+    moved = reassigned(drill)
+    for name, group in state.dynamic.items():
+        is_internal = is_complete and name not in listed and name in drill.before.dynamic
+        if group.created < drill.end - SETTLES and not is_internal:
+            # Without `min.insync.replicas`, only the loss of all replicas is certain to stop it.
+            is_known = not (group.assigned and newest_status(state, name).min_in_sync_unknown)
+            spare = len(group.replicas) - (needed_to_write(state, name) if is_known else 1)
+            if name in moved:  # only its leaders are evidence
+                spare = len(group.replicas)
+            observed = is_known and state.nodes.keys() >= {*group.replicas}
+            topics.append(_Topic(name, group.replicas, spare, observed, group.assigned))
+    holders = defaultdict(list)
+    for listing in listings:
+        for name, count in listing.replicas.items():
+            if name not in state.dynamic:
+                holders[name, count].append(listing.node)
+    for (name, count), nodes in holders.items():
+        topics.append(_Topic(name, tuple(nodes), count - majority(count), observed=False))
+    own = {*state.own_partitions}
+    return [topic for topic in topics if _OWN not in topic.name and topic.name not in own]
+
+
+class _Measurement:
+    """Measures the topics of one drill. Thousands of them share a few placements and periods."""
+
+    def __init__(self, drill: DrillFacts) -> None:
+        self._drill = drill
+        self._down = downtimes(drill)
+        self._led = leaderships(drill, self._down)
+        self._excluded = cache(drill.excluded_from_limits)
+        self._short = cache(self._short_of_replicas)
+        self._cause = cache(lambda lo, hi: outage_cause(drill, lo, hi))
+
+    def outage(self, topic: _Topic) -> TopicOutage | None:
+        """Return the longest outage of a topic, or None if it had none."""
+        drill, short = self._drill, self._short(topic.nodes, topic.spare)
+        certain, possible, start = short.certain, short.possible, drill.start
+        if topic.observed:
+            led, always = self._led[topic.name], [(-math.inf, math.inf)]
+            # It can have been created, or the cluster started, during the drill.
+            start = max(start, min((lo for lo, _ in led.certain), default=start))
+            gaps = [gap for n in topic.nodes for gap in drill.observation_gaps.nodes.get(n, ())]
+            certain = joined([*certain, *without(always, [*led.possible, *gaps])])
+            possible = joined([*possible, *without(always, led.certain)])
+        certain, possible = (within(spans, start, drill.end) for spans in (certain, possible))
+        if not possible:
+            return None
+        lo, hi = max(certain or possible, key=lambda span: span[1] - span[0])
+        if _longest(within(short.certain, lo, hi)) > SHORTEST_SEEN:
+            reason = TOO_FEW_REPLICAS
+        else:
+            reason = _NOT_IN_SYNC if topic.assigned else _NO_LEADER
+        is_unended = any(b >= drill.end and b - a > SHORTEST_SEEN for a, b in certain)
+        lasted = Interval(_longest(certain), math.inf if is_unended else _longest(possible))
+        least = max([0.0, *(b - a - self._excluded(a, b).hi for a, b in certain)])
+        most = max([least, *(b - a - self._excluded(a, b).lo for a, b in possible)])
+        if is_unended and not self._excluded(drill.end - _INSTANT, drill.end).lo:
+            most = math.inf
+        if drill.holes:  # the end of the outage can be among the missing events
+            least = 0.0
+        counted = Interval(least, most)
+        return TopicOutage((topic.name,), reason, lasted, counted, lo, self._cause(lo, hi))
+
+    def _short_of_replicas(self, nodes: tuple[str, ...], spare: int) -> Periods:
+        down = [self._down[node] for node in nodes if node in self._down]
+        return Periods(
+            more_than(spare, (node.certain for node in down)),
+            more_than(spare, (node.possible for node in down)),
+        )
+
+
+def _longest(spans: Sequence[TimeSpan]) -> float:
+    return max((hi - lo for lo, hi in spans), default=0.0)

@@ -1,0 +1,111 @@
+"""The check `topics-available`, on synthetic journals of a message broker."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from raftfleet.checks import Severity, judge
+from raftfleet.features.topics.events import TopicsListed
+from raftfleet.features.topics.result import Topics
+from raftfleet.report.verdict_lines import result_rows
+from raftfleet.report.verdict_summary import summarize_verdict
+from raftfleet.validate.record import Attempt
+from raftfleet.validate.result import attempt_result
+
+from .broker_story import ELECTION, BrokerStory, crash
+
+if TYPE_CHECKING:
+    from raftfleet.checks import DrillJudgement, Finding
+
+
+def limit(seconds: float) -> dict[str, Any]:
+    return {"budget": {"outage": seconds}, "stated": {"outage": f"max_outage {seconds}"}}
+
+
+def findings(drill: DrillJudgement) -> list[Finding]:
+    return [finding for finding in drill.findings if finding.check == "topics-available"]
+
+
+def row(story: BrokerStory) -> str:
+    journal = story.journal()
+    rows = result_rows(summarize_verdict(judge(journal), journal))
+    return next((row.text for row in rows if row.about == "topics"), "")
+
+
+def down_for_40_s(story: BrokerStory, *nodes: str) -> DrillJudgement:
+    story.poll().let(1).poll()
+    for node in nodes:
+        story.kill(node)
+    story.replace_leader(nodes[0]).let(40 - ELECTION)
+    for node in nodes:
+        story.restart(node)
+    return story.resync().judged()
+
+
+def fragile(count: int = 1, **declared: Any) -> BrokerStory:
+    story = BrokerStory(assigned=True).drill(**declared)
+    for number in range(count):
+        story.create(f"orders-{number}", ["n1", "n2"], min_in_sync=2)
+    return story.create("safe-0", ["n1", "n2", "n3"], min_in_sync=2)
+
+
+def test_a_topic_below_its_minimum_is_named_with_an_interval_around_the_truth() -> None:
+    story = fragile()
+    drill = down_for_40_s(story, "n2")
+    (finding,) = findings(drill)
+    assert finding.severity is Severity.WARNING
+    assert finding.message.startswith("orders-0 had too few replicas")
+    (outage,) = drill.features[Topics].outages
+    assert 40 < outage.lasted.lo <= outage.lasted.hi < 42
+    assert row(story).startswith("orders-0 unavailable for 4")
+
+
+def test_that_time_counts_against_the_limit_and_in_a_validation() -> None:
+    story = fragile(**limit(30))
+    assert [f.severity for f in findings(down_for_40_s(story, "n2"))] == [Severity.VIOLATION]
+    result = attempt_result(story.journal(), Attempt(run="run"))
+    assert result.outage
+    assert result.outage[0] > 40
+    assert "orders-0" in dict(result.caveats)["topics"]
+
+
+def test_a_thousand_partitions_give_one_finding() -> None:
+    (finding,) = findings(down_for_40_s(fragile(1000, **limit(30)), "n2"))
+    assert "and 995 more" in finding.message
+
+
+def test_an_ordinary_election_counts_only_against_a_limit() -> None:
+    assert findings(crash(BrokerStory().drill().create_many(5).let(6)).judged()) == []
+    strict = BrokerStory().drill(**limit(ELECTION / 2)).create_many(5).let(6)
+    (finding,) = findings(crash(strict).judged())
+    assert finding.severity is Severity.VIOLATION
+    assert finding.message.startswith("queue-1 had no leader")
+
+
+def test_time_in_which_the_drill_breaks_the_quorum_does_not_count() -> None:
+    story = BrokerStory().drill(allow_quorum_loss=True, **limit(10))
+    drill = down_for_40_s(story.create("orders", ["n1", "n2", "n3"]), "n1", "n2", "n3")
+    assert findings(drill) == []
+    assert drill.features[Topics].outages[0].lasted.lo > 39
+
+
+def test_listed_queues_are_measured_by_their_nodes_and_reported_as_unobserved() -> None:
+    story = BrokerStory().drill()
+    story.record(TopicsListed(node="n2", replicas={"tasks": 1, "events": 3, "raftfleet-1": 1}))
+    story.record(TopicsListed(node="n3", replicas={"elsewhere": 1, "events": 3}))
+    (finding,) = findings(down_for_40_s(story, "n2"))
+    assert finding.message.startswith("tasks had too few replicas")
+    assert row(story).endswith("; elections were not measured for events")
+
+
+def test_a_raft_group_that_no_node_lists_is_not_a_queue() -> None:
+    story = BrokerStory().create("coordinator", ["n2"]).create("payments", ["n2"]).poll().drill()
+    story.record(TopicsListed(node="n2", replicas={"payments": 1}))
+    assert [o.names for o in down_for_40_s(story, "n2").features[Topics].outages] == [("payments",)]
+
+
+def test_a_failed_listing_is_reported() -> None:
+    story = BrokerStory().drill()
+    story.record(TopicsListed(node="n2", problem="no response in time"))
+    assert [finding.severity for finding in findings(story.judged())] == [Severity.WARNING]
+    assert "incomplete" in row(story)
