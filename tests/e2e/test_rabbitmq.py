@@ -10,6 +10,7 @@ import pytest
 
 from raftfleet.features.messaging.events import RetentionLimited
 from raftfleet.journal import read_journal
+from tests.audit.helpers import stored_audits
 
 from .clean_drills import check_clean_drills
 from .conftest import REPOSITORY, only_in_soak
@@ -97,6 +98,14 @@ def messaging(fleet: Fleet) -> dict[str, Any]:
     result: dict[str, Any]
     (result,) = fleet.summary()["drills"][0]["messaging"]
     return result
+
+
+def test_the_role_passes_the_audit(rabbitmq: Fleet) -> None:
+    path = rabbitmq.folder / "audit.json"
+    output = rabbitmq.run("audit", "-i", rabbitmq.inventory, "--json", path)
+    audit = stored_audits(path)["rabbitmq"]
+    assert (output.code, audit.unchecked) == (0, ()), output.text
+    assert len(audit.findings) <= 3, output.text
 
 
 def test_a_purge_loses_messages_and_a_failover_does_not(rabbitmq: Fleet) -> None:
