@@ -70,7 +70,7 @@ discovery:
       hint: the system `redis` drills one master with its replicas and Sentinels, but not the shards of a Redis Cluster
 
 ways:
-  redis:
+  redis: &server
     tcp: redis
     until: '\r\n$'
     quotes: backslash
@@ -80,6 +80,9 @@ ways:
       ^-(MOVED|CLUSTERDOWN): this server is part of a Redis Cluster, which raftfleet does not support
       ^-DENIED: "Redis is in protected mode: set `api_via: ssh`"
       ^-NOPERM: "the user needs +info +config|get +get +set +del and ~raftfleet-*: ACL SETUSER"
+  redis_long:                       # for responses that can arrive in parts; each query must end with PING
+    <<: *server
+    until: '(?m)^[-+].*\r\n$'
   sentinel:
     tcp: sentinel
     hosts: redis_sentinels

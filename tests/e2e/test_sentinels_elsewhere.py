@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from raftfleet import sandbox
+from tests.e2e.audit.sql import check_sound
 from tests.e2e.conftest import REPOSITORY, Fleet, only_in_soak, sandbox_hosts
 
 if TYPE_CHECKING:
@@ -70,6 +71,11 @@ def test_drills_pass(pair: Fleet, drill: str) -> None:
     victim = [] if drill == "store-quorum-loss" else ["-e", "victim=leader"]
     output = pair.run("drill", drill, "-i", pair.inventory, *victim)
     assert output.code == 0, output.text
+
+
+@pytest.mark.parametrize("system", ["redis", "redis-sentinel"])
+def test_the_audit_finds_no_weakness(pair: Fleet, system: str) -> None:
+    check_sound(pair, system)
 
 
 def test_init_finds_the_sentinels(pair: Fleet) -> None:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import yaml
 
+from .audit.sql import check_sound
 from .conftest import REPOSITORY, Fleet, only_in_soak
 from .operations import maintain, switch_over
 from .test_deploy import changed
@@ -80,6 +81,10 @@ def secrets_stay_hidden(vault: Fleet) -> Iterator[None]:
         data = path.read_bytes()
         texts[str(path)] = gzip.decompress(data) if path.suffix == ".gz" else data
     assert [place for place, text in texts.items() if any(s in text for s in secrets)] == []
+
+
+def test_the_audit_finds_no_critical_weakness(vault: Fleet) -> None:
+    check_sound(vault, "vault")
 
 
 @pytest.mark.parametrize("drill", ["crash", "a-remove", "isolate-leader", "d-rolling"])

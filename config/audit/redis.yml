@@ -1,0 +1,436 @@
+# The audit rules for Redis and Valkey, and for Sentinels on the servers' hosts. docs/reference/audit-rules.md documents the keys.
+facts:
+  # --- the running server ----------------------------------------------------------------------------------------------
+  info:
+    secret: true
+    ask: {redis_long: "INFO\r\nPING"}
+    value: fields if fields.run_id is defined else undef('the request failed')
+    needs: the ACL permission +info
+  live:
+    secret: true
+    ask: {redis_long: "CONFIG GET *\r\nPING"}
+    value: dict(answer.splitlines()[2::2] | batch(2) | list) if answer is match('[*]') else undef('the request failed')
+    needs: the command CONFIG under its own name, and the ACL permission +config|get
+  # Redis 4 has only the earlier names.
+  live_settings:
+    secret: true
+    value: dict(live | map('replace', 'slave', 'replica') | zip(live.values()))
+
+  # --- the next start --------------------------------------------------------------------------------------------------
+  next_start_is_known:
+    about: Whether the supervisor starts the server without a wrapper script, so that its next command line is known.
+    value: next_arguments | select('search', '(redis|valkey)-server$') | list | length > 0
+  # The included files take effect at the first `include`, and the options of the command line at the end.
+  next_text:
+    secret: true
+    value: >-
+      undef('the command line does not name ' ~ info.config_file) if info.config_file and not files
+      else files.values() | first | default('') | regex_replace('(?m)^\s*include\s.*', '<include>', count=1)
+      | replace('<include>', '\n' ~ (files.values() | list)[1:] | join('\n')) ~ '\n' ~ (next_arguments | join(' ')).split(' --')[1:] | join('\n')
+  next_lines:
+    secret: true
+    value: next_text | regex_findall('(?m)^[ \t]*([\w.-]+)[ \t]*["\x27]?(.*?)["\x27]?[ \t\r]*$')
+  next_config:
+    secret: true
+    value: dict(next_lines | map('first') | map('lower') | map('replace', 'slave', 'replica') | zip(next_lines | map('last')))
+  # Each `save` adds to the earlier ones, and an empty one removes them.
+  next_save: >-
+    (next_lines | selectattr(0, 'equalto', 'save') | map('last') | map('default', '|', true) | join(' ')).split('|')[-1].split() | join(' ')
+    if 'save' in next_config else '3600 1 300 100 60 10000'
+  next_directory:
+    applies: supervisor == 'systemd' and next_config.dir | default('') is match('/')
+    command: readlink -m {{ next_config.dir | quote }}
+  compared_defaults: >-
+    {'appendonly': 'no', 'appendfsync': 'everysec', 'dbfilename': 'dump.rdb', 'stop-writes-on-bgsave-error': 'yes',
+    'maxmemory': '0', 'maxmemory-policy': 'noeviction', 'min-replicas-to-write': '0', 'min-replicas-max-lag': '10',
+    'replica-priority': '100', 'replica-read-only': 'yes', 'repl-backlog-size': '1048576', 'repl-timeout': '60', 'replicaof': '',
+    'masteruser': '', 'databases': '16', 'timeout': '0', 'port': '6379', 'tls-port': '0', 'tls-replication': 'no'}
+  size_units: "{'': 1, 'b': 1, 'k': 1000, 'kb': 1024, 'm': 1000 ** 2, 'mb': 1024 ** 2, 'g': 1000 ** 3, 'gb': 1024 ** 3}"
+  next_sizes: >-
+    [next_config.maxmemory | default('0'), next_config['repl-backlog-size'] | default('1mb')] | map('lower')
+    | map('regex_findall', '^(\d*)(.*)') | map('first') | list
+  changed_passwords:
+    about: The passwords that differ between the process and its files. A password with an escape sequence is not compared.
+    value: >-
+      ['requirepass', 'masterauth'] | zip([next_config.requirepass | default(''), next_config.masterauth | default(next_config.primaryauth) | default('')])
+      | rejectattr(1, 'search', '[\\\\]') | map('list') | reject('in', live | dictsort | map('list') | list) | map('first') | select('in', live) | list
+  running_settings:
+    applies: next_start_is_known
+    value: >-
+      dict(compared_names | zip(compared_names | map('extract', live_settings) | map('lower')))
+      | combine({'save': live.save, 'dir': live.dir}, dict(changed_passwords | product(['different'])))
+  next_settings:
+    applies: next_start_is_known
+    value: >-
+      dict(compared_names | zip(compared_names | map('extract', compared_defaults | combine(next_config)) | map('lower')
+      | map('regex_replace', '^no one$', '') | map('regex_replace', '["\s]+', ' ')))
+      | combine({'save': next_save, 'dir': next_directory or live.dir}, dict(changed_passwords | product(['changed'])),
+      {'maxmemory': (next_sizes[0][0] | int * size_units.get(next_sizes[0][1], 0)) | string,
+      'repl-backlog-size': (next_sizes[1][0] | int * size_units.get(next_sizes[1][1], 0)) | string})
+  compared_names: compared_defaults | select('in', live_settings) | list
+  settings_source: files | first | default('the command line')
+
+  # Redis has no configuration check. Since Redis 7, CONFIG GET lists every directive except those below.
+  config_error:
+    applies: next_start_is_known and version is version('7', '>=')
+    value: >-
+      (next_lines | map('first') | map('lower') | unique | reject('in', live) | reject('search', '[.]|^(include|rename-command|user|loadmodule|'
+      ~ 'list-max-ziplist-(entries|value)|lua-replicate-commands|io-threads-do-reads|dynamic-hz|use-exit-on-panic|watchdog-period|'
+      ~ '(rdb-key-save|key-load)-delay|aof-disable-auto-gc|loading-process-events-interval-bytes|cluster-.*|debug-.*)$')
+      | map('truncate', 30) | map('regex_replace', '^', 'unknown directive ') | list
+      + next_config | dictsort | selectattr(0, 'in', compared_defaults | dictsort | selectattr(1, 'in', ['yes', 'no']) | map('first') | list)
+      | rejectattr(1, 'match', '(?i)(yes|no)$') | map('first') | map('regex_replace', '$', ' must be yes or no') | list) | join('; ')
+  named_files:
+    secret: true
+    value: next_config if next_start_is_known else live
+  tls_files: >-
+    named_files | dictsort | selectattr(0, 'match', 'tls-.*-file$') | selectattr(1) | list
+    if named_files['tls-port'] | default(0) | int or named_files['tls-replication'] | default('') == 'yes' else []
+  certificate_files: tls_files | selectattr(0, 'search', 'cert') | map('last') | unique | list
+  required_files: >-
+    tls_files | map('last') | list + [named_files.aclfile | default(''), named_files.dir | default('')] | select | list
+    + text | regex_findall('(?m)^\s*(?:include|loadmodule)\s+"?([^"\s]+)') | reject('search', '[*]') | list
+  tls_ports: "[live['tls-port'] | int] if live['tls-port'] | default(0) | int else []"
+  shared_settings: >-
+    dict(live_settings | dictsort | selectattr(0, 'in', ['appendonly', 'appendfsync', 'save', 'maxmemory', 'maxmemory-policy',
+    'min-replicas-to-write', 'min-replicas-max-lag', 'databases', 'timeout', 'notify-keyspace-events', 'tls-replication',
+    'repl-backlog-size', 'repl-timeout', 'replica-read-only', 'stop-writes-on-bgsave-error', 'client-output-buffer-limit']))
+    | combine({'modules': modules, 'Sentinel quorum': sentinel.quorum, 'Sentinel down-after-milliseconds': sentinel.down_after})
+  modules:
+    ask: {redis: INFO modules}
+    value: answer | regex_findall('module:name=([^,]+)') | sort | join(', ') or 'none'
+  rewritten_paths:
+    about: The directory of the configuration file, in which CONFIG REWRITE creates a temporary file.
+    applies: supervisor not in ['container', 'pod']
+    paths: "[info.config_file | dirname] if info.config_file else []"
+
+  # --- persistence -----------------------------------------------------------------------------------------------------
+  appends: info.aof_enabled == '1'
+  reported_save:
+    applies: not appends
+    ask: {redis: CONFIG GET save}
+    value: (answer.splitlines() + [''])[4] if answer is match('[*]') else none
+    needs: the ACL permission +config|get
+  configured_save:
+    applies: not appends and reported_save is none
+    value: next_save if next_start_is_known else undef('the command CONFIG is renamed')
+  snapshot_interval:
+    about: The longest time in seconds until a write is in a snapshot. It is 0 without snapshots, or with an append-only file.
+    value: ((reported_save or configured_save or '0').split()[::2] | map('int') | max)
+  priority: info.slave_priority | default(100) | int
+  # The Sentinels need up to 5 s more than `down-after-milliseconds` to promote a replica.
+  returns_as_master:
+    about: Whether the supervisor restarts this master after a crash before the Sentinels have replaced it.
+    value: leader and restarts and (restart_delay or 0) < redis_down_after + 5
+  next_appends:
+    applies: next_start_is_known
+    value: next_config.appendonly | default('no') | lower == 'yes'
+  persistence_errors: >-
+    ['rdb_last_bgsave_status', 'aof_last_write_status', 'aof_last_bgrewrite_status']
+    | select('in', info | dictsort | selectattr(1, 'equalto', 'err') | map('first') | list) | list
+  memory: >-
+    {'used': info.used_memory | int - info.mem_not_counted_for_evict | default(0) | int, 'resident': info.used_memory_rss | int,
+    'limit': info.maxmemory | int, 'policy': info.maxmemory_policy, 'host': info.total_system_memory | int}
+
+  # --- logins ----------------------------------------------------------------------------------------------------------
+  users:
+    secret: true
+    ask: {redis_long: "ACL LIST\r\nPING"}
+    value: dict(answer | regex_findall('(?m)^user (\S+)( on .*?)\r$')) if answer is match('[*]') else undef('the request failed')
+    needs: Redis 6 or later, and the ACL permission +acl|list
+  master_users: {secret: true, once: true, value: users}
+  connected_users:
+    about: The ACL users of the master's clients. Replicas count if `min-replicas-to-write` makes writes depend on them.
+    once: true
+    ask: {redis_long: "CLIENT LIST\r\nPING"}
+    value: >-
+      answer | regex_findall(' flags=' ~ ('' if redis_min_replicas else '[^S]') ~ '.* user=(\S+)') | unique | list
+      if answer is match('[$]') else undef('the request failed')
+    needs: the ACL permission +client|list
+  passwords:
+    secret: true
+    value: dict(users | zip(users.values() | map('regex_findall', ' (#\w+|nopass)') | map('sort')))
+  permissions:
+    secret: true
+    value: dict(users | zip(users.values() | map('regex_findall', ' ([-+~%&]\S+)') | map('sort')))
+  master_passwords: {secret: true, once: true, value: passwords}
+  master_permissions: {secret: true, once: true, value: permissions}
+  unusable_users:
+    about: The master's ACL users that cannot log in to this node, with the reason.
+    value: >-
+      master_users | reject('in', users) | product(['is missing or disabled']) | list
+      + master_passwords | dictsort | reject('in', passwords | dictsort) | map('first')
+      | select('in', passwords | dictsort | rejectattr(1, 'equalto', ['nopass']) | map('first') | list) | product(['has other passwords']) | list
+  other_permissions: >-
+    master_permissions | dictsort | reject('in', permissions | dictsort) | map('first') | select('in', users)
+    | product(['has other permissions']) | list
+  replication_user: live.masteruser | default('', true) or 'default'
+  replication_login_error: >-
+    'the user ' ~ replication_user ~ ' of `masteruser` does not exist on the master' if replication_user not in master_users
+    else ('' if ' nopass' in master_users[replication_user] else '`masterauth` is not set, but the servers require a password')
+    if not live.masterauth
+    else ('' if live.masteruser else '`masterauth` is set, but the servers have no password') if ' nopass' in master_users[replication_user]
+    else '`masterauth` is not a password of the user ' ~ replication_user
+    if '#' ~ live.masterauth | hash('sha256') not in master_users[replication_user]
+    else 'the user ' ~ replication_user ~ ' is not permitted to run PSYNC'
+    if master_users[replication_user] is not search('[+](psync|@all|@admin|@dangerous|@slow)') else ''
+  acl_file_users:
+    applies: next_start_is_known and next_config.aclfile | default('')
+    as_node: true
+    command: awk '$1 == "user" {print $2}' {{ next_config.aclfile | quote }}
+    value: answer.split() if status == 0 else undef('the file cannot be read')
+  unsaved_users:
+    applies: next_start_is_known
+    value: users | reject('in', ['default'] + (acl_file_users or []) + text | regex_findall('(?m)^\s*user\s+"?([^"\s]+)')
+      + next_arguments) | list
+
+  # --- the Sentinels ---------------------------------------------------------------------------------------------------
+  sentinel_words:
+    ask:
+      sentinel: "SENTINEL MASTER {{ redis_sentinel_name }}\r\nSENTINEL SENTINELS {{ redis_sentinel_name }}\r\n\
+        SENTINEL REPLICAS {{ redis_sentinel_name }}\r\nPING"
+    value: answer | regex_replace('[$]\d+\r\n', '') | replace('\r\n', ' ') if answer is match('[*]') else undef('the request failed')
+    needs: the ACL permission +sentinel on the Sentinels
+  sentinel:
+    about: A Sentinel's view, with the number of Sentinels that it `knows`, those that are `up`, and the run ids of usable `replicas`.
+    value: >-
+      {'master': sentinel_words | regex_findall(' ip (\S+)') | first, 'quorum': sentinel_words | regex_findall(' quorum (\d+)') | first | int,
+      'down_after': sentinel_words | regex_findall(' down-after-milliseconds (\d+)') | first | int,
+      'knows': sentinel_words | regex_findall(' flags \S*sentinel') | length + 1,
+      'up': sentinel_words | regex_findall(' flags sentinel(?:,master_down)? ') | length + 1,
+      'replicas': sentinel_words | regex_findall(' runid (\w+) flags slave ')}
+  sentinels_needed: "[sentinel.quorum, sentinel.knows // 2 + 1] | max"
+  has_sentinel:
+    about: Whether a Sentinel listens on the node's host.
+    command: cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | grep -c ':{{ '%04X' | format(redis_sentinel_port | int) }} [0:]* 0A '
+    value: answer | int > 0
+  failure_domain: "'zone ' ~ declared_zone if declared_zone else 'host ' ~ machine"
+  promotion_obstacle:
+    about: Why the Sentinels would not promote this replica, or an empty string.
+    value: >-
+      '' if leader else 'it is not a replica' if info.role != 'slave' else 'its `replica-priority` is 0' if priority == 0
+      else 'it has not been connected to the master since its start' if info.master_link_down_since_seconds | default('') == '-1'
+      else state.cannot_lead or ('' if info.run_id in sentinel.replicas
+      else 'the Sentinels have not discovered it, or cannot connect or log in to it')
+  replicates: leader or info.master_link_status | default('') == 'up'
+  local_sentinel:
+    about: The unit of the Sentinel on the node's host, if the inventory does not list the Sentinels as a cluster.
+    applies: supervisor == 'systemd' and has_sentinel and not coordinators
+    needs: root
+    command: |-
+      pid=$(ps -eo pid,args | awk '/(redis|valkey)-(server|sentinel) .*:{{ redis_sentinel_port | int }} \[sentinel\]/ {print $1; exit}')
+      unit=$(sed -n 's,.*/system.slice/\(.*/\)*\([^/]*[.]service\).*,\2,p' "/proc/$pid/cgroup" | head -n 1)
+      [ -n "$pid" ] || exit
+      echo "unit=$unit"
+      [ -n "$unit" ] || exit
+      systemctl show --property=UnitFileState,WantedBy,RequiredBy,Restart -- "$unit"
+      file=$(systemctl show --property=ExecStart -- "$unit" | grep -o '/[^ ;]*[.]conf' | head -n 1)
+      user=$(ps -o uid= -p "$pid" | tr -d ' ')
+      echo "file=$file"
+      [ -n "$file" ] && [ "$(id -u)" = 0 ] || exit
+      nsenter --target "$pid" --mount setpriv --reuid "$user" --regid "$(id -g "$user")" --init-groups \
+        sh -c 'if [ -w "$1" ] && [ -w "${1%/*}" ]; then echo writable=yes; else echo writable=no; fi' sh "$file"
+    value: fields if fields.unit is defined else undef('the process of the Sentinel was not found')
+  sentinel_can_write:
+    applies: local_sentinel and local_sentinel.file | default('')
+    value: local_sentinel.writable == 'yes' if local_sentinel.writable is defined else undef('cannot inspect ' ~ local_sentinel.file)
+    needs: root
+
+rules:
+  restart-empties-cluster:
+    about: >-
+      A server has no persistence. That is critical on a master that its supervisor restarts before the Sentinels have replaced it,
+      because the replicas then copy its empty data set.
+    kind: data
+    when: not appends and not snapshot_interval and priority > 0
+    critical: returns_as_master
+    evidence: persistence is off (`appendonly no` and `save ""`), so the server is empty after a restart
+    consequence: >-
+      if the master restarts before the Sentinels have replaced it, all replicas copy its empty data set and every key is lost.
+      {{ 'Its supervisor restarts it that quickly after every crash' if returns_as_master else 'A quick reboot or a manual restart is enough' }}
+    fix: >-
+      run `CONFIG SET appendonly yes` and `CONFIG REWRITE` on every server. To run without persistence, delay every start
+      until a failover is complete, for example with `RestartSec={{ (redis_down_after + 30) | int }}`
+    refuses: [quick-restart, restart-all]
+
+  restart-rolls-back-cluster:
+    about: >-
+      A master has only snapshots, and its supervisor restarts it before the Sentinels have replaced it. That is critical if the
+      snapshots are further apart than `max_data_loss`.
+    kind: data
+    applies: snapshot_interval
+    when: returns_as_master
+    critical: snapshot_interval > objectives.get('data_loss', snapshot_interval)
+    evidence: "`appendonly` is off, snapshots are up to {{ snapshot_interval }} s apart, and {{ service }} has {{ restart_policy }}"
+    consequence: after a crash, the master returns with its last snapshot. All replicas copy it, and lose the later writes too
+    fix: run `CONFIG SET appendonly yes` and `CONFIG REWRITE` on every server, or delay the restart until a failover is complete
+
+  appendonly-not-saved:
+    about: >-
+      `appendonly` differs between a server and its configuration, so the next start loads a file that the server does not keep
+      up to date. That is critical on a master that is restarted before the Sentinels have replaced it.
+    kind: restart
+    applies: next_start_is_known
+    when: appends != next_appends
+    critical: returns_as_master and (next_appends or running_settings.save == '')
+    evidence: >-
+      `appendonly` is {{ 'on' if appends else 'off' }} in the running server, but {{ 'on' if next_appends else 'off' }} in {{ settings_source }}
+    consequence: the server restarts with old data or none. If it is still the master, all replicas copy that
+    fix: run `CONFIG SET appendonly yes` and `CONFIG REWRITE`. Do not restart the server until the AOF rewrite has succeeded
+    refuses: [quick-restart, restart-all]
+
+  persistence-fails:
+    about: The last snapshot, AOF write or AOF rewrite has failed.
+    kind: data
+    for_each: persistence_errors
+    evidence: "{{ item }} is err"
+    consequence: the files on disk are out of date. By default, a server refuses writes while it cannot save or append
+    fix: find the cause in the server's log. Common causes are a full disk, permissions and a fork that fails
+
+  failover-unavailable:
+    about: Too few Sentinels are running to authorize a failover.
+    kind: placement
+    when: state.no_failover and not nodes | rejectattr('state.no_failover') | list
+    critical: true
+    evidence: "{{ state.no_failover }}"
+    consequence: if the master's host fails, no replica is promoted
+    fix: start the Sentinels. If some were removed for good, run `SENTINEL RESET {{ redis_sentinel_name }}` on each of the others in turn
+
+  sentinel-quorum:
+    about: >-
+      The loss of one host or zone would leave fewer Sentinels than a failover needs: their `quorum`, and a majority of all Sentinels
+      that they have ever seen. That is critical if the master is lost with them.
+    kind: placement
+    applies: not state.no_failover
+    when: >-
+      sentinel.up - [1, nodes | selectattr('has_sentinel') | groupby('failure_domain') | map('last') | map('map', attribute='machine')
+      | map('unique') | map('list') | map('length') | max | default(0)] | max < sentinels_needed
+    critical: >-
+      sentinel.up - nodes | selectattr('has_sentinel')
+      | selectattr('failure_domain', 'in', nodes | selectattr('leader') | map(attribute='failure_domain') | list)
+      | unique(attribute='machine') | list | length < sentinels_needed
+    evidence: >-
+      {{ sentinel.up }} of {{ sentinel.knows }} Sentinels are up, and a failover needs {{ sentinels_needed }} (quorum {{ sentinel.quorum }}).
+      {% for domain, members in nodes | selectattr('has_sentinel') | groupby('failure_domain') %}
+      {{ 'They run in' if loop.first else 'and' }} {{ domain }} ({{ members | map(attribute='node') | join(', ') }}){% endfor %}
+    consequence: after the loss of that host or zone, no replica can be promoted
+    fix: >-
+      run at least three Sentinels on separate hosts and zones, with a majority as their quorum. Remove Sentinels that no longer
+      exist with `SENTINEL RESET {{ redis_sentinel_name }}`
+
+  replica-not-promotable:
+    about: The Sentinels would not promote a replica. That is critical if no other replica is left.
+    kind: role
+    when: >-
+      promotion_obstacle and (priority > 0 or nodes | rejectattr('leader') | rejectattr('promotion_obstacle') | list | length == 0)
+    critical: affected | length >= cluster_size - 1
+    evidence: "{{ promotion_obstacle }}"
+    consequence: if the master fails, this server cannot replace it
+    fix: >-
+      make the server a replica with a `replica-priority` above 0, and check that its `bind` address and its password let the
+      Sentinels connect
+
+  replication-down:
+    about: A replica is not connected to the master.
+    kind: data
+    when: not replicates
+    evidence: the server is not replicating from the master
+    consequence: the server has old data, and a failover to it loses the writes since then
+    fix: find the cause in the server's log. Check `masterauth`, and the master's `client-output-buffer-limit` for replicas
+
+  replication-login:
+    about: A server's `masteruser` and `masterauth` would not be accepted. The master needs them too, after a failover.
+    kind: role
+    when: replication_login_error
+    evidence: "{{ replication_login_error }}"
+    consequence: as a replica, this server cannot synchronize. A former master does not rejoin after a failover
+    fix: set `masterauth` and `masteruser` on every server with `CONFIG SET`, and run `CONFIG REWRITE`
+
+  acl-users-differ:
+    about: >-
+      An ACL user of the master is missing or different on a replica, because Redis does not replicate users. That is critical if
+      a client is connected as that user and could not log in after a failover.
+    kind: role
+    for_each: unusable_users + other_permissions if priority > 0 else []
+    item: item[0]
+    critical: not promotion_obstacle and unusable_users | map('first') | intersect(connected_users)
+    evidence: the user {{ item[0] }} {{ item[1] }}
+    consequence: if this server becomes the master, the clients of that user are refused
+    fix: run the same `ACL SETUSER` on every server, and then `ACL SAVE` or `CONFIG REWRITE`
+
+  acl-users-not-saved:
+    about: >-
+      An ACL user exists only in a server's memory. That is critical if a client is connected as that user, and the master is
+      restarted before the Sentinels have replaced it.
+    kind: restart
+    applies: next_start_is_known
+    for_each: unsaved_users
+    critical: returns_as_master and items | intersect(connected_users)
+    evidence: the user {{ item }} is in neither the configuration nor the `aclfile`
+    consequence: the next restart deletes the user, and its clients are refused
+    fix: run `ACL SAVE` if the server has an `aclfile`, and otherwise `CONFIG REWRITE`
+    refuses: [restart]
+
+  configuration-not-rewritable:
+    about: A server cannot rewrite its configuration file, in which the Sentinels record its role.
+    kind: role
+    applies: rewritten_paths is not none
+    for_each: rewritten_paths or [dict(path='', writable=false)]
+    item: item.path
+    when: not item.writable
+    evidence: "{{ item.path ~ ' is not writable for ' ~ user if item.path else 'the server was started without a configuration file' }}"
+    consequence: after a failover and a restart, the server returns in its former role until the Sentinels correct it
+    fix: start the server with a configuration file in a directory that its user can write to
+
+  sentinel-configuration-not-writable:
+    about: A Sentinel on a server's host cannot write its configuration file or the directory of that file.
+    kind: restart
+    applies: sentinel_can_write is not none
+    when: not sentinel_can_write
+    evidence: "{{ local_sentinel.unit }} cannot write {{ local_sentinel.file }} or its directory"
+    consequence: the Sentinel cannot record a failover, and it refuses to start with a read-only file
+    fix: make the file and its directory writable for the Sentinel's user
+    refuses: [reboot]
+
+  sentinel-does-not-return:
+    about: A Sentinel on a server's host does not start at boot, or is not restarted after a crash.
+    kind: return
+    applies: local_sentinel
+    for_each: >-
+      ['the Sentinel does not run in a systemd service'] if not local_sentinel.unit else
+      [local_sentinel.unit ~ ' does not start at boot' if not (local_sentinel.WantedBy or local_sentinel.RequiredBy)
+      or local_sentinel.UnitFileState is search('runtime|transient|masked') else '',
+      local_sentinel.unit ~ ' has Restart=' ~ local_sentinel.Restart if local_sentinel.Restart in ['no', 'on-success', 'on-watchdog'] else '']
+      | select | list
+    evidence: "{{ item }}"
+    consequence: the Sentinel stays down until someone starts it, and without a majority of Sentinels there is no failover
+    fix: run the Sentinel in an enabled unit with `Restart=always`
+
+  sentinel-monitors-loopback:
+    about: A Sentinel monitors the master at a loopback address, as in the packaged configuration.
+    kind: setting
+    when: sentinel.master is match('127[.]|::1$|localhost$') and address is not match('127[.]|::1$|localhost$')
+    evidence: the Sentinel monitors {{ redis_sentinel_name }} at {{ sentinel.master }}
+    consequence: clients on other hosts are directed to themselves, and the Sentinels cannot agree that the master is down
+    fix: use the master's network address in `sentinel monitor`
+
+  maxmemory:
+    about: >-
+      A server that does not evict keys uses more than 90% of `maxmemory`. A replica ignores that limit until it is promoted, so
+      the finding is critical if a replica has already exceeded it.
+    kind: headroom
+    when: memory.limit and memory.policy == 'noeviction' and memory.used > 0.9 * memory.limit
+    critical: memory.used > memory.limit and not promotion_obstacle
+    evidence: "{{ memory.used | human_readable }} are in use, and `maxmemory` is {{ memory.limit | human_readable }}"
+    consequence: as the master, the server refuses writes at that limit
+    fix: raise `maxmemory` to the same value on every server, or delete data
+
+  host-memory:
+    about: A server uses more than half of its host's memory.
+    kind: headroom
+    when: memory.host and memory.resident > memory.host / 2
+    evidence: "the server uses {{ memory.resident | human_readable }} of the host's {{ memory.host | human_readable }}"
+    consequence: >-
+      a snapshot or a full resynchronization forks the server, which can double its memory under writes. The fork then fails,
+      or the kernel kills the server
+    fix: add memory or lower `maxmemory`, and set `vm.overcommit_memory` to 1

@@ -1,0 +1,187 @@
+# The audit rules for Vault with integrated storage. docs/reference/audit-rules.md documents the keys.
+facts:
+  # --- the configuration, in HCL or JSON ---------------------------------------------------------------------------------
+  statements:
+    secret: true
+    value: text | regex_replace('("(?:\\\\.|[^"\\\\\n])*")|(?:#|//).*|/[*][\s\S]*?[*]/', '\\1')
+  assigned:
+    secret: true
+    value: dict(statements | regex_findall('(\w+)"?\s*[=:]\s*"?([^"\s,{}\[\]]+)'))
+  # Vault ignores the TLS files of a listener without TLS.
+  tls_statements:
+    secret: true
+    value: >-
+      (statements | regex_replace('\b(listener|storage|seal)"?\s*[":{]', '<stanza>\\g<0>')).split('<stanza>')
+      | reject('search', '(?i)(tls_disable|disabled)"?\s*[=:]\s*"?(true|t|1)\b') | list
+  certificate_files: >-
+    tls_statements | join | regex_findall('\b(?:tls_cert_file|tls_client_ca_file|leader_(?:ca|client)_cert_file|tls_(?:ca|client)_cert)"?\s*[=:]\s*"([^"]+)"')
+    | unique | list
+  required_files: >-
+    certificate_files + tls_statements | join
+    | regex_findall('\b(?:tls_key_file|leader_client_key_file|tls_client_key|license_path|plugin_directory)"?\s*[=:]\s*"([^"]+)"')
+  tls_ports: >-
+    [ports.api] if tls_statements | select('match', 'listener') | select('search', 'tls_cert_file')
+    | reject('search', '(?<!_)address"?\s*[=:]\s*"(127[.]|localhost)') | list else []
+  zone: assigned.autopilot_redundancy_zone | default(none)
+  syntax:
+    secret: true
+    value: statements | regex_replace('"(?:\\\\.|[^"\\\\\n])*"', '')
+  # `vault operator diagnose` cannot be used, because it opens the storage and the listeners.
+  config_error:
+    applies: files | length > 0
+    value: >-
+      'the configuration has an unterminated string' if '"' in syntax and '<<' not in syntax
+      else 'the braces in the configuration do not match' if syntax.count('{') != syntax.count('}')
+      else 'the configuration has no `storage` stanza' if statements is not search('\b(storage|backend)\b') else ''
+  config_paths: {paths: files | list}
+  next_api_address: next_environment.VAULT_API_ADDR | default(assigned.api_addr) | default('')
+  next_node_id: next_environment.VAULT_RAFT_NODE_ID | default(assigned.node_id) | default('')
+  next_seal:
+    applies: files | length > 0
+    value: >-
+      'auto-unseal' if next_environment.VAULT_SEAL_TYPE | default('shamir') != 'shamir'
+      or tls_statements | select('match', 'seal') | reject('match', 'seal\W*shamir') | list else 'Shamir'
+  plugins:
+    applies: assigned.plugin_directory is defined
+    as_node: true
+    command: ls {{ assigned.plugin_directory | quote }}
+    value: answer.split() | sort | join(', ') if status == 0 else ''
+  shared_settings: >-
+    {'seal': next_seal, 'performance_multiplier': assigned.performance_multiplier | default(5) | int or 5,
+    'the content of plugin_directory': plugins or 'empty'}
+    | combine(dict(assigned | dictsort | selectattr(0, 'in', ['default_lease_ttl', 'max_lease_ttl', 'cluster_name', 'max_entry_size'])))
+
+  # --- the running cluster -----------------------------------------------------------------------------------------------
+  seal:
+    ask: {api: /v1/sys/seal-status}
+    value: >-
+      {'sealed': json.sealed, 'threshold': json.t,
+      'kind': 'Shamir' if json.type == 'shamir' and not json.recovery_seal else 'auto-unseal'}
+  node_ids:
+    about: The ids of all servers in the Raft configuration.
+    once: true
+    ask: {api: {path: /v1/sys/storage/raft/configuration, headers: &token {X-Vault-Token: "{{ vault_token }}"}}}
+    value: json.data.config.servers | map(attribute='node_id') | list
+    needs: "`vault_token` with `read` on sys/storage/raft/configuration"
+  autopilot:
+    once: true
+    ask: {api: {path: /v1/sys/storage/raft/autopilot/state, headers: *token}}
+    value: >-
+      {'tolerance': json.data.failure_tolerance, 'voters': json.data.voters | length,
+      'unhealthy': json.data.servers.values() | rejectattr('healthy') | map(attribute='id') | list}
+    needs: "`vault_token` with `read` on sys/storage/raft/autopilot/state"
+  audit_table:
+    secret: true
+    once: true
+    ask: {api: {path: /v1/sys/audit, headers: *token}}
+    value: json.data
+    needs: "`vault_token` with `read` and `sudo` on sys/audit"
+  audit_devices:
+    about: The paths of the enabled audit devices.
+    once: true
+    value: audit_table | list
+  audit_files: audit_table.values() | map(attribute='options.file_path', default='') | select('match', '/(?!dev/)') | list
+  # Vault creates the file and its directories.
+  unwritable_audit_files:
+    applies: audit_files
+    as_node: true
+    command: |-
+      for file in {{ audit_files | map('quote') | join(' ') }}; do
+        path=$file
+        until [ -e "$path" ]; do path=$(dirname "$path"); done
+        [ -w "$path" ] || echo "$file"
+      done
+    value: answer.splitlines()
+  has_no_audit_device:
+    about: Whether audit devices are enabled, and the node could write to none of them.
+    value: audit_devices | length > 0 and (unwritable_audit_files or []) | length == audit_devices | length
+
+rules:
+  manual-unseal:
+    about: The cluster has a Shamir seal, so a node that restarts needs people with unseal keys.
+    kind: return
+    applies: not vault_unsealed_externally | bool
+    when: seal.kind == 'Shamir'
+    evidence: the node has a Shamir seal, and needs {{ seal.threshold }} unseal keys after every start
+    consequence: >-
+      after a crash or a reboot, the node stays sealed until someone unseals it. The service stops once fewer than {{ quorum }}
+      nodes are unsealed
+    fix: "migrate to auto-unseal with a `seal` stanza, or set `vault_unsealed_externally: true` if a tool unseals the nodes"
+
+  node-sealed:
+    about: A node is running but sealed. That is critical if the cluster could not lose another node.
+    kind: return
+    applies: running
+    when: seal.sealed
+    critical: voters | difference(affected) | length <= quorum
+    evidence: the node is sealed
+    consequence: the node does not vote or replicate, although its unit is active
+    fix: run `vault operator unseal` on the node. With auto-unseal, find the cause in its log
+
+  autopilot-unhealthy:
+    about: >-
+      Autopilot reports an unhealthy server, such as a replaced node that is still a voter. That is critical if the failure
+      tolerance is 0.
+    kind: placement
+    for_each: autopilot.unhealthy
+    critical: autopilot.tolerance < 1
+    evidence: "the server {{ item }} is unhealthy, and the failure tolerance of the {{ autopilot.voters }} voters is {{ autopilot.tolerance }}"
+    consequence: the cluster loses its quorum if {{ 'more than ' ~ autopilot.tolerance ~ ' further voters fail' if autopilot.tolerance else 'one more voter fails' }}
+    fix: start and unseal the server, or remove it with `vault operator raft remove-peer`
+
+  seal-changed:
+    about: The configuration has another kind of seal than the running node.
+    kind: restart
+    applies: next_seal
+    when: next_seal != seal.kind
+    evidence: the node runs with {{ seal.kind }}, but its configuration selects {{ next_seal }}
+    consequence: after its next start, the node cannot be unsealed without a seal migration
+    fix: restore the `seal` stanza, or complete the migration with `vault operator unseal -migrate`
+    refuses: [restart]
+
+  node-id-changed:
+    about: The configured `node_id` is not in the Raft configuration.
+    kind: restart
+    applies: next_node_id
+    when: next_node_id not in node_ids
+    evidence: "`node_id` is {{ next_node_id }}, but the cluster's servers are {{ node_ids | join(', ') }}"
+    consequence: after its next start, the node is not a member under that id and cannot become the active node
+    fix: restore the `node_id`, or join the node to the cluster
+    refuses: [restart]
+
+  configuration-changed:
+    about: A configuration file is newer than the node's process. Vault reloads only a few settings on SIGHUP.
+    kind: restart
+    for_each: config_paths
+    item: item.path
+    when: item.changed
+    evidence: "{{ item.path }} was changed after the node started"
+    consequence: the next crash or restart applies an untested configuration, at a time that nobody chose
+    fix: restart and unseal one node at a time, the active node last
+
+  api-address-loopback:
+    about: A node advertises a loopback address as `api_addr`.
+    kind: role
+    when: next_api_address is search('//(127[.]|localhost|\[::1\])') and address is not match('127[.]|::1$|localhost$')
+    evidence: "`api_addr` is {{ next_api_address }}"
+    consequence: while this node is active, the standbys redirect clients to an address that they cannot reach
+    fix: set `api_addr` to the node's network address
+
+  audit-file-not-writable:
+    about: >-
+      A node cannot write the file of an audit device. Only the active node opens it. That is critical if no standby has a
+      working audit device.
+    kind: role
+    for_each: unwritable_audit_files or []
+    critical: nodes | rejectattr('leader') | rejectattr('has_no_audit_device') | list | length == 0
+    evidence: "{{ user }} cannot create or write {{ item }}"
+    consequence: without a working audit device, this node cannot serve requests as the active node
+    fix: create the directory on every node, and make it writable for Vault's user
+
+  single-audit-device:
+    about: Only one audit device is enabled, and Vault refuses every request that it cannot log.
+    kind: setting
+    when: audit_devices | length == 1
+    evidence: "the only audit device is {{ audit_devices[0] }}"
+    consequence: if that device fails, for example because its disk is full, Vault stops serving requests and does not fail over
+    fix: enable a second audit device with another destination
