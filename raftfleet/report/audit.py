@@ -153,6 +153,8 @@ def audit_cases(audit: Audit) -> list[Case]:
     for finding in audit.findings:
         kind = "skipped" if finding.accepted else "failure" if finding.critical else ""
         message = f"{_label(finding)}: {_title(finding)}: {finding.observations[0]}"
+        if acceptance := finding.accepted:
+            message += f"; until {acceptance.expires} ({acceptance.reason})"
         text = "\n".join([message, *(f"{label}: {text}" for label, text in finding.details)])
         cases[finding.rule] = Case(finding.rule, where, 0.0, kind, message, text, finding.severity)
     return [*cases.values(), *(Case(rule, where, 0.0) for rule in audit.passed)]

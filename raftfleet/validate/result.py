@@ -199,7 +199,10 @@ def _cluster_result(
     drills = tuple(_drill_result(drill, plan, today, evaluate) for drill in plan.drills)
     outcomes = {drill.outcome for drill in drills}
     problem = problem or _unusable_clients(drills)
-    if any(drill.outcome is Outcome.FAILED and not drill.accepted for drill in drills):
+    if plan.audit and plan.audit.facts.errors:
+        problem = problem or f"the audit is incomplete: {plan.audit.facts.errors[0]}"
+    failed = any(drill.outcome is Outcome.FAILED and not drill.accepted for drill in drills)
+    if failed or (plan.audit and plan.audit.fails):
         verdict = Verdict.FAIL
     elif problem or outcomes & {Outcome.INCONCLUSIVE, Outcome.NOT_RUN}:
         verdict = Verdict.INCONCLUSIVE
@@ -214,6 +217,7 @@ def _cluster_result(
         objectives=tuple(_objective(name, limit, drills) for name, limit in plan.limits.items()),
         problem=problem,
         recommendations=distinct([*observed, *plan.recommendations]),
+        audit=plan.audit,
     )
 
 
