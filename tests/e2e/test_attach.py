@@ -336,7 +336,7 @@ def test_a_host_that_would_kill_the_undo_at_logout_causes_a_warning(
     warning = "a fault on n2 stays until you run `raftfleet heal`"
     on(attached, "n2", LOGIND.format(settings=settings) + USE_PAM.format("yes"))
     try:
-        for words in (("drill", "crash", "--plan"), ("validate", "--drill", "crash")):
+        for words in (("drill", "crash", "--plan"), ("validate", "--drill", "crash", "--no-audit")):
             output = attached.run(*words, "-i", attached.inventory)
             assert output.code == 0, output.text
             assert (warning in output.unwrapped) == killed, output.text

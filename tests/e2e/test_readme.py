@@ -18,7 +18,15 @@ if TYPE_CHECKING:
 
     from .conftest import Fleet
 
-MAKE_DEMO, MAKE_TEST, INSTALL, DEMO, INIT, PLAN, DRILL, VALIDATE, SERVE = commands("README.md")
+MAKE_DEMO, MAKE_TEST, INSTALL, DEMO, AUDIT, INIT, PLAN, DRILL, VALIDATE, SERVE = commands(
+    "README.md"
+)
+ACCEPTED = """
+[[clusters.etcd.accepted_findings]]
+rule = "data-lost-at-reboot"
+reason = "the test's hosts keep their data on a tmpfs"
+expires = 2099-01-01
+"""
 
 
 def test_the_make_targets_run_the_demo_and_the_tests() -> None:
@@ -42,6 +50,9 @@ def test_an_existing_cluster_is_drilled_validated_and_monitored(members: Fleet) 
     """Only the soak runs the drills of `validate`. Otherwise that command runs with `--plan`."""
     allow(members, documented_rights())
     folder = members.folder
+    audit = execute(with_options(AUDIT.replace("node", "n"), "# exits with 3"), folder)
+    assert "critical data-lost-at-reboot" in audit.unwrapped
+    members.write("raftfleet.toml", ACCEPTED)
     execute(INIT.replace("node", "n"), folder)
     execute(PLAN, folder)
     assert "verdict: PASS  crash on etcd" in execute(DRILL, folder).text

@@ -142,7 +142,7 @@ def test_etcd_pre_vote(etcd: Fleet) -> None:
     if "etcd_config" in etcd.inventory.read_text():  # another test has changed the cluster
         restart_with(etcd, etcd_config={}, etcd_election_timeout=1000)
     plan = etcd.run("drill", "crash", "--plan", "-i", etcd.inventory)
-    assert "change `--pre-vote` from false to true" in plan.unwrapped, plan.text
+    assert "`--pre-vote` is false. Fix: set it to true" in plan.unwrapped, plan.text
     for _ in range(3):  # on an overloaded machine, an observation gap can hide the evidence
         before = Drill(etcd, "isolate-follower -e seconds=6")
         if before.recommended or before.summary["verdict"] == "fail":

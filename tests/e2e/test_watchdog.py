@@ -28,7 +28,7 @@ def test_faults_that_would_reset_the_host_are_refused_before_the_first_write(
 ) -> None:
     with patroni_fleet(tmp_path) as fleet:
         crash = ("drill", "crash", "-e", "victim=leader", "-i", fleet.inventory)
-        assert "watchdog" not in fleet.run(*crash, "--plan").text
+        assert "opens the watchdog device" not in fleet.run(*crash, "--plan").unwrapped
         for host in ("n1", "n2", "n3"):
             on(fleet, host, ENABLE)
         for command in (
