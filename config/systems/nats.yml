@@ -147,12 +147,13 @@ status:
   position: stream.state.last_seq
   members: "[stream.cluster.leader] + stream.cluster.replicas | map(attribute='name') | list"
 
-# The streams of all accounts of which this server holds a replica.
+# The streams of all accounts of which this server holds a replica. Outside the global account, they are named ACCOUNT/STREAM.
 topics:
-  ask: {monitoring: "/jsz?accounts=1&streams=1&config=1"}
+  ask: {monitoring: "/jsz?accounts=1&streams=1&config=1&limit=1000000"}
   value: >-
-    json.account_details | default([]) | map(attribute='stream_detail', default=[]) | sum(start=[]) | map(attribute='config') | list
-    | items2dict(key_name='name', value_name='num_replicas')
+    dict(json.account_details | default([]) | subelements('stream_detail', skip_missing=true)
+    | map('map', attribute='name') | map('join', '/') | map('regex_replace', '^[$]G/', '')
+    | zip(json.account_details | default([]) | subelements('stream_detail', skip_missing=true) | map(attribute='1.config.num_replicas')))
 
 # Each request uses a new reply subject, so that a late response to an earlier request cannot be mistaken for its own.
 # UNSUB is needed because a subscription survives a 503 response. 503 means that there were no responders, so nothing

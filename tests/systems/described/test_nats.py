@@ -56,6 +56,17 @@ def test_status_reports_the_stream_leader(
     assert (found.role, found.leader) == (role, leader)
 
 
+def test_streams_of_the_same_name_are_listed_by_account() -> None:
+    accounts = [
+        {"name": name, "stream_detail": [{"name": "orders", "config": {"num_replicas": replicas}}]}
+        for name, replicas in (("$G", 3), ("shop", 1))
+    ]
+    nats = system_named("nats")
+    at = saying(node("n1"), json.dumps({"account_details": [*accounts, {"name": "empty"}]}))
+    assert nats.topics(at, timeout=1) == {"orders": 3, "shop/orders": 1}
+    assert nats.topics(saying(node("n1"), "{}"), timeout=1) == {}
+
+
 @pytest.mark.parametrize(
     ("response", "outcome"),
     [(ACK, Ack), (FAILED, Unknown), (NOBODY, Refused), ("-ERR 'Slow'\r\n", Unknown)],
