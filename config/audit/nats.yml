@@ -12,14 +12,17 @@ facts:
       {%- set _ = result.append(stream | combine({'name': ('' if account.name == '$G' else account.name ~ '/') ~ stream.name})) %}
       {%- endfor %}{% endfor %}{{ result }}
   streams:
-    about: Each stream, key-value bucket and object store of the server, with its replication and limits.
+    about: Each stream, key-value bucket and object store of the server, with its replication and limits. Only its leader reports `offline`.
     value: >-
       {% set result = [] %}
       {%- for stream in stream_details %}
+      {%- set offline = stream.cluster.replicas | default([]) | selectattr('offline', 'defined') | map(attribute='name') | list
+        if stream.cluster.leader | default('') == varz.server_name else [] %}
       {%- set _ = result.append({
         'name': stream.name, 'replicas': stream.config.num_replicas, 'storage': stream.config.storage,
         'tags': stream.config.placement.tags | default([]) | map('lower') | list,
         'servers': [varz.server_name] + stream.cluster.replicas | default([]) | map(attribute='name') | reject('eq', varz.server_name) | list,
+        'offline': offline, 'spare': (stream.config.num_replicas - 1) // 2 - offline | length,
         'full': stream.config.discard == 'new' and (0 < stream.config.max_bytes * 0.9 < stream.state.bytes
           or 0 < stream.config.max_msgs * 0.9 < stream.state.messages)}) %}
       {%- endfor %}{{ result }}
@@ -109,6 +112,15 @@ rules:
     consequence: while one of its servers is down, the consumer delivers no messages, although the stream is available
     fix: set the consumer's `num_replicas` to 0, so that it inherits the replicas of its stream
 
+  stream-replica-offline:
+    about: A replica of a stream is offline. That is critical if the stream cannot lose another one.
+    kind: data
+    for_each: streams | selectattr('offline')
+    critical: items | map(attribute='spare') | min < 1
+    evidence: the replica of {{ item.name }} on {{ item.offline | join(' and ') }} is offline
+    consequence: the stream accepts no messages once half of its replicas are offline
+    fix: start the server, or move its replica with `nats stream cluster peer-remove`
+
   stream-in-memory:
     about: A replicated stream, or a durable consumer of a stream on disk, is stored only in memory.
     kind: data
@@ -127,6 +139,7 @@ rules:
     when: >-
       2 * (nodes | selectattr('declared_zone', 'eq', declared_zone) if declared_zone else nodes | selectattr('zone', 'eq', zone))
       | selectattr('server_name', 'in', item.servers) | list | length >= item.replicas
+    critical: true
     evidence: at least half of the replicas of {{ item.name }} are in zone {{ declared_zone or zone }}
     consequence: the stream accepts no messages while that zone is down
     fix: tag each server with its zone, set `unique_tag` in the `jetstream` block, and move a replica with `nats stream cluster peer-remove`

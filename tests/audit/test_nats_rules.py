@@ -21,7 +21,7 @@ STREAM_RULES = [
 
 
 def server(
-    number: int, zone: str, config: dict[str, Any], consumer: dict[str, Any]
+    number: int, zone: str, config: dict[str, Any], consumer: dict[str, Any], cluster: object = None
 ) -> dict[str, Any]:
     """Return the facts of a server with one stream, derived from its response to /jsz."""
     defaults = {
@@ -35,7 +35,8 @@ def server(
         "name": "KV_users",
         "config": defaults | config,
         "state": {"bytes": 950, "messages": 1},
-        "cluster": {"replicas": [{"name": f"s{other}"} for other in range(3) if other != number]},
+        "cluster": cluster
+        or {"replicas": [{"name": f"s{other}"} for other in range(3) if other != number]},
         "consumer_detail": [{"name": "c", "config": consumer}],
     }
     facts: dict[str, Any] = {
@@ -67,6 +68,16 @@ def test_stream_rules(
     findings = [finding for rule in STREAM_RULES if (finding := check_rule("nats", rule, *servers))]
     assert [finding.rule for finding in findings] == expected
     assert all(finding.items[0].startswith("APP/KV_users") for finding in findings)
+
+
+@pytest.mark.parametrize(("replicas", "critical"), [(3, True), (5, False)])
+def test_an_offline_replica_is_critical_without_a_spare(replicas: int, *, critical: bool) -> None:
+    cluster = {"leader": "s0", "replicas": [{"name": "s1"}, {"name": "s2", "offline": True}]}
+    leader, follower = (server(n, "a", {"num_replicas": replicas}, {}, cluster) for n in (0, 1))
+    finding = check_rule("nats", "stream-replica-offline", leader, follower)
+    assert finding
+    assert finding.critical == critical
+    assert not check_rule("nats", "stream-replica-offline", follower)
 
 
 def test_sync_interval_counts_only_against_an_objective() -> None:

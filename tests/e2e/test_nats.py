@@ -17,6 +17,7 @@ from nats.js.errors import APIError
 from raftfleet.features.messaging import events as messaging_events
 from raftfleet.inventory import load_inventory
 from raftfleet.journal import read_journal
+from tests.audit.helpers import stored_audits
 from tests.published.releases import go_installed
 from tests.requirements import need
 
@@ -111,6 +112,13 @@ def check_that_messages_are_delivered_and_their_streams_removed(nats: Fleet) -> 
     assert [event.reason for event in journal.of(messaging_events.MessagingRemoved)] == [""]
 
 
+def check_that_the_audit_is_clean(nats: Fleet) -> None:
+    output = nats.run("audit", "-i", nats.inventory, "--json", nats.folder / "audit.json")
+    audit = stored_audits(nats.folder / "audit.json")["nats"]
+    assert (output.code, audit.unchecked) == (0, ()), output.text
+    assert len(audit.findings) <= 3, output.text
+
+
 def make_a_replica_diverge(nats: Fleet) -> None:
     """Crash a follower after a rejected write, which version 2.9.10 then replays incorrectly."""
     (host, *_) = load_inventory([nats.inventory]).select("raft")
@@ -149,6 +157,7 @@ def test_a_diverged_stream_does_not_block_drills(nats: Fleet) -> None:
 
 @pytest.mark.parametrize("drill", ["a-remove", pytest.param("d-rolling", marks=only_in_soak)])
 def test_graceful_stops_lose_nothing(nats: Fleet, drill: str) -> None:
+    check_that_the_audit_is_clean(nats)
     check_that_messages_are_delivered_and_their_streams_removed(nats)
     assert violations_of(nats, drill) == []
     assert nats.summary()["failovers"]

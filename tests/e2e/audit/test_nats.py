@@ -7,6 +7,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import pytest
+import yaml
 from nats import connect
 from nats.errors import Error
 
@@ -41,8 +42,14 @@ async def responds(address: str, subject: str, seconds: float) -> bool:
         await client.close()
 
 
-@pytest.mark.proves("nats", "stream-not-replicated", "consumer-not-replicated")
-def test_one_replica_fails_with_its_server(tmp_path: Path) -> None:
+@pytest.mark.proves(
+    "nats",
+    "stream-not-replicated",
+    "consumer-not-replicated",
+    "stream-replica-offline",
+    "stream-in-one-zone",
+)
+def test_fragile_streams_and_consumers_fail(tmp_path: Path) -> None:
     need("nats-server")
     with shipped_fleet(tmp_path, "nats") as nats:
         hosts = load_inventory([nats.inventory]).select("raft")
@@ -51,6 +58,10 @@ def test_one_replica_fails_with_its_server(tmp_path: Path) -> None:
         def audit(name: str) -> Audit:
             nats.run("audit", "-i", nats.inventory, "--json", tmp_path / f"{name}.json")
             return stored_audits(tmp_path / f"{name}.json")["nats"]
+
+        def reports_offline_replica() -> bool:
+            finding = findings_of(audit("offline")).get("stream-replica-offline")
+            return bool(finding and finding.critical and "orders" in finding.items)
 
         def survives(node: str, subject: str, seconds: float) -> bool:
             other = next(address for name, address in addresses.items() if name != node)
@@ -86,6 +97,25 @@ def test_one_replica_fails_with_its_server(tmp_path: Path) -> None:
         configure("UPDATE", 3)
         fixed = audit("fixed")
         assert all(survives(*event, 60) for event in events)
+
+        # With the zones a, b and c, the loss of a zone is the loss of one server, as above.
+        for zones in ("abb", "abc"):
+            inventory = yaml.safe_load(nats.inventory.read_text())
+            for name, zone in zip(addresses, zones, strict=True):
+                inventory["all"]["children"]["raft"]["hosts"][name]["raft_zone"] = zone
+            nats.inventory.write_text(yaml.safe_dump(inventory))
+            zonal = findings_of(audit(zones)).get("stream-in-one-zone")
+            assert (zonal and zonal.nodes) == (("n2", "n3") if zones == "abb" else None)
+        on(nats, "n3", "systemctl stop nats-server")
+        assert asyncio.run(responds(addresses["n1"], "orders", 60))
+        assert any(reports_offline_replica() for _ in range(10))
+        on(nats, "n2", "systemctl stop nats-server")
+        assert not asyncio.run(responds(addresses["n1"], "orders", 10))
+        for name in ("n2", "n3"):
+            on(nats, name, "systemctl start nats-server")
+        assert asyncio.run(responds(addresses["n1"], "orders", 60))
+        assert any(not reports_offline_replica() for _ in range(10))
+        assert survives("n2", "orders", 60)
 
         on(nats, "n2", "echo 'no_such_key: 1' >> /etc/nats-server.conf")
         edited = findings_of(audit("edited"))
