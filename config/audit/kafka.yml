@@ -49,6 +49,21 @@ facts:
       or ([] if all_topics.complete else undef('ACLs can hide topics or their settings'))
     needs: *topic_acl
 
+  # Kafka's protocol has no request for the release, so it is taken from the name of the server's jar.
+  class_path: (options.cp | default(options.classpath) | default(options['class-path']) | default('')).split(':')
+  jar_directories:
+    about: The directories whose jars the class path includes with `*`. The paths of a container are not those of its host.
+    value: >-
+      [] if supervisor in ['container', 'pod'] or class_path | select('search', 'kafka_2[.]') | list
+      else class_path | select('search', '[*]$') | map('dirname') | list
+  listed_jars:
+    applies: jar_directories
+    command: "cd {{ folder | quote }}; ls {{ jar_directories | map('quote') | join(' ') }} | grep '^kafka_2'"
+    value: answer.split()
+  version: >-
+    (class_path + (listed_jars or [])) | join(' ') | regex_findall('kafka_2[.]\d+-(\d+[.]\d+[.]\d+)[.]jar') | first
+    | default(none) or undef('the class path has no jar that names the release of Apache Kafka')
+
   broker:
     about: Whether the node has the broker role.
     value: "'broker' in node_config.effective['process.roles']"
@@ -85,7 +100,15 @@ facts:
     value: >-
       properties | select('match', '(listener[.]name[.][^.]+[.])?ssl[.](key|trust)store[.]location$')
       | reject('in', incomparable_settings) | list if tls_ports else []
-  required_files: keystores | map('extract', properties) | list
+  formatted_directories:
+    about: The directories that need the `meta.properties` of `kafka-storage.sh format`. Container images create it when they start.
+    value: >-
+      [] if supervisor in ['container', 'pod'] else
+      ([properties.get('log.dirs') or properties.get('log.dir')] * ('broker' in properties.get('process.roles', '')
+        or 'metadata.log.dir' not in properties) + [properties.get('metadata.log.dir')])
+      | select | reject('search', '[$][{]') | join(',') | regex_findall('[^,\s][^,]*') | map('trim') | list
+  required_files: >-
+    keystores | map('extract', properties) | list + formatted_directories | map('regex_replace', '/*$', '/meta.properties', count=1) | list
   certificate_files: >-
     keystores | select('in', properties | dictsort | selectattr(1, 'eq', 'PEM') | map('first')
       | map('regex_replace', 'type$', 'location') | list) | map('extract', properties) | list

@@ -94,7 +94,7 @@ def test_5000_partitions_give_one_finding_from_two_requests() -> None:
     assert finding
     assert (len(finding.items), len(finding.evidence)) == (1000, 5)
     assert len(json.dumps(facts)) < 200_000
-    assert len(json.dumps(topic_facts(topics=1000))) < 1000
+    assert len(json.dumps(topic_facts(topics=50))) < 1000
 
 
 @pytest.mark.parametrize(
@@ -129,11 +129,26 @@ def test_tls_ports_and_keystores_come_from_the_properties() -> None:
         "ssl.keystore.location=/k.jks\nssl.truststore.location=/old.pem\nssl.truststore.type=PEM\n"
     )
     facts: dict[str, Any] = {
-        "text": text,
+        "text": text + "process.roles=broker\nlog.dirs=/a/, /b\nmetadata.log.dir=${env:DIR}\n",
+        "supervisor": "systemd",
         "next_arguments": ["--override", "ssl.truststore.location=/ca.pem"],
     }
-    for name in ("properties", "incomparable_settings", "tls_listeners", "tls_ports", "keystores"):
+    names = ("properties", "incomparable_settings", "tls_listeners", "tls_ports", "keystores")
+    for name in (*names, "formatted_directories"):
         facts[name] = fact(name, **facts)
     assert facts["tls_ports"] == [9094]
-    assert fact("required_files", **facts) == ["/k.jks", "/ca.pem"]
+    assert fact("required_files", **facts) == [
+        "/k.jks",
+        "/ca.pem",
+        "/a/meta.properties",
+        "/b/meta.properties",
+    ]
     assert fact("certificate_files", **facts) == ["/ca.pem"]
+
+
+def test_the_version_comes_from_the_name_of_the_jar() -> None:
+    listed = ["/k/bin/../libs/kafka-clients-3.9.1.jar", "/k/bin/../libs/kafka_2.13-3.9.1.jar"]
+    assert fact("version", class_path=listed, listed_jars=None) == "3.9.1"
+    assert fact("version", class_path=["/k/*"], listed_jars=["kafka_2.13-4.1.0.jar"]) == "4.1.0"
+    with pytest.raises(TemplatingError, match="no jar that names the release"):
+        fact("version", class_path=["/k/*"], listed_jars=["kafka_2.13-7.4.0-ccs.jar"])

@@ -15,6 +15,8 @@ from confluent_kafka.admin import (
     ResourceType,
 )
 
+from tests.audit.helpers import stored_audits
+
 from .conftest import only_in_soak
 from .kafka import client_config, kafka_fleet
 
@@ -70,6 +72,10 @@ def test_a_topic_without_describe_configs_has_an_unknown_minimum(kafka: Fleet) -
     kafka.up()
     journal = (kafka.runs / "latest/journal.jsonl").read_text()
     assert '"min_in_sync_unknown":"cannot read `min.insync.replicas`' in journal
+    kafka.run("audit", "-i", kafka.inventory, "--json", kafka.folder / "audit.json")
+    audit = stored_audits(kafka.folder / "audit.json")["kafka"]
+    needs = {unchecked.rule: unchecked.needs for unchecked in audit.unchecked}
+    assert "DescribeConfigs" in needs["topic-needs-all-replicas"]
 
 
 def test_a_power_loss_affects_both_file_systems(kafka: Fleet) -> None:

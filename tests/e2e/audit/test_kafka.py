@@ -11,7 +11,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from tests.audit.helpers import findings_of, stored_audits
 from tests.e2e.conftest import only_in_soak
-from tests.e2e.kafka import client_config, kafka_fleet
+from tests.e2e.kafka import VERSION, client_config, kafka_fleet
 from tests.e2e.test_existing_cluster import on
 
 if TYPE_CHECKING:
@@ -56,11 +56,11 @@ def test_fragile_topics_refuse_writes(tmp_path: Path) -> None:
         admin = AdminClient(config)
 
         def audit(name: str) -> dict[str, set[str]]:
-            """Return the items of each finding that is critical, or is a pending change."""
+            """Return the items of each finding that is critical, or concerns the next restart."""
             path = tmp_path / f"{name}.json"
             kafka.run("audit", "-i", kafka.inventory, "--json", path)
             findings = findings_of(stored_audits(path)["kafka"]).items()
-            return {r: {*f.items} for r, f in findings if f.critical or r == "pending-changes"}
+            return {r: {*f.items} for r, f in findings if f.critical or f.kind == "restart"}
 
         topics = [
             NewTopic(name, 1, replica_assignment=[ids], config={"min.insync.replicas": str(least)})
@@ -89,10 +89,18 @@ def test_fragile_topics_refuse_writes(tmp_path: Path) -> None:
             future.result()
         fixed = audit("fixed")
 
+        on(kafka, "n2", "echo log.dirs=/var/lib/kafka,/opt >> /etc/kafka/server.properties")
+        assert audit("unformatted")["missing-file"] == {"/opt/meta.properties"}
+        wait = "while systemctl -q is-active kafka; do sleep 0.3; done"
+        on(kafka, "n2", f"systemctl restart kafka; timeout 90 sh -c '{wait}'")
+        on(kafka, "n2", "journalctl -u kafka | grep -q 'meta.properties.* /opt'")
+
         assert planted["topic-not-replicated"] == {"single"}
         assert planted["topic-needs-all-replicas"] == {"strict"}
         assert planted["topic-in-one-zone"] == {"zonal", "usual"}
         assert planted["pending-changes"] == {"num.io.threads"}
         assert "under-replicated-partitions" not in planted
         assert "usual" in degraded["under-replicated-partitions"]
-        assert not [rule for rule in fixed if rule.startswith(("topic-", "under-"))]
+        assert not [rule for rule in fixed if rule.startswith(("topic-", "under-", "missing-"))]
+        result = stored_audits(tmp_path / "fixed.json")["kafka"]
+        assert (result.facts.product, result.unchecked) == (f"kafka {VERSION}", ())

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.audit.helpers import stored_audits
 from tests.e2e.conftest import only_in_soak
 from tests.e2e.kafka import install_jars, kafka_jars
 
@@ -34,6 +35,9 @@ log4j.appender.file.layout.ConversionPattern=[%d] %p %m (%c)%n
 UNIT = """\
 [Service]
 ExecStart=/opt/kafka/bin/kafka-server-start.sh /opt/kafka/config/server.properties
+Restart=on-abnormal
+[Install]
+WantedBy=multi-user.target
 """
 PROPERTIES = """\
 process.roles=controller,broker
@@ -55,6 +59,9 @@ ssl.keystore.location=/opt/kafka/tls/server.pem
 ssl.truststore.type=PEM
 ssl.truststore.location=/opt/kafka/tls/ca.crt
 log.dirs=/var/lib/kraft-logs
+default.replication.factor=3
+min.insync.replicas=2
+broker.rack=rack{number}
 broker.session.timeout.ms=6000
 broker.heartbeat.interval.ms=1000
 offsets.topic.num.partitions=3
@@ -65,7 +72,7 @@ log.cleaner.dedupe.buffer.size=2097152
 def start(hosts: Hosts) -> None:
     listeners = {host: f"{address}:9095" for host, address in hosts.addresses.items()}
     voters = ",".join(f"10{h[1]}@{at}:{h[1] * 21}A" for h, at in listeners.items())
-    hosts.give_certificates("/opt/kafka/tls", "root")
+    hosts.give_certificates("/opt/kafka/tls", "root", days=365)
     for host, address in hosts.addresses.items():
         settings = {"number": host[1], "address": address, "password": PASSWORD}
         properties = PROPERTIES.format(**settings, controllers=",".join(listeners.values()))
@@ -81,7 +88,7 @@ def start(hosts: Hosts) -> None:
             f"--initial-controllers {voters} --add-scram 'SCRAM-SHA-256=[name=admin,password={PASSWORD}]'",
         )
     for host in hosts:
-        hosts.on(host, "systemctl daemon-reload; systemctl start broker")
+        hosts.on(host, "systemctl daemon-reload; systemctl enable -q --now broker")
     for host in hosts:
         hosts.until(host, "grep 'Kafka Server started' /opt/kafka/logs/server.log")
 
@@ -99,6 +106,16 @@ def test_a_cluster_with_tls_and_sasl(tmp_path: Path) -> None:
             assert message in refused.unwrapped, refused.text
             hosts.fleet.inventory.unlink(missing_ok=True)
         hosts.credentials(kafka_user="admin", kafka_password=PASSWORD)
+
+        assert hosts.init().code == 0
+        output = hosts.fleet.run(
+            "audit", "-i", hosts.fleet.inventory, "--json", tmp_path / "a.json"
+        )
+        audit = stored_audits(tmp_path / "a.json")["kafka"]
+        assert (output.code, audit.unchecked) == (0, ()), output.text
+        assert len(audit.findings) <= 3, output.text
+        assert "certificate-expiry" in audit.passed
+        assert PASSWORD not in (tmp_path / "a.json").read_text()
 
         def leader() -> str:
             state = hosts.on("n1", "cat /var/lib/kraft-logs/__cluster_metadata-0/quorum-state")
