@@ -29,6 +29,9 @@ facts:
   shared_settings:
     about: The settings that all nodes should have in common, by name.
     value: none
+  serves_clients:
+    about: Whether the node serves applications. `keeps_quorum` is false if a finding affects all such nodes.
+    value: "true"
 
   needed_files: {paths: required_files}
   data_paths: {paths: data_directories}

@@ -66,7 +66,8 @@ facts:
 
   broker:
     about: Whether the node has the broker role.
-    value: "'broker' in node_config.effective['process.roles']"
+    value: "'client' in ports"
+  serves_clients: broker
   zone: node_config.effective.get('broker.rack') or none
   shared_settings: >-
     dict(node_config.effective | dictsort | selectattr(0, 'in', [

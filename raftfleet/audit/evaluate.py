@@ -148,8 +148,7 @@ class _Check:
     def _finding(self, matches: Sequence[_Match]) -> AuditFinding:
         rule = self._rule
         affected = self._affected(matches)
-        voters, quorum = (self._shared.values[name] for name in ("voters", "quorum"))
-        general = {"affected": affected, "keeps_quorum": len({*voters} - {*affected}) >= quorum}
+        general = {"affected": affected, "keeps_quorum": self._keeps_quorum(affected)}
         critical = [m for m in matches if self._optional(m, rule.critical, general)]
         worst = (critical or matches)[0]
         names = (self._name(match, item) for match in matches for item in match.items)
@@ -164,6 +163,14 @@ class _Check:
             fix=_text(self._optional(worst, rule.fix, general) or "see the rule's reference"),
             refuses=rule.refuses,
         )
+
+    def _keeps_quorum(self, affected: Sequence[str]) -> bool:
+        """Return whether the other nodes have a quorum, and include a node that serves clients."""
+        voters, quorum = (self._shared.values[name] for name in ("voters", "quorum"))
+        serving = {
+            name for name, facts in self._nodes.items() if facts.values.get("serves_clients", True)
+        }
+        return len({*voters} - {*affected}) >= quorum and bool(serving - {*affected})
 
     def _optional(self, match: _Match, template: str, more: Mapping[str, Any]) -> Any:
         """Evaluate a part of a finding. A failure is reported, but does not discard the finding."""

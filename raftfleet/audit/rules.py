@@ -155,6 +155,8 @@ class RuleSet(Record, frozen=True):
         """The facts that the rules use. Only these are stored."""
         names = {name for rule in self.rules.values() for name in self.used_by(rule.texts)}
         names.update(*(sources for name, sources in _DERIVED_FROM.items() if name in names))
+        if any("keeps_quorum" in rule.texts for rule in self.rules.values()):
+            names.add("serves_clients")
         return frozenset(names - _DERIVED_FROM.keys())
 
 

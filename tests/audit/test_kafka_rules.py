@@ -152,3 +152,17 @@ def test_the_version_comes_from_the_name_of_the_jar() -> None:
     assert fact("version", class_path=["/k/*"], listed_jars=["kafka_2.13-4.1.0.jar"]) == "4.1.0"
     with pytest.raises(TemplatingError, match="no jar that names the release"):
         fact("version", class_path=["/k/*"], listed_jars=["kafka_2.13-7.4.0-ccs.jar"])
+
+
+@pytest.mark.parametrize(("errors", "critical"), [(["bad", "bad"], True), (["bad", ""], False)])
+def test_the_loss_of_all_brokers_is_critical_despite_a_quorum(
+    errors: list[str], *, critical: bool
+) -> None:
+    controller = {"config_error": "", "serves_clients": False}
+    brokers = [{"config_error": error, "serves_clients": True} for error in errors]
+    finding = check_rule(
+        "kafka", "invalid-configuration", controller, *brokers, voters=["n1"], quorum=1
+    )
+    assert finding
+    assert finding.critical == critical
+    assert "serves_clients" in RULES.needed
