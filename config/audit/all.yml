@@ -35,6 +35,10 @@ facts:
 
   needed_files: {paths: required_files}
   data_paths: {paths: data_directories}
+  persistent_disks: disks | rejectattr('type', 'in', ['tmpfs', 'ramfs', 'devtmpfs']) | rejectattr('place', 'eq', 'container') | list
+  data_mounts: >-
+    undef('the host does not run systemd') if 'unknown' in persistent_disks | map(attribute='mounted_at_boot') | list
+    else persistent_disks | unique(attribute='mount') | list
   # Other missing files can be optional defaults of the product.
   missing_configuration: missing_files | select('in', (next_arguments + next_environment.values() | list) | join(' ')) | list
   temporary_files: (required_files + files | list) | select('match', '/(tmp|dev/shm)/') | unique | list
@@ -128,9 +132,9 @@ rules:
     about: A data directory is on a file system that the next boot does not mount. That is critical if rebooting each host in turn would end the quorum.
     kind: return
     applies: not deployed
-    for_each: disks | rejectattr('type', 'in', ['tmpfs', 'ramfs', 'devtmpfs']) | rejectattr('place', 'eq', 'container') | unique(attribute='mount')
+    for_each: data_mounts
     item: item.mount
-    when: item.mounted_at_boot == 'no' or item.mounted_at_boot == 'unknown' and undef('the host does not run systemd')
+    when: item.mounted_at_boot == 'no'
     critical: not keeps_quorum
     evidence: "{{ item.mount }} has no enabled mount unit, and its entry in /etc/fstab is missing, has `noauto` or names a source that does not exist"
     consequence: after a reboot, the node fails to start or starts without its data

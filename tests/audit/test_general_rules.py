@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import datetime as dt
+from base64 import b64encode
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -11,7 +13,11 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding
 
 from raftfleet.audit.certificates import describe_certificates
+from raftfleet.audit.host import read_certificates, read_host
+from raftfleet.audit.unknown import ROOT, UnknownFactError
+from raftfleet.cluster.hosts.host_shell import Reply
 
+from .given_facts import GivenNode
 from .helpers import NOW, check_rule
 
 DISK = {"path": "/data/db", "mount": "/data", "type": "ext4", "place": "host"}
@@ -37,6 +43,7 @@ HEALTHY: dict[str, Any] = {
     "open_files": {"used": 80, "limit": 100},
     "clock_offset": {"min": 0, "max": 0.5},
     "disks": [{**DISK, **USAGE}],
+    "data_mounts": [DISK],
     "data_paths": [PATH],
     "needed_files": [PATH],
 }
@@ -54,7 +61,7 @@ def disk(**changes: Any) -> dict[str, Any]:
         ("data-lost-at-reboot", disk(type="tmpfs"), True),
         ("data-lost-at-reboot", disk(place="tmp"), True),
         ("file-lost-at-reboot", {"temporary_files": ["/tmp/db.yml"]}, False),
-        ("data-not-mounted-at-boot", disk(mounted_at_boot="no"), True),
+        ("data-not-mounted-at-boot", {"data_mounts": [{**DISK, "mounted_at_boot": "no"}]}, True),
         ("data-mount-not-awaited", disk(mounted_at_boot="unordered"), False),
         ("data-in-container", disk(place="container"), False),
         ("unit-cannot-start", {"start_errors": ["db.service is masked"]}, True),
@@ -111,3 +118,39 @@ def test_only_the_chain_of_a_node_counts_in_a_system_bundle() -> None:
         ("CN=team", "clients"),
     ]
     assert {entry["expires"] for entry in described} == {NOW + 90 * 86400}
+
+
+def host_that_prints(*lines: str) -> Any:
+    outcome: Any = SimpleNamespace(out="\n".join(lines), began=0.0, ended=0.0)
+    return SimpleNamespace(supervisor=None, ask=lambda *_, **__: Reply.of(outcome))
+
+
+def test_an_unreadable_certificate_does_not_hide_another() -> None:
+    shell = host_that_prints("failed denied", f"pem {b64encode(pem('n1', 'ca', 2)).decode()}")
+    with pytest.raises(UnknownFactError, match="cannot read /private") as raised:
+        read_certificates(shell, ["/private", "/public"], 1)
+    assert raised.value.unknown.needs == ROOT
+    assert [entry["source"] for entry in raised.value.partial or ()] == ["/public"]
+
+
+def test_a_hidden_process_is_not_a_node_that_is_down() -> None:
+    def running(*lines: str, responds: bool = False) -> Any:
+        return read_host(host_that_prints(*lines), [], 1, responds=responds)["running"]
+
+    assert running() is False
+    assert running("running yes") is True
+    assert running("running hidden", responds=True) is True
+    assert running("running hidden").unknown.needs == ROOT
+
+
+def test_only_files_that_matter_at_the_next_start_are_selected() -> None:
+    node = GivenNode(
+        "etcd",
+        arguments=["etcd", "--config-file=/etc/gone.yml"],
+        missing_files=["/etc/gone.yml", "/etc/optional.yml"],
+        required_files=["/dev/shm/key", "/tmpl/key", "/var/tmp/key"],
+        disks=[DISK, {**DISK, "path": "/data/wal"}, {**DISK, "mount": "/run", "type": "tmpfs"}],
+    )
+    assert node["missing_configuration"] == ["/etc/gone.yml"]
+    assert node["temporary_files"] == ["/dev/shm/key"]
+    assert node["data_mounts"] == [DISK]

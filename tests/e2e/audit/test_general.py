@@ -38,7 +38,9 @@ REBOOT = (
     "systemctl start --no-block default.target"
 )
 SNAPSHOT = """
-find /etc /opt /root /home /tmp /var/tmp /run/raftfleet /run/systemd/system -xdev -printf '%p %s %T@\\n' 2>&1 | sort
+find /etc /opt /root /home /tmp /var/tmp /dev/shm /run/raftfleet /run/systemd/system -xdev -printf '%p %s %T@\\n' 2>&1 | sort
+find /var/lib /run/lock -xdev | sort
+etcdctl get '' --prefix; etcdctl lease list
 systemctl list-units --type=service --plain --no-legend
 systemctl show -p MainPID,NRestarts etcd
 ps -e -o comm= | grep -vxE 'sshd.*|ps|sh|bash|grep|sort' | sort
@@ -105,7 +107,9 @@ def drop_in(*lines: str) -> str:
 
 
 def test_an_audit_changes_nothing_and_checks_every_rule(etcd: Etcd) -> None:
+    etcd.await_writes()
     before = etcd.on(ALL, SNAPSHOT)
+    assert all("key\nvalue" in host and "/etc/default/etcd" in host for host in before)
     audit = etcd.audit()
     assert etcd.on(ALL, SNAPSHOT) == before
     assert audit.unchecked == ()
@@ -114,13 +118,17 @@ def test_an_audit_changes_nothing_and_checks_every_rule(etcd: Etcd) -> None:
 
 
 def test_an_unprivileged_login_passes_no_rule_that_it_cannot_check(etcd: Etcd) -> None:
+    before = etcd.on(ALL, SNAPSHOT)
     audit = etcd.audit("-e", "ansible_user=auditor")
+    assert etcd.on(ALL, SNAPSHOT) == before
     needs = {unchecked.rule: unchecked.needs for unchecked in audit.unchecked}
     assert "root" in needs["open-files"]
     assert "root" in needs["binary-replaced"]
     assert needs.keys().isdisjoint(audit.passed)
     assert {"not-started-at-boot", "data-not-mounted-at-boot", "disk-space"} <= {*audit.passed}
-    assert findings_of(audit).keys() <= findings_of(etcd.audit()).keys()
+    assert {finding.kind for finding in audit.findings}.isdisjoint(
+        {"placement", "return", "restart"}
+    )
 
 
 @only_in_soak
