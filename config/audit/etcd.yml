@@ -39,9 +39,10 @@ facts:
   default_options: >-
     {'name': 'default', 'heartbeat-interval': '100', 'election-timeout': '1000', 'quota-backend-bytes': '0',
      'auto-compaction-mode': 'periodic', 'auto-compaction-retention': '0', 'max-request-bytes': '1572864', 'max-txn-ops': '128',
-     'client-cert-auth': 'false', 'peer-client-cert-auth': 'false', 'force-new-cluster': 'false', 'unsafe-no-fsync': 'false'}
-  # These can hold secrets, or etcd reads them only until the member has data.
-  omitted_options: "'pass|secret|token$|^discovery|^initial-(cluster|advertise)|transport-security$'"
+     'client-cert-auth': 'false', 'peer-client-cert-auth': 'false', 'unsafe-no-fsync': 'false'}
+  # These can hold secrets, or etcd reads them only until the member has data. `force-new-cluster` has its own rule,
+  # because a restart is the wrong way to resolve that difference.
+  omitted_options: "'pass|secret|token$|^discovery|^initial-(cluster|advertise)|transport-security$|^force-new'"
   next_settings: >-
     default_options | combine(dict(given_options | zip(given_options.values() | map('string')
     | map('regex_replace', '^(True|TRUE)$', 'true') | map('regex_replace', '^(False|FALSE)$', 'false'))
@@ -66,7 +67,7 @@ facts:
     value: answer[0]
   shared_settings: >-
     dict(next_settings | dictsort | selectattr(0, 'in', default_options)
-    | rejectattr(0, 'in', ['name', 'force-new-cluster', 'unsafe-no-fsync']))
+    | rejectattr(0, 'in', ['name', 'unsafe-no-fsync']))
 
   # --- files and certificates ------------------------------------------------------------------------------------------
   # etcd ignores the files for clients unless it listens for them with TLS.
@@ -93,7 +94,7 @@ facts:
   malformed_options: >-
     next_settings | dictsort | selectattr(0, 'match', '(heartbeat-interval|election-timeout|.*-bytes|snapshot-count|max-(txn-ops|wals|snapshots))$')
     | rejectattr(1, 'match', '-?\d+$') | list
-    + next_settings | dictsort | selectattr(0, 'match', '(pre-vote|force-new-cluster|enable-(v2|pprof)|(peer-)?(auto-tls|client-cert-auth))$')
+    + next_settings | dictsort | selectattr(0, 'match', '(pre-vote|enable-(v2|pprof)|(peer-)?(auto-tls|client-cert-auth))$')
     | rejectattr(1, 'in', ['true', 't', 'T', '1', 'false', 'f', 'F', '0']) | list
     + next_settings | dictsort | selectattr(0, 'eq', 'auto-compaction-retention')
     | rejectattr(1, 'match', '(\d+|([\d.]+([nuµm]?s|m|h))+)$') | list
@@ -113,6 +114,7 @@ facts:
     if 'https://' in next_settings['listen-peer-urls'] | default('') and next_settings['peer-auto-tls'] | default('') not in ['true', 't', 'T', '1']
     and not ('peer-cert-file' in next_settings and 'peer-key-file' in next_settings)
     else ''
+  forces_new_cluster: given_options['force-new-cluster'] | default('') | string | lower in ['true', 't', '1']
   next_data_dir: next_settings['data-dir'] | default(next_settings.name ~ '.etcd')
   next_data:
     about: The write-ahead log and the database, where the next start would look for them.
@@ -196,11 +198,11 @@ rules:
   force-new-cluster:
     about: The option `force-new-cluster` is still set after a recovery.
     kind: restart
-    when: next_settings['force-new-cluster'] in ['true', 't', 'T', '1']
+    when: forces_new_cluster
     critical: voters | length > 1
     evidence: "`force-new-cluster` is set in {{ settings_source }}"
     consequence: >-
-      at its next start, the member removes all other members from its own view and accepts writes alone, so the data diverges
+      at its next start, the member forms a cluster of its own and accepts writes alone. The other members shut down as if they had been removed
     fix: remove the option. The member does not have to be restarted
     refuses: [restart]
 

@@ -4,22 +4,21 @@ from __future__ import annotations
 
 from typing import Any
 
-from raftfleet.audit import load_rules
 from raftfleet.playbook.templating import Scope
 from raftfleet.playbook.templating.check_syntax import names_in
-from raftfleet.systems import system_named
 from raftfleet.systems.described.config_formats import options_in, parse_config
 from raftfleet.systems.described.responses import ResponseVariables
 from raftfleet.systems.queries import Response
 
-from .helpers import check_rule
+from .helpers import check_rule, rules_of
 
 
 class GivenNode:
     """One node. A given string for a fact with a query or command is the response to it."""
 
     def __init__(self, system: str, **given: Any) -> None:
-        self.system, self.rules = system, load_rules(system_named(system, ()))
+        self.system, self.rules = system, rules_of(system)
+        self._values: dict[str, Any] = {}
         given = {"running": True, "deployed": False, "supervisor": "systemd", **given}
         given = {"arguments": [], "environment": {}, "files": {}, "missing_files": [], **given}
         given.setdefault("next_arguments", given["arguments"])
@@ -33,12 +32,17 @@ class GivenNode:
         }
 
     def __getitem__(self, name: str) -> Any:
+        if name not in self._values:
+            self._values[name] = self._compute(name)
+        return self._values[name]
+
+    def _compute(self, name: str) -> Any:
         fact = self.rules.facts.get(name)
         is_query = fact and fact.source in {"ask", "http", "command"}
+        if fact and fact.applies and not self._evaluate(fact.applies, {}):
+            return None
         if fact is None or (name in self.given and not is_query):
             return self.given[name]
-        if fact.applies and not self._evaluate(fact.applies, {}):
-            return None
         if not is_query:
             assert not fact.source, f"give the fact {name}"
             return self._evaluate(fact.value, {})

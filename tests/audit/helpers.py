@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from typing import TYPE_CHECKING, Any
 
 import msgspec
@@ -14,6 +15,7 @@ from raftfleet.systems import system_named
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from raftfleet.audit.rules import RuleSet
     from tests.e2e.conftest import Fleet
 
 NOW = 1_800_000_000
@@ -42,11 +44,16 @@ def cluster_facts(system: str, *nodes: dict[str, Any], **shared: Any) -> Cluster
     )
 
 
+@cache
+def rules_of(system: str) -> RuleSet:
+    return load_rules(system_named(system, ()))
+
+
 def check_rule(
     system: str, rule: str, *nodes: dict[str, Any], **shared: Any
 ) -> AuditFinding | None:
     """Evaluate one built-in rule. It fails if the rule could not be checked."""
-    rules = load_rules(system_named(system, ())).only(lambda candidate: candidate.name == rule)
+    rules = rules_of(system).only(lambda candidate: candidate.name == rule)
     assert rules.rules, f"{system} has no rule {rule}"
     audit = evaluate(cluster_facts(system, *nodes, **shared), rules)
     assert audit.unchecked == ()

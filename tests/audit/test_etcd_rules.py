@@ -163,6 +163,7 @@ def test_force_new_cluster_on_one_member_is_critical() -> None:
         finding = finding_on("force-new-cluster", member(), forced, member())
         assert (finding.critical, finding.nodes) == (True, ("n2",))
     assert not finding_on("force-new-cluster", flag).critical
+    assert finding_on("pending-changes", flag) is None, "its fix, a restart, would do the damage"
 
 
 def test_data_that_the_next_start_would_not_find() -> None:

@@ -18,6 +18,7 @@ from raftfleet.journal import read_journal
 from raftfleet.journal.events import OperationSkipped, StoreDigested
 from tests.systems.etcd.versions import program
 
+from .audit.audited_hosts import assert_fit_for_production
 from .conftest import FAULT_DRILLS, only_in_soak, sandbox_fleet
 from .operations import maintain, switch_over
 
@@ -50,6 +51,10 @@ def etcd(
         made.inventory.write_text(yaml.safe_dump(hosts))
         made.up()
         yield made
+
+
+def test_the_audit_finds_nothing_critical(etcd: Fleet) -> None:
+    assert_fit_for_production(etcd)
 
 
 def test_drills_pass(etcd: Fleet) -> None:
