@@ -11,6 +11,7 @@ from raftfleet.checks.recommendations import from_configuration
 from raftfleet.cluster.inspection.tunable_settings import tunable_settings
 from raftfleet.journal.audit import ClusterFacts, Facts, Unknown
 from raftfleet.journal.masking import masked_value
+from raftfleet.journal.values import Role
 from raftfleet.record import Record
 
 from . import keys
@@ -133,7 +134,9 @@ def _quorum(cluster: Cluster, nodes: Sequence[NodeFacts]) -> dict[str, Any]:
     votes = cluster.system.votes(nodes[0].node)
     names = {node.identity.id: node.name for node in cluster.nodes}
     reported = (_known(nodes[0], "state") or {}).get("voters")
-    voters = [*cluster.names]
+    roles = {n.node.name: (_known(n, "state") or {}).get("role") for n in nodes}
+    voting = [name for name in cluster.names if votes.elsewhere or roles[name] != Role.LEARNER]
+    voters = voting or [*cluster.names]
     # The ids are only assumed if the nodes' configuration could not be read.
     if reported and not votes.elsewhere and not names.keys().isdisjoint(reported[0]):
         voters = [names.get(voter, voter) for voter in reported[0]]

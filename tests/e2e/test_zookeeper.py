@@ -10,6 +10,7 @@ import pytest
 
 from tests.requirements import need
 
+from .audit.audited_hosts import assert_fit_for_production
 from .client_loop import ZooKeeperServer
 from .conftest import Fleet, only_in_soak, shipped_fleet, soak_only
 from .many_kills import check_many_kills
@@ -32,6 +33,10 @@ def zookeeper(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
     folder = tmp_path_factory.mktemp("zookeeper")
     with shipped_fleet(folder, "zookeeper", zookeeper_tick_time=200) as made:
         yield made
+
+
+def test_the_audit_finds_nothing_critical(zookeeper: Fleet) -> None:
+    assert_fit_for_production(zookeeper)
 
 
 @pytest.mark.parametrize(

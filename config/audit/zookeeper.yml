@@ -1,0 +1,230 @@
+# The audit rules for ZooKeeper. docs/reference/audit-rules.md documents the keys.
+facts:
+  # --- zoo.cfg and myid ------------------------------------------------------------------------------------------------
+  settings_source: files | first | default(missing_files | first)
+  # A start script's own options are assumed to stay the same.
+  jvm_options: {secret: true, applies: running, value: options}
+  # Many settings can be given in zoo.cfg or as a system property.
+  properties:
+    secret: true
+    value: >-
+      dict((jvm_options or next_options) | map('regex_replace', '^D(zookeeper[.])?', '') | zip((jvm_options or next_options).values()))
+      | combine(config) if files else undef(settings_source ~ ' does not exist')
+  data_dir: properties.dataDir | default('')
+  log_dir: properties.dataLogDir | default(data_dir)
+  server_id: files[data_dir ~ '/myid'] | default('') | trim
+  servers:
+    about: The `server.ID` entries by ID, without the address for clients and the default role.
+    value: >-
+      dict(properties | select('match', 'server[.]\d+$') | map('replace', 'server.', '')
+      | zip(properties | select('match', 'server[.]\d+$') | map('extract', properties) | map('lower')
+      | map('regex_replace', '(:participant)?(;.*)?$', '')))
+  participants: servers | dictsort | rejectattr(1, 'search', ':observer$') | map('first') | list
+  # With a single entry, ZooKeeper runs standalone unless that is disabled.
+  starts_standalone: not servers or servers | length == 1 and properties.standaloneEnabled | default('') | lower != 'false'
+  timing: >-
+    {'tickTime': '3000', 'initLimit': none, 'syncLimit': none, 'maxClientCnxns': '60'} | combine(
+    {'minSessionTimeout': (2 * properties.tickTime | default(3000) | int) | string,
+     'maxSessionTimeout': (20 * properties.tickTime | default(3000) | int) | string},
+    dict(properties | dictsort | selectattr(0, 'match', '(tickTime|(init|sync)Limit|maxClientCnxns|(min|max)SessionTimeout)$')
+    | rejectattr(1, 'eq', '-1')))
+  shared_settings: >-
+    timing | combine({'reconfigEnabled': 'false', 'sslQuorum': 'false', 'quorum.auth.enableSasl': 'false', 'jute.maxbuffer': '1048575'},
+    dict(properties | dictsort | selectattr(0, 'in', ['reconfigEnabled', 'sslQuorum', 'quorum.auth.enableSasl', 'jute.maxbuffer'])))
+  next_settings: "timing | combine({'serverId': server_id})"
+  running_settings:
+    applies: running and properties['4lw.commands.whitelist'] | default('') is search('conf|[*]')
+    ask: {words: conf}
+    value: dict(answer | regex_findall('(?m)^(\w+)=(\S+)') | selectattr(0, 'in', next_settings)) or undef('no settings')
+    needs: "`conf` in `4lw.commands.whitelist` of the running server"
+  # With dynamic reconfiguration, ZooKeeper rewrites zoo.cfg itself.
+  config_file_status:
+    applies: running and 'dynamicConfigFile' not in properties and supervisor not in ['container', 'pod']
+    paths: "[settings_source]"
+    value: answer[0]
+  malformed_settings: >-
+    properties | dictsort
+    | selectattr(0, 'match', '(tickTime|(init|sync)Limit|(secureC|c)lientPort|maxClientCnxns|(min|max)SessionTimeout|autopurge[.](snapRetainCount|purgeInterval))$')
+    | rejectattr(1, 'match', '-?\d+$') | map('join', '=') | list
+    + servers | dictsort | rejectattr(1, 'match', '((\[.*?\]|[^:]*):\d+:\d+(:observer|:participant)?(\||$))+$')
+    | map('join', '=') | map('regex_replace', '^', 'server.') | list
+  config_error: >-
+    'invalid value in %s: %s' % (settings_source, malformed_settings[0]) if malformed_settings
+    else '%s does not set dataDir' % settings_source if not data_dir
+    else '' if starts_standalone
+    else '%s does not set both initLimit and syncLimit' % settings_source if not (timing.initLimit and timing.syncLimit)
+    else '%s/myid has the ID "%s", but %s has no such server' % (data_dir, server_id, settings_source)
+    if data_dir ~ '/myid' not in missing_files and server_id not in servers
+    else ''
+
+  # --- files and certificates ------------------------------------------------------------------------------------------
+  quorum_tls: properties.sslQuorum | default('') | lower == 'true'
+  key_stores: >-
+    properties | dictsort | selectattr(0, 'match', 'ssl[.]quorum[.](key|trust)Store[.]location$' if quorum_tls else '$') | map('last') | list
+    + properties | dictsort | selectattr(0, 'match', 'ssl[.](key|trust)Store[.]location$' if 'secureClientPort' in properties else '$')
+    | map('last') | list
+  required_files: >-
+    [settings_source] if not files
+    else (([] if starts_standalone else [data_dir ~ '/myid']) + key_stores
+    + [properties.dynamicConfigFile | default(''), properties['java.security.auth.login.config'] | default('')]) | select | list
+  certificate_files: key_stores | select('search', '[.](pem|crt)$') | unique | list
+  # The election port is left alone, because a handshake there delays the votes of other servers.
+  tls_ports: >-
+    ([properties.secureClientPort | int] if running and 'secureClientPort' in properties else [])
+    + ([zookeeper_quorum_port] if quorum_tls and running and leader else [])
+  data_files:
+    about: The number of snapshots and transaction logs where the next start would look, and the size of the newest snapshot.
+    applies: running and data_dir and supervisor not in ['container', 'pod']
+    command: >-
+      for d in {{ data_dir | quote }} {{ log_dir | quote }}; do
+      LC_ALL=C ls -lnt "$d/version-2/" 2>&1 | awk '/Permission denied/ {print "denied"} / snapshot[.]/ {if (!s++) size = $5} / log[.]/ {l++}
+      END {print s + 0, l + 0, size ? size : 0}'; done;
+      [ {{ data_dir | quote }} -ef {{ log_dir | quote }} ] && echo 0 || echo 1
+    value: >-
+      undef('permission denied') if 'denied' in answer
+      else dict(['snapshots', 'logs_in_data_dir', 'snapshot_size', 'snapshots_in_log_dir', 'logs', 'other_size', 'separate']
+      | zip(answer.split() | map('int')))
+    needs: permission to list the directories `version-2` in `dataDir` and `dataLogDir`
+  trusts_empty_snapshot: properties['snapshot.trust.empty'] | default('') | lower == 'true'
+  purge_interval: properties['autopurge.purgeInterval'] | default(0) | int
+  force_sync: properties.forceSync | default('yes')
+
+  # --- the running ensemble --------------------------------------------------------------------------------------------
+  mode: {applies: running, ask: {words: srvr}, value: fields.Mode}
+  # `mntr` would count the followers, but it is disabled by default.
+  quorum_sockets:
+    about: The numbers of listening and of connected sockets on the server's quorum port.
+    applies: running and mode in ['leader', 'follower'] and supervisor not in ['container', 'pod']
+    command: >-
+      cat /proc/net/tcp /proc/net/tcp6 2>/dev/null
+      | awk '$2 ~ /:{{ '%04X' % zookeeper_quorum_port | int }}$/ {n[$4]++} END {if (NR) print n["0A"] + 0, n["01"] + 0}'
+    value: "{'listening': answer.split()[0] | int, 'connected': answer.split()[1] | int}"
+  server_names: servers.values() | map('regex_replace', ':.*', '') | reject('match', '([\d.]*$|\[)') | list
+  unresolved_names:
+    applies: server_names and supervisor not in ['container', 'pod']
+    command: >-
+      for name in {{ server_names | map('quote') | join(' ') }}; do getent ahosts -- "$name" >/dev/null; [ $? != 2 ] || echo "$name"; done
+    value: answer.split()
+
+rules:
+  standalone-server:
+    about: A server of the ensemble runs standalone, or would do so after its next start.
+    kind: restart
+    applies: cluster_size > 1
+    when: starts_standalone or mode == 'standalone'
+    critical: true
+    evidence: "{{ 'the server runs standalone' if mode == 'standalone' else settings_source ~ ' lists no other server' }}"
+    consequence: a standalone server accepts writes that no other server receives, so the data diverges
+    fix: >-
+      list all servers in zoo.cfg. If the server has already run standalone, empty its directories `version-2` before it rejoins
+    refuses: [restart]
+
+  absent-voter:
+    about: The configuration lists more voters than the inventory, and they are not all connected. They still count towards the quorum.
+    kind: placement
+    applies: mode == 'leader' and quorum_sockets and participants | length > voters | length
+    # Observers connect to the quorum port too.
+    when: quorum_sockets.connected - (cluster_size - voters | length) + 1 < participants | length
+    critical: quorum_sockets.connected - (cluster_size - voters | length) <= participants | length // 2
+    evidence: >-
+      {{ settings_source }} lists {{ participants | length }} voters, of which {{ participants | length // 2 + 1 }} are needed,
+      but only {{ quorum_sockets.connected }} servers are connected to the leader
+    consequence: the ensemble tolerates fewer failures than its size suggests
+    fix: start the missing servers, or remove their `server.ID` entries on all servers
+
+  server-lists-differ:
+    about: The servers' lists of `server.ID` entries differ. A server's entry for itself is not compared, because it can be a wildcard.
+    kind: drift
+    for_each: nodes | map(attribute='servers') | map('list') | flatten | unique | reject('eq', server_id) | sort
+    item: "'server.' ~ item"
+    when: >-
+      nodes | rejectattr('server_id', 'eq', item) | map(attribute='servers') | map('dictsort') | flatten(1) | selectattr(0, 'eq', item)
+      | rejectattr(1, 'eq', servers.get(item)) | list
+    evidence: server.{{ item }} is {{ servers.get(item, 'not set') }}
+    consequence: the servers disagree on the quorum, or cannot connect to a new leader
+    fix: give all servers the same entries, and restart one server at a time
+
+  duplicate-server-id:
+    about: Two servers have the same ID in their file `myid`.
+    kind: restart
+    when: >-
+      server_id and nodes | selectattr('server_id', 'eq', server_id) | list | length > 1
+      and not servers.get(server_id, '').startswith(address ~ ':')
+    evidence: "{{ data_dir }}/myid has the ID {{ server_id }}, which another server has too"
+    consequence: after its next start, the server with the wrong ID cannot rejoin
+    fix: write the ID of the server's own `server.ID` entry to `myid`
+    refuses: [restart]
+
+  unresolvable-server:
+    about: The host name in a `server.ID` entry does not resolve.
+    kind: role
+    applies: unresolved_names is not none
+    for_each: unresolved_names
+    evidence: "{{ item }} does not resolve"
+    consequence: the server cannot connect to that peer after an election or a restart
+    fix: correct the name, or its entry in DNS or /etc/hosts
+
+  quorum-port-in-use:
+    about: Another process listens on a follower's quorum port, which the server opens only when it becomes leader.
+    kind: role
+    applies: quorum_sockets and nodes | selectattr('machine', 'eq', machine) | list | length == 1
+    when: mode == 'follower' and quorum_sockets.listening
+    critical: true
+    evidence: another process listens on port {{ zookeeper_quorum_port }}
+    consequence: if this server wins an election, it cannot lead and wins again, so the ensemble stays without a leader
+    fix: move that process to another port, or change the quorum port in the server's entry on all servers
+    refuses: [failover]
+
+  data-files-rejected:
+    about: The next start would reject the snapshots and transaction logs, after a change of `dataLogDir` or a faulty cleanup.
+    kind: restart
+    applies: data_files
+    when: >-
+      data_files.separate and (data_files.logs_in_data_dir or data_files.snapshots_in_log_dir)
+      or data_files.logs and not data_files.snapshots and not trusts_empty_snapshot
+    critical: not keeps_quorum
+    evidence: >-
+      {% if not data_files.snapshots %}{{ data_dir }}/version-2 has no snapshot, but there are transaction logs
+      {% elif data_files.logs_in_data_dir %}`dataLogDir` is {{ log_dir }}, but {{ data_dir }}/version-2 has transaction logs
+      {% else %}`dataDir` is {{ data_dir }}, but {{ log_dir }}/version-2 has snapshots{% endif %}
+    consequence: the server cannot start again after a crash, a restart or a reboot
+    fix: >-
+      restore the earlier directories in zoo.cfg, or stop the server and move its files. Without a snapshot, stop the server and
+      empty its directories `version-2`, so that it copies the leader's data
+    refuses: [restart]
+
+  config-file-changed:
+    about: zoo.cfg was modified after the server started. ZooKeeper reads it only when it starts.
+    kind: restart
+    applies: config_file_status
+    when: config_file_status.changed and running_settings in [none, next_settings]
+    evidence: "{{ settings_source }} is newer than the running process"
+    consequence: the next crash or restart applies the changes, at a time that nobody chose
+    fix: review the changes, and restart one server at a time
+
+  no-force-sync:
+    about: The server does not sync its transaction log before it acknowledges a write.
+    kind: data
+    when: force_sync == 'no'
+    evidence: "`forceSync` is no"
+    consequence: a power failure of a majority loses acknowledged writes
+    fix: remove `forceSync=no`, and restart one server at a time
+
+  no-autopurge:
+    about: The server does not delete old snapshots and transaction logs. Accept the finding if a scheduled job does that.
+    kind: headroom
+    when: purge_interval <= 0
+    evidence: "`autopurge.purgeInterval` is 0 or not set"
+    consequence: the data directory grows until the disk is full
+    fix: set `autopurge.purgeInterval=1` in zoo.cfg
+
+  init-limit-too-short:
+    about: A follower would have to receive and load the newest snapshot at more than 50 MB/s to finish within `initLimit`.
+    kind: headroom
+    applies: data_files and timing.initLimit
+    when: data_files.snapshot_size > 50000 * timing.initLimit | int * timing.tickTime | int
+    evidence: >-
+      the newest snapshot has {{ data_files.snapshot_size | human_readable }},
+      and `initLimit` allows {{ timing.initLimit | int * timing.tickTime | int }} ms
+    consequence: followers that need a snapshot time out repeatedly, and a new leader can fail to form a quorum
+    fix: raise `initLimit` on all servers, or reduce the amount of data
