@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Final
 
 TOP: Final = {
-    "format": "The syntax of the product's configuration files: `lines`, `yaml` or `blocks`. The default is `discovery.format` of the description.",
+    "format": "The syntax of the product's configuration files: `lines`, `yaml`, `toml` (with dotted keys) or `blocks`. The default is `discovery.format` of the description.",
     "facts": "The facts to read, by name. A fact is a mapping, or only the expression for its `value`.",
     "rules": "The rules, by name.",
 }

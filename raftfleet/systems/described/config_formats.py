@@ -7,6 +7,7 @@ they do not understand.
 from __future__ import annotations
 
 import re
+import tomllib
 from typing import TYPE_CHECKING, Any, Final
 
 import yaml
@@ -14,7 +15,7 @@ import yaml
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
 
-__all__ = ["FORMATS", "options_in", "parse_config"]
+__all__ = ["FORMATS", "dotted_keys", "options_in", "parse_config"]
 
 _LINE: Final = re.compile(
     r"^[ \t]*([^\s=#;\[][^\s=]*)[ \t]*[= \t][ \t]*(.*?)[ \t\r]*$", re.MULTILINE
@@ -36,6 +37,22 @@ def _yaml(text: str) -> dict[str, Any]:
     except (yaml.YAMLError, ValueError, RecursionError):
         return {}
     return config if isinstance(config, dict) else {}
+
+
+def _toml(text: str) -> dict[str, Any]:
+    try:
+        return dotted_keys(tomllib.loads(text))
+    except (ValueError, RecursionError):
+        return {}
+
+
+def dotted_keys(table: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
+    """Flatten nested tables into one mapping with keys such as ``log.log_path``."""
+    flat: dict[str, Any] = {}
+    for key, value in table.items():
+        name = f"{prefix}{key}"
+        flat |= dotted_keys(value, f"{name}.") if isinstance(value, dict) else {name: value}
+    return flat
 
 
 def _blocks(text: str) -> dict[str, Any]:
@@ -94,6 +111,7 @@ class _BlockParser:
 FORMATS: Final[Mapping[str, Callable[[str], dict[str, Any]]]] = {
     "lines": _lines,
     "yaml": _yaml,
+    "toml": _toml,
     "blocks": _blocks,
 }
 

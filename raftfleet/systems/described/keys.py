@@ -183,7 +183,7 @@ and still use the others.
 
 DISCOVERY: Final = {
     "files": "An expression for the paths or globs of the configuration files. It is evaluated again after they were read, so it can add included files.",
-    "format": "The syntax of the files: `lines` (`key value` or `key=value`; the default), `yaml`, or `blocks` (`name { key: value }`, as in HCL).",
+    "format": "The syntax of the files: `lines` (`key value` or `key=value`; the default), `yaml`, `toml` (with dotted keys such as `log.path`), or `blocks` (`name { key: value }`, as in HCL).",
     "values": "Named expressions for use in the other expressions.",
     "tls": "The ports that use TLS, and the node's certificates.",
     "unsupported": "Messages with which `init` and drills refuse a node, each with its condition.",

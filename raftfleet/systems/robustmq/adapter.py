@@ -9,6 +9,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
+from raftfleet.systems.described.config_formats import dotted_keys
 from raftfleet.systems.log_rules import load_log_rules
 from raftfleet.systems.protocol import AccessError, System
 from raftfleet.transport.protocol import Command
@@ -83,6 +84,11 @@ class RobustMQ(System):
         self.timing = _Timings()
         self.deploy = _Deploy()
         self.discovery = Discovery()
+        self.audit_readers = {
+            "config": lambda at, timeout: dotted_keys(admins.of(at).config(timeout=timeout)),
+            "simulated": lambda at, timeout: self.is_simulated(at, timeout=timeout),
+            "tenant_count": lambda at, timeout: len(stored_tenants(at, "", timeout=timeout)),
+        }
         self._storage_nodes = 0
 
     def ports(self, node: Node) -> Sequence[Port]:

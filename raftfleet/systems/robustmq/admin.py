@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 __all__ = ["Admin", "AdminError", "Broker", "Info", "Tenant"]
 
 _INFO = "/api/info"
+_CONFIG = "/api/cluster/config/get"
 _LIST = "/api/cluster/tenant/list"
 _TENANT = "/api/cluster/tenant/"
 # The server's default page size is 10, and a limit of 0 also means 10.
@@ -120,6 +121,10 @@ class Admin:
     def info(self, *, timeout: float) -> Info:
         """Return the node's version, cluster name and broker list."""
         return self._read(_INFO, Info, timeout)
+
+    def config(self, *, timeout: float) -> dict[str, object]:
+        """Return the settings of the running node, including its passwords."""
+        return self._read(_CONFIG, dict[str, object], timeout)
 
     def tenants(self, *, containing: str = "", timeout: float) -> list[Tenant]:
         """Return the tenants in the node's cache, optionally filtered by a substring of the name."""

@@ -1,0 +1,131 @@
+# The audit rules for RobustMQ. docs/reference/audit-rules.md documents the keys.
+#
+# These rules are warnings, because they are tested only with recorded responses and the simulator.
+format: toml
+facts:
+  settings_source: files | first | default(missing_files | first)
+  # Without the section `runtime`, topics have other defaults than with an empty one.
+  default_settings: >-
+    {'cluster_name': 'robust_mq_cluster_default', 'broker_id': 1, 'roles': ['broker', 'meta'], 'grpc_port': 1228, 'http_port': 58080,
+     'data_path': './data', 'storage_runtime.data_path': [], 'log.log_config': './config/logger.toml',
+     'broker_network.tls_cert': './config/certs/cert.pem', 'broker_network.tls_key': './config/certs/key.pem',
+     'meta_runtime.heartbeat_timeout_ms': 30000, 'meta_runtime.offset_raft_group_num': 1, 'meta_runtime.data_raft_group_num': 1,
+     'runtime.default_topic_replica_num': 1 if text is search('(?m)^\s*\[runtime\]') else 2,
+     'runtime.default_topic_partition_num': 1 if text is search('(?m)^\s*\[runtime\]') else 3}
+  running_config: {secret: true, applies: running, adapter: config, needs: "the admin API's login in `robustmq_config.admin`"}
+  compared_keys: "'(%s|meta_addrs[.].*)$' % default_settings | join('|')"
+  running_settings:
+    applies: running
+    value: dict(running_config | dictsort | selectattr(0, 'match', compared_keys))
+  # A variable such as ROBUST_MQ_SERVER_HTTP_PORT replaces the value of a key that is in the file. Its value is TOML too.
+  overrides: >-
+    dict(config | zip(config | map('upper') | map('replace', '.', '_') | map('regex_replace', '^', 'ROBUST_MQ_SERVER_'))
+    | selectattr(0, 'match', compared_keys) | selectattr(1, 'in', next_environment))
+  next_settings: >-
+    default_settings | combine(dict(config | dictsort | selectattr(0, 'match', compared_keys)),
+    dict(overrides | zip(overrides.values() | map('extract', next_environment) | map('from_yaml'))))
+    if config else undef('cannot read the settings in ' ~ settings_source)
+  shared_settings: dict(next_settings | dictsort | selectattr(0, 'match', 'cluster_name|meta_|runtime[.]'))
+  valid_settings: {applies: config, value: next_settings}
+  config_error: >-
+    '' if not files
+    else '%s is empty or not valid TOML' % settings_source if not valid_settings
+    else 'broker_id %s is not in meta_addrs of %s' % (valid_settings.broker_id, settings_source)
+    if 'meta' in valid_settings.roles and 'meta_addrs.%s' % valid_settings.broker_id not in valid_settings
+    else 'the role engine needs storage_runtime.data_path in %s' % settings_source
+    if 'engine' in valid_settings.roles and not valid_settings['storage_runtime.data_path']
+    else ''
+  # The running node reports every key that its version supports, except for the token.
+  unknown_keys:
+    applies: running
+    value: config | reject('in', running_config) | reject('match', 'meta_addrs[.]|llm_client[.]') | list
+
+  # Relative paths are resolved against the working directory.
+  working_directory: folder
+  tls_files:
+    applies: valid_settings and 'broker' in valid_settings.roles
+    value: "[[folder, valid_settings['broker_network.tls_cert']], [folder, valid_settings['broker_network.tls_key']]] | map('path_join') | list"
+  required_files: "[[folder, valid_settings['log.log_config'] if valid_settings else settings_source] | path_join] + (tls_files or [])"
+  # The simulator has no TLS.
+  simulated: {applies: running, adapter: simulated}
+  certificate_files: "[] if simulated else (tls_files or [])[:1]"
+  tls_ports: "[ports['mqtt-tls']] if running and not simulated and 'mqtt-tls' in ports else []"
+
+  ephemeral_ports:
+    about: The range of local ports for outgoing connections, and the ranges that are reserved.
+    command: cat /proc/sys/net/ipv4/ip_local_port_range /proc/sys/net/ipv4/ip_local_reserved_ports
+    value: >-
+      {'first': answer.split()[0] | int, 'last': answer.split()[1] | int,
+       'reserved': answer.split()[2:] | join | regex_replace('(?<![\d-])(\d+)(?![\d-])', '\1-\1') | regex_findall('(\d+)-(\d+)')
+       | map('map', 'int') | map('list') | list}
+  tenant_count: {applies: running, adapter: tenant_count}
+  applied_index: {applies: running, value: state.last_applied}
+  membership: {applies: running, value: state.voters | flatten | unique | sort}
+
+rules:
+  membership-differs:
+    about: The nodes report different voters. They have formed separate clusters, or a removed node was started with its old data.
+    kind: placement
+    applies: running
+    when: nodes | selectattr('membership') | rejectattr('membership', 'eq', membership) | list
+    evidence: the voters of metadata_0 are {{ membership | join(', ') }}
+    consequence: the nodes do not replicate each other's data, and the cluster has less redundancy than its size suggests
+    fix: stop each node that is outside the cluster, empty its data directories and start it again
+
+  voter-not-in-inventory:
+    about: A voter is not in the inventory. It counts towards the quorum even if it no longer exists.
+    kind: placement
+    for_each: voters | difference(nodes | map(attribute='node'))
+    evidence: node {{ item }} is a voter, but it is not in the inventory
+    consequence: if that node is down, the cluster tolerates fewer failures than its size suggests
+    fix: add its host to the inventory, or remove the node with `POST /api/cluster/node/leave`
+
+  incomplete-replica:
+    about: A node stores fewer tenants than another node at the same log index, as happens after it has installed a snapshot.
+    kind: data
+    applies: running
+    for_each: nodes | selectattr('applied_index', 'eq', applied_index) | selectattr('membership', 'eq', membership)
+    item: item.node
+    when: item.tenant_count > tenant_count
+    evidence: the node stores {{ tenant_count }} tenants, but {{ item.node }} stores {{ item.tenant_count }}
+    consequence: the missing metadata has fewer copies, and this node can be elected leader without it
+    fix: repeat the audit to rule out a concurrent change. Back up the data directory of a complete node
+
+  unreplicated-topics:
+    about: New topics have only one replica.
+    kind: data
+    applies: cluster_size > 1
+    when: next_settings['runtime.default_topic_replica_num'] < 2
+    evidence: "`runtime.default_topic_replica_num` is {{ next_settings['runtime.default_topic_replica_num'] }}"
+    consequence: a topic is unavailable while its node is down, and its messages are lost with that node's disk
+    fix: set it to 2 in {{ settings_source }}, restart one node at a time, and create the topics again
+
+  data-path-changed:
+    about: The next start would use another directory for the Raft data.
+    kind: restart
+    applies: running
+    when: "[working_directory, next_settings.data_path] | path_join | normpath != [working_directory, running_settings.data_path] | path_join | normpath"
+    evidence: data_path is {{ next_settings.data_path }} in {{ settings_source }}, but {{ running_settings.data_path }} in the running process
+    consequence: the node starts without its data, and the snapshot that it then receives does not restore it
+    fix: restore the earlier value, or stop the node and move its data
+    refuses: [restart]
+
+  unknown-setting:
+    about: server.toml has a key that the running version does not support. RobustMQ ignores such keys without a message.
+    kind: setting
+    for_each: unknown_keys
+    evidence: "{{ item }} in {{ settings_source }} is ignored"
+    consequence: the intended setting keeps its default
+    fix: correct the key's name or its section, or remove it
+
+  ephemeral-port:
+    about: A port of the node is in the range for outgoing connections, as the default admin port 58080 is, and is not reserved.
+    kind: restart
+    for_each: ports | dictsort
+    item: item[0]
+    when: >-
+      ephemeral_ports.first <= item[1] <= ephemeral_ports.last
+      and not ephemeral_ports.reserved | selectattr(0, 'le', item[1]) | selectattr(1, 'ge', item[1]) | list
+    evidence: port {{ item[1] }} is in the ephemeral range {{ ephemeral_ports.first }}-{{ ephemeral_ports.last }}
+    consequence: an outgoing connection can occupy the port while the node is down, and the node then exits at its start
+    fix: add the port to the sysctl `net.ipv4.ip_local_reserved_ports`, or use a port below the range
