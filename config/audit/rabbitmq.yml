@@ -14,7 +14,8 @@ facts:
       'maps:from_list([{list_to_binary(Name), iolist_to_binary(io_lib:format("~0tp", [Value]))} || {Name, App, Key} <- [{"'
       ~ compared | dictsort | map('join', '", ') | join('}, {"') ~ '}], {ok, Value} <- [application:get_env(App, Key)]])'
 
-  # A fact is inserted into a query as a quoted string, which `from_json` turns back into code.
+  # A fact is inserted into a query as a quoted string, which `from_json` turns back into code. `InEffect` has the limits
+  # that `rabbitmqctl` can change until the next restart.
   broker:
     about: The node's resource limits, alarms, feature flags, plugins, TLS listeners and cookie file.
     needs: &cookie permission to run commands as `rabbitmq_system_user`, or `rabbitmq_erlang_cookie`
@@ -35,6 +36,10 @@ facts:
             case filelib:is_file(filename:join(filename:basedir(user_config, "erlang"), ".erlang.cookie")) of
               true -> ""; false -> ["cannot be read: ", file:format_error(Reason)] end;
           _ -> "" end,
+        InEffect = [{atom_to_binary(Setting), Text(io_lib:format("~0tp", [Limit]))} || {Setting, Limit} <- [
+            {disk_free_limit, rabbit_disk_monitor:get_disk_free_limit()},
+            {vm_memory_high_watermark, vm_memory_monitor:get_vm_memory_high_watermark()}],
+          is_number(application:get_env(rabbit, Setting, none))],
         rabbit_json:encode(#{
           node => node(),
           alarms => [Resource || { {resource_limit, Resource, Node}, _} <- rabbit_alarm:get_local_alarms(), Node == node()],
@@ -51,7 +56,7 @@ facts:
           libraries => Text(maps:get(plugins_path, Context)), advanced_file => Text(maps:get(advanced_config_file, Context)),
           cookie_path => Text(CookieFile), start_problem => Text(CookieProblem),
           overridden => [Text(Key) || App <- [rabbit, kernel, aten], {ok, Given} <- [init:get_argument(App)], [Key | _] <- Given],
-          settings => {{ read_settings | from_json }}}).
+          settings => maps:merge({{ read_settings | from_json }}, maps:from_list(InEffect))}).
     value: json
   erlang_node: broker.node
 

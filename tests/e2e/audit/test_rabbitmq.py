@@ -25,6 +25,7 @@ pytestmark = [
 ]
 
 COOKIE = "/var/lib/rabbitmq/.erlang.cookie"
+DROP_IN = "/etc/systemd/system/rabbitmq-server.service.d/stop.conf"
 CONF = "/etc/rabbitmq/rabbitmq.conf"
 ONE_NODE: dict[str, dict[str, Any]] = {
     "tasks": {"x-queue-type": "classic"},
@@ -118,7 +119,9 @@ def test_queues_on_one_node_stay_down_while_it_cannot_start(hosts: Hosts) -> Non
         assert (findings[rule].critical, findings[rule].nodes) == (True, ("n1",))
     assert findings["erlang-cookie"].critical
 
-    hosts.on("n1", "systemctl restart rabbitmq-server")
+    # The sandbox's systemd can miss the exit of epmd, and then waits for this timeout.
+    hosts.put("n1", DROP_IN, "[Service]\nTimeoutStopSec=10\n")
+    hosts.on("n1", "systemctl daemon-reload; systemctl restart rabbitmq-server")
     hosts.until("n1", "journalctl -u rabbitmq-server | grep -q 'accessible by owner only'", 40)
     for queue in ("tasks", "payments"):
         with pytest.raises(AMQPError), connect(hosts, "n2") as connection:
