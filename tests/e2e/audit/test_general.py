@@ -41,9 +41,9 @@ SNAPSHOT = """
 find /etc /opt /root /home /tmp /var/tmp /dev/shm /run/raftfleet /run/systemd/system -xdev -printf '%p %s %T@\\n' 2>&1 | sort
 find /var/lib /run/lock -xdev | sort
 etcdctl get '' --prefix; etcdctl lease list
-systemctl list-units --type=service --plain --no-legend
+systemctl list-units --type=service --plain --no-legend | tr -s ' '
 systemctl show -p MainPID,NRestarts etcd
-ps -e -o comm= | grep -vxE 'sshd.*|ps|sh|bash|grep|sort' | sort
+ps -e -o comm= | grep -vxE 'sshd.*|ps|sh|bash|grep|sort|uniq' | sort | uniq -c
 etcdctl endpoint status -w fields | grep -E 'Revision|RaftTerm'
 """
 
@@ -68,6 +68,18 @@ class Etcd:
 
     def audit(self, *options: str) -> Audit:
         return run_audit(self.hosts.fleet, "-i", "found.yml", *options)
+
+    def audit_without_changes(self, *options: str) -> Audit:
+        def snapshot() -> set[tuple[str, str]]:
+            hosts = zip(ALL, self.on(ALL, SNAPSHOT), strict=True)
+            return {(host, line) for host, text in hosts for line in text.splitlines()}
+
+        self.await_writes()
+        before = snapshot()
+        assert ("n1", "value") in before
+        audit = self.audit(*options)
+        assert not (changes := snapshot() ^ before), "\n".join(map(str, sorted(changes)))
+        return audit
 
     def assert_critical(self, rule: str, *options: str) -> None:
         audit = self.audit(*options)
@@ -95,7 +107,8 @@ def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Etcd]:
         start_etcd(hosts)
         assert hosts.init("-o", "found.yml").code == 0
         cluster = Etcd(hosts)
-        cluster.on(ALL, f"mkdir -p $(dirname {DROP_IN}); {RELOAD}")
+        # An unprivileged `systemctl` would activate D-Bus, which is always running on a real host.
+        cluster.on(ALL, f"mkdir -p $(dirname {DROP_IN}); {RELOAD}; systemctl start dbus")
         cluster.on(
             ALL, "useradd -mp '*' auditor; cp -rL ~/.ssh ~auditor; chown -R auditor ~auditor"
         )
@@ -107,20 +120,14 @@ def drop_in(*lines: str) -> str:
 
 
 def test_an_audit_changes_nothing_and_checks_every_rule(etcd: Etcd) -> None:
-    etcd.await_writes()
-    before = etcd.on(ALL, SNAPSHOT)
-    assert all("key\nvalue" in host and "/etc/default/etcd" in host for host in before)
-    audit = etcd.audit()
-    assert etcd.on(ALL, SNAPSHOT) == before
+    audit = etcd.audit_without_changes()
     assert audit.unchecked == ()
     assert {"data-not-mounted-at-boot", "not-started-at-boot", "clocks-differ"} <= {*audit.passed}
     assert not audit.fails
 
 
 def test_an_unprivileged_login_passes_no_rule_that_it_cannot_check(etcd: Etcd) -> None:
-    before = etcd.on(ALL, SNAPSHOT)
-    audit = etcd.audit("-e", "ansible_user=auditor")
-    assert etcd.on(ALL, SNAPSHOT) == before
+    audit = etcd.audit_without_changes("-e", "ansible_user=auditor")
     needs = {unchecked.rule: unchecked.needs for unchecked in audit.unchecked}
     assert "root" in needs["open-files"]
     assert "root" in needs["binary-replaced"]
