@@ -111,7 +111,7 @@ def test_a_device_counts_only_if_the_nodes_user_can_write_to_it(
 
 INVENTORY = """
     raft:
-      vars: {raft_system: nats, raft_service: nats}
+      vars: {raft_system: nats, raft_service: nats, raft_audit: false}
       hosts:
         n1: {ansible_host: 127.0.0.1}
         n2: {ansible_host: 127.0.0.2}
