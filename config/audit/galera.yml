@@ -39,10 +39,17 @@ facts:
   planned_provider:
     secret: true
     value: dict(planned.wsrep_provider_options | regex_findall('([\w.]+)\s*=\s*([^;]*?)\s*(?:;|$)'))
+  # The provider does not load with an unknown option. It lists its options, but those in the pattern only if they are set.
+  unknown_provider_options:
+    applies: parsed is search('(?m)^wsrep-on ')
+    value: >-
+      planned_provider | reject('in', provider) | reject('match', '(socket|repl|ist|protonet)[.]|dbug|signal|pc.bootstrap|gcache.debug|'
+      ~ 'evs.(evict|consensus_timeout)|gcs.(stateless|vote_policy)|gmcast.(group|isolate|peer_addr|mcast_|max_initial)') | list
   config_error: >-
     parsed | regex_findall('(?m)(?:\[ERROR\] (?:Buffered error. )?(?:\S*d. )?|^error. )(.*)') | reject('search', 'already') | first
     | default('the server rejects its options')
-    if parsed is search('(?m)^exit [1-9]|Error while setting value') else ''
+    if parsed is search('(?m)^exit [1-9]|Error while setting value')
+    else 'wsrep_provider_options has the unknown option ' ~ unknown_provider_options[0] if unknown_provider_options else ''
   compared:
     value: >-
       ['wsrep_on', 'wsrep_provider', 'wsrep_cluster_name', 'wsrep_cluster_address', 'wsrep_sst_method', 'wsrep_sst_donor',

@@ -94,10 +94,9 @@ facts:
     ['postgresql.data_dir', local.postgresql.data_dir is defined or 'PATRONI_POSTGRESQL_DATA_DIR' in patroni_variables],
     ['a DCS', dcs_kind]] | rejectattr(1) | map('first') | list
   config_error: >-
-    missing_files | select('search', '[.]ya?ml$') | map('regex_replace', '$', ' does not exist') | first | default('')
-    or (config_files | join(', ') ~ ' is empty or not valid YAML' if config_files and not local and missing_settings
+    config_files | join(', ') ~ ' is empty or not valid YAML' if config_files and not local and missing_settings
     else "Patroni's configuration does not set " ~ missing_settings | join(', ') if missing_settings and (local or patroni_variables)
-    else fatal_errors | join('; '))
+    else fatal_errors | join('; ')
 
   # Patroni reports only some of its running settings. It takes the parameters below from the DCS alone.
   local_parameters: >-

@@ -81,6 +81,20 @@ def test_whether_the_next_start_bootstraps(given: dict[str, Any], bootstraps: bo
     assert bool(node(**given)["bootstrap_setting"]) is bootstraps
 
 
+@pytest.mark.parametrize(
+    ("parsed", "error"),
+    [
+        ("wsrep-on  TRUE\nwsrep-provider-options  gcache.size=1G; socket.ssl=on\nexit 0", ""),
+        ("wsrep-on  TRUE\nwsrep-provider-options  gcache.szie=1G\nexit 0", "gcache.szie"),
+        ("error: Found option without preceding group\nexit 1", "without preceding group"),
+    ],
+)
+def test_errors_in_the_option_files(parsed: str, error: str) -> None:
+    server = "wsrep_on\tON\nwsrep_provider_options\tgcache.size = 128M; pc.weight = 1\n"
+    reported = node(parsed=parsed, server=server)["config_error"]
+    assert reported.endswith(error) if error else not reported
+
+
 def test_seed_hosts_are_read_without_ports_and_options() -> None:
     address = "gcomm://db1:4567, [fd00::2]:4567,10.0.0.3?pc.wait_prim=no"
     assert node(address)["seed_hosts"] == ["db1", "fd00::2", "10.0.0.3"]

@@ -106,6 +106,17 @@ def test_weaknesses_of_the_next_restart(hosts: Hosts) -> None:
     assert "mistyped" not in (hosts.fleet.folder / "audit.json").read_text()
 
 
+def test_a_mistyped_provider_option_prevents_the_next_restart(hosts: Hosts) -> None:
+    plant(hosts, "n1", OPTIONS.format("gcs.fc_limt=32"))
+    plant(hosts, "n2", OPTIONS.format("gcs.fc_limit=32; ist.recv_bind=0.0.0.0"))
+    finding = findings(hosts, "galera")["invalid-configuration"]
+    assert finding.nodes == (hosts.addresses["n1"],)
+    hosts.on("n1", "! systemctl restart mariadb")
+    plant(hosts, "n1")
+    plant(hosts, "n2")
+    restart(hosts, "n1")
+
+
 @pytest.mark.proves("galera", "unreplicated-tables", "weight-on-one-node")
 def test_the_crash_of_one_node_loses_myisam_rows_and_a_weighted_quorum(hosts: Hosts) -> None:
     sql(hosts, "n1", "CREATE DATABASE shop; CREATE TABLE shop.log (id INT)")
