@@ -29,3 +29,8 @@
     group: mysql
     mode: "0660"
   when: made is changed and inventory_hostname == groups[raft_group | default('raft')][0]
+
+- name: Start MariaDB at boot
+  systemd:
+    name: mariadb
+    enabled: true

@@ -29,3 +29,8 @@
     group: postgres
     mode: "0600"
   notify: say when it takes effect
+
+- name: Start Patroni at boot
+  systemd:
+    name: patroni
+    enabled: true
