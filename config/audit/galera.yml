@@ -62,12 +62,14 @@ facts:
   running_settings: >-
     dict(server | dictsort | selectattr(0, 'in', compared) | list + provider | dictsort | selectattr(0, 'in', provider_defaults) | list)
     | combine({'evs.suspect_timeout': provider['evs.suspect_timeout'] | iso8601_seconds})
-    | to_json | lower | regex_replace('"(on|yes|true)"', '"on"') | regex_replace('"(off|no|false)"', '"off"') | from_json
+    | to_json | lower | regex_replace('"(on|yes|true)"', '"on"') | regex_replace('"(off|no|false)"', '"off"')
+    | replace(': ""', ': "empty"') | from_json
   next_settings: >-
     provider_defaults | combine(dict(planned | dictsort | selectattr(0, 'in', compared) | selectattr(0, 'in', server) | list
     + planned_provider | dictsort | selectattr(0, 'in', provider_defaults) | list),
     {'evs.suspect_timeout': planned_provider['evs.suspect_timeout'] | default('PT5S') | iso8601_seconds})
-    | to_json | lower | regex_replace('"(on|yes|true)"', '"on"') | regex_replace('"(off|no|false)"', '"off"') | from_json
+    | to_json | lower | regex_replace('"(on|yes|true)"', '"on"') | regex_replace('"(off|no|false)"', '"off"')
+    | replace(': ""', ': "empty"') | from_json
   settings_source: "'the option files'"
   tls_files: >-
     planned | dictsort | selectattr(0, 'in', ['ssl_ca', 'ssl_cert', 'ssl_key']) | selectattr(1) | list

@@ -2,9 +2,13 @@
 facts:
   # --- Patroni's configuration -----------------------------------------------------------------------------------------
   config_files: files | select('search', '[.]ya?ml$') | list
-  local:
+  document:
     secret: true
     value: config if config_files else next_environment.PATRONI_CONFIGURATION | default('{}') | from_yaml
+  configured: document | length > 0 or 'PATRONI_SCOPE' in patroni_variables
+  local:
+    secret: true
+    value: document if configured else undef('the configuration of Patroni is missing or invalid')
   dynamic:
     secret: true
     once: true
@@ -93,10 +97,11 @@ facts:
     ['postgresql.listen', local.postgresql.listen is defined or 'PATRONI_POSTGRESQL_LISTEN' in patroni_variables],
     ['postgresql.data_dir', local.postgresql.data_dir is defined or 'PATRONI_POSTGRESQL_DATA_DIR' in patroni_variables],
     ['a DCS', dcs_kind]] | rejectattr(1) | map('first') | list
-  config_error: >-
-    config_files | join(', ') ~ ' is empty or not valid YAML' if config_files and not local and missing_settings
-    else "Patroni's configuration does not set " ~ missing_settings | join(', ') if missing_settings and (local or patroni_variables)
-    else fatal_errors | join('; ')
+  content_error:
+    applies: configured or not config_files
+    value: >-
+      "Patroni's configuration does not set " ~ missing_settings | join(', ') if missing_settings else fatal_errors | join('; ')
+  config_error: config_files | join(', ') ~ ' is empty or not valid YAML' if content_error is none else content_error
 
   # Patroni reports only some of its running settings. It takes the parameters below from the DCS alone.
   local_parameters: >-

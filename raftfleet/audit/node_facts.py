@@ -40,6 +40,7 @@ __all__ = ["NodeFacts"]
 _REQUEST_TIMEOUT: Final = 10.0
 _STATUS_TIMEOUT: Final = 5.0
 _DENIED: Final = (401, 403)
+_SUDO_DENIED: Final = re.compile(r"cannot become (\S+): ")
 _SHOWN: Final = 160
 
 
@@ -128,6 +129,8 @@ class NodeFacts:
             unknown = UnknownFactError(f"{error.message}{place}", needs)
         except (AccessError, RaftfleetError) as error:
             text = error.message if isinstance(error, RaftfleetError) else str(error)
+            if denied := _SUDO_DENIED.search(text):
+                needs = f"sudo for the user {denied[1]}"
             unknown = UnknownFactError(text.removeprefix(f"{self.node.name}: "), needs)
         return dict.fromkeys(names, unknown)
 

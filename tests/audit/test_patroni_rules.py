@@ -7,6 +7,8 @@ from typing import Any
 
 import pytest
 
+from raftfleet.playbook.templating import TemplatingError
+
 from .given_facts import GivenNode
 from .helpers import check_rule
 
@@ -205,6 +207,13 @@ def test_the_dcs_endpoints_are_read_from_the_file_or_the_environment(
     dcs: str, environment: dict[str, str], endpoints: list[str]
 ) -> None:
     assert node(CONFIG + dcs, environment=environment)["dcs_endpoints"] == endpoints
+
+
+def test_an_invalid_file_is_reported_and_its_settings_are_unknown() -> None:
+    broken = node(CONFIG + " broken: [")
+    assert broken["config_error"] == "/etc/patroni.yml is empty or not valid YAML"
+    with pytest.raises(TemplatingError, match="missing or invalid"):
+        broken["watchdog_mode"]
 
 
 def test_a_file_without_a_dcs_is_reported() -> None:

@@ -259,28 +259,29 @@ def test_weaknesses_of_the_next_restart(hosts: Hosts) -> None:
         for host in (first, second):
             hosts.on(host, f"cp /root/config.yml {FILE}")
         hosts.on(primary, f"{psql('ALTER SYSTEM RESET ALL')}; {psql('SELECT pg_reload_conf()')}")
-    assert {"/etc/tls/server.crt", "port 5432"} <= {*audit["certificate-expiry"].items}
+    assert "/etc/tls/server.crt, port 5432" in audit["certificate-expiry"].items
     assert audit["invalid-configuration"].nodes == (hosts.addresses[first],)
     assert "work_mem" in audit["pending-changes"].items
-    assert hosts.addresses[second] in audit["peer-login-fails"].nodes
+    assert audit["peer-login-fails"].nodes == (hosts.addresses[second],)
     assert "mistyped" not in (hosts.fleet.folder / "audit.json").read_text()
 
 
 def test_unsafe_settings_and_missing_scripts(hosts: Hosts) -> None:
-    primary, first, _ = settled(hosts)
+    primary, *replicas = settled(hosts)
     weak = {"callbacks": {"on_role_change": "/opt/move-address"}, "use_pg_rewind": False}
     configure(hosts, postgresql=weak | {"parameters": {"fsync": "off"}})
-    hosts.on(first, psql("SELECT pg_wal_replay_pause()"))
+    hosts.on(primary, psql("ALTER ROLE replicator NOLOGIN"))
+    hosts.on(primary, psql("SELECT pg_terminate_backend(pid) FROM pg_stat_replication"))
     until_true(hosts, primary, "SELECT current_setting('fsync') = 'off'")
     try:
         audit = findings(hosts, "patroni")
     finally:
-        hosts.on(first, psql("SELECT pg_wal_replay_resume()"))
+        hosts.on(primary, psql("ALTER ROLE replicator LOGIN"))
         sound = {"callbacks": None, "use_pg_rewind": True, "parameters": {"fsync": None}}
         configure(hosts, postgresql=sound)
     assert audit["fsync-off"].items == ("fsync",)
     assert audit["script-unusable"].items == ("on_role_change",)
-    assert audit["replica-not-streaming"].nodes == (hosts.addresses[first],)
+    assert {*audit["replica-not-streaming"].nodes} == {hosts.addresses[host] for host in replicas}
     assert "cannot-rewind" in audit
 
 
