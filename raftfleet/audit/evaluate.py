@@ -107,10 +107,9 @@ class _Check:
         `nodes` omits the nodes for which a fact that the template mentions is unknown.
         """
         own = self._nodes[node] if node else Facts()
-        direct = self._rules.direct(template)
-        for name in sorted(direct):
+        for name in sorted(self._rules.direct(template)):
             self._require(node, own if self._is_of_node(name) else self._shared, name)
-        indirect = sorted(filter(self._is_of_node, self._rules.used_by(template) - direct))
+        indirect = sorted(filter(self._is_of_node, self._rules.through_nodes(template)))
         complete = []
         for other, facts in self._nodes.items():
             try:

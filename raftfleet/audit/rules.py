@@ -130,10 +130,13 @@ class RuleSet(Record, frozen=True):
 
     def used_by(self, template: str) -> frozenset[str]:
         """Return the facts that a template of a rule uses, directly or through `nodes`."""
+        return self.direct(template) | self.through_nodes(template)
+
+    def through_nodes(self, template: str) -> frozenset[str]:
+        """Return the facts that a template reads from `nodes`, as attributes or in strings."""
         if "nodes" not in names_in(template):
-            return self.direct(template)
-        # The facts of other nodes appear as attributes and in strings.
-        return self.direct(template) | self._facts_among(re.findall(r"""[.'"](\w+)""", template))
+            return frozenset()
+        return self._facts_among(re.findall(r"""[.'"](\w+)""", template))
 
     def _facts_among(self, names: Iterable[str]) -> frozenset[str]:
         known = (self.facts, self.variables, keys.NODE_FACTS, keys.CLUSTER_FACTS, _DERIVED_FROM)

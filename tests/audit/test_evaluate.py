@@ -42,6 +42,13 @@ def audited(rules: RuleSet, *copies: Any, **shared: Any) -> Audit:
     return evaluate(cluster_facts("etcd", *({"copies": n} for n in copies), **shared), rules)
 
 
+def test_a_node_is_compared_with_the_nodes_whose_fact_is_known(tmp_path: Path) -> None:
+    rules = own_rules(tmp_path, when="copies < nodes | map(attribute='copies') | max")
+    audit = audited(rules, 1, 3, DENIED)
+    assert [finding.nodes for finding in audit.findings] == [("n1",)]
+    assert [(entry.nodes, entry.reason) for entry in audit.unchecked] == [(("n3",), "denied")]
+
+
 def test_nodes_share_one_finding_which_is_critical_without_a_quorum(tmp_path: Path) -> None:
     rules = own_rules(
         tmp_path, when="copies < 2", critical="not keeps_quorum", evidence="{{ copies }} copies"
