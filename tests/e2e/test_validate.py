@@ -47,6 +47,12 @@ HOLD = """
       run_once: true
 """
 """A drill that keeps a follower partitioned until the file `release` exists."""
+WITHOUT_FAULT = """
+- hosts: "{{ raft_group }}"
+  gather_facts: false
+  drill: {id: nothing, expects: [writes-survive], watch: 0}
+  tasks: [{debug: {msg: no fault}}]
+"""
 
 
 @pytest.fixture(scope="module")
@@ -101,7 +107,19 @@ def test_a_missed_objective_fails_and_the_clusters_are_left_running(staging: Fle
     assert_healthy(staging)
     for name in CLUSTERS:
         assert 'drill="c-shutdown"' in (metrics / f"raftfleet-{name}.prom").read_text()
+        assert "raftfleet_audit_rules" in (metrics / f"raftfleet-{name}+audit.prom").read_text()
         assert f"{name}-crash" in staging.run("runs", "--cluster", name).text
+
+
+def test_a_critical_finding_fails_a_validation_whose_drills_pass(staging: Fleet) -> None:
+    staging.write("pass.yml", WITHOUT_FAULT)
+    words = ("validate", "-i", staging.inventory, "--cluster", "east", "--drill", "pass.yml")
+    output = staging.run(*words, "-e", "raft_zone=a")
+    assert (output.code, outcomes(staging)) == (3, [["passed"]]), output.text
+    assert "critical quorum-in-one-zone" in output.unwrapped
+    planned = staging.run(*words, "-e", "raft_zone=a", "--plan", "--no-audit")
+    assert "warning: losing zone a would cost east its quorum" in planned.unwrapped
+    assert "audit:" not in planned.text
 
 
 def test_the_list_of_drills_shows_which_apply(staging: Fleet) -> None:
