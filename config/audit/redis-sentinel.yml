@@ -9,9 +9,10 @@ facts:
     ask: {sentinel: "INFO server\r\nPING"}
     value: fields.config_file
     needs: the ACL permission +info
-  rewritten_paths:
-    about: The configuration file, and the directory in which the Sentinel creates its next version.
-    paths: "[config_file, config_file | dirname]"
+  # A Sentinel stores its state in its configuration file, and refuses to start if that file is read-only.
+  data_directories: "[config_file | dirname]"
+  data_paths: {paths: "[config_file]"}
+  config_directory: {paths: data_directories}
 
   shared_settings: >-
     dict(monitored | dictsort | selectattr(0, 'in', ['quorum', 'down-after-milliseconds', 'failover-timeout', 'parallel-syncs']))
@@ -39,16 +40,14 @@ facts:
     tls_files | map('last') | list + text | regex_findall('(?m)^\s*(?:include|aclfile)\s+"?([^"\s]+)') | reject('search', '[*]') | list
     + text | regex_findall('(?im)^\s*sentinel\s+(?:notification|client-reconfig)-script\s+\S+\s+"?([^"\s]+)')
   tls_ports: "[config['tls-port'] | int] if config['tls-port'] | default(0) | int else []"
-  data_directories: "[config_file | dirname]"
 
 rules:
-  sentinel-configuration-not-writable:
-    about: A Sentinel cannot write its configuration file or the directory of that file.
+  sentinel-directory-not-writable:
+    about: A Sentinel cannot write to the directory of its configuration file, where it creates each new version of that file.
     kind: restart
-    for_each: rewritten_paths
+    for_each: config_directory
     item: item.path
     when: not item.writable
     evidence: "{{ item.path }} is not writable for {{ user }}"
-    consequence: the Sentinel cannot record a failover, and it refuses to start with a read-only file
-    fix: make the file and its directory writable for the Sentinel's user
-    refuses: [restart]
+    consequence: the Sentinel cannot record a failover, and monitors the former master after its next restart
+    fix: move the configuration file to a directory that the Sentinel's user can write to

@@ -49,7 +49,7 @@ facts:
   next_sizes: >-
     [next_config.maxmemory | default('0'), next_config['repl-backlog-size'] | default('1mb')] | map('lower')
     | map('regex_findall', '^(\d*)(.*)') | map('first') | list
-  changed_passwords:
+  changed_logins:
     about: The passwords that differ between the process and its files. A password with an escape sequence is not compared.
     value: >-
       ['requirepass', 'masterauth'] | zip([next_config.requirepass | default(''), next_config.masterauth | default(next_config.primaryauth) | default('')])
@@ -58,13 +58,13 @@ facts:
     applies: next_start_is_known
     value: >-
       dict(compared_names | zip(compared_names | map('extract', live_settings) | map('lower')))
-      | combine({'save': live.save, 'dir': live.dir}, dict(changed_passwords | product(['different'])))
+      | combine({'save': live.save, 'dir': live.dir}, dict(changed_logins | product(['different'])))
   next_settings:
     applies: next_start_is_known
     value: >-
       dict(compared_names | zip(compared_names | map('extract', compared_defaults | combine(next_config)) | map('lower')
       | map('regex_replace', '^no one$', '') | map('regex_replace', '["\s]+', ' ')))
-      | combine({'save': next_save, 'dir': next_directory or live.dir}, dict(changed_passwords | product(['changed'])),
+      | combine({'save': next_save, 'dir': next_directory or live.dir}, dict(changed_logins | product(['changed'])),
       {'maxmemory': (next_sizes[0][0] | int * size_units.get(next_sizes[0][1], 0)) | string,
       'repl-backlog-size': (next_sizes[1][0] | int * size_units.get(next_sizes[1][1], 0)) | string})
   compared_names: compared_defaults | select('in', live_settings) | list
@@ -80,9 +80,9 @@ facts:
       | map('truncate', 30) | map('regex_replace', '^', 'unknown directive ') | list
       + next_config | dictsort | selectattr(0, 'in', compared_defaults | dictsort | selectattr(1, 'in', ['yes', 'no']) | map('first') | list)
       | rejectattr(1, 'match', '(?i)(yes|no)$') | map('first') | map('regex_replace', '$', ' must be yes or no') | list) | join('; ')
-  named_files:
-    secret: true
-    value: next_config if next_start_is_known else live
+  running_files: {secret: true, applies: not next_start_is_known, value: live}
+  configured_files: {secret: true, applies: next_start_is_known, value: next_config}
+  named_files: {secret: true, value: running_files or configured_files}
   tls_files: >-
     named_files | dictsort | selectattr(0, 'match', 'tls-.*-file$') | selectattr(1) | list
     if named_files['tls-port'] | default(0) | int or named_files['tls-replication'] | default('') == 'yes' else []
@@ -90,7 +90,7 @@ facts:
   required_files: >-
     tls_files | map('last') | list + [named_files.aclfile | default(''), named_files.dir | default('')] | select | list
     + text | regex_findall('(?m)^\s*(?:include|loadmodule)\s+"?([^"\s]+)') | reject('search', '[*]') | list
-  tls_ports: "[live['tls-port'] | int] if live['tls-port'] | default(0) | int else []"
+  tls_ports: "[named_files['tls-port'] | int] if named_files['tls-port'] | default(0) | int else []"
   shared_settings: >-
     dict(live_settings | dictsort | selectattr(0, 'in', ['appendonly', 'appendfsync', 'save', 'maxmemory', 'maxmemory-policy',
     'min-replicas-to-write', 'min-replicas-max-lag', 'databases', 'timeout', 'notify-keyspace-events', 'tls-replication',
@@ -139,14 +139,28 @@ facts:
     value: dict(answer | regex_findall('(?m)^user (\S+)( on .*?)\r$')) if answer is match('[*]') else undef('the request failed')
     needs: Redis 6 or later, and the ACL permission +acl|list
   master_users: {secret: true, once: true, value: users}
+  clients:
+    secret: true
+    once: true
+    ask: {redis_long: "CLIENT LIST\r\nPING"}
+    value: answer if answer is match('[$]') else undef('the request failed')
+    needs: the ACL permission +client|list
   connected_users:
     about: The ACL users of the master's clients. Replicas count if `min-replicas-to-write` makes writes depend on them.
     once: true
-    ask: {redis_long: "CLIENT LIST\r\nPING"}
+    value: clients | regex_findall(' flags=' ~ ('' if redis_min_replicas else '[^S]') ~ '.* user=(\S+)') | unique | list
+  sentinel_user:
+    about: The ACL user as which the Sentinels log in to the master.
+    once: true
+    value: clients | regex_findall(' name=sentinel-\w+-cmd .* user=(\S+)') | first | default('')
+  denied_to_sentinels:
+    applies: not unknown_to_sentinels
+    about: The commands of a promotion that the Sentinels' user has no permission for. A granted category is assumed to include them.
     value: >-
-      answer | regex_findall(' flags=' ~ ('' if redis_min_replicas else '[^S]') ~ '.* user=(\S+)') | unique | list
-      if answer is match('[$]') else undef('the request failed')
-    needs: the ACL permission +client|list
+      ['multi', 'slaveof', 'config', 'client', 'exec']
+      | reject('in', users[sentinel_user] | regex_findall(' [+](\w+)') | map('replace', 'replicaof', 'slaveof') | list) | list
+      if sentinel_user in users and '+@' not in users[sentinel_user]
+      else ['slaveof', 'config'] if users.get(sentinel_user, '') is search('-@(admin|dangerous)(?!.*[+](slaveof|replicaof|@))') else []
   passwords:
     secret: true
     value: dict(users | zip(users.values() | map('regex_findall', ' (#\w+|nopass)') | map('sort')))
@@ -190,32 +204,36 @@ facts:
       sentinel: "SENTINEL MASTER {{ redis_sentinel_name }}\r\nSENTINEL SENTINELS {{ redis_sentinel_name }}\r\n\
         SENTINEL REPLICAS {{ redis_sentinel_name }}\r\nPING"
     value: answer | regex_replace('[$]\d+\r\n', '') | replace('\r\n', ' ') if answer is match('[*]') else undef('the request failed')
-    needs: the ACL permission +sentinel on the Sentinels
+    needs: a running Sentinel, with the ACL permission +sentinel
   sentinel:
-    about: A Sentinel's view, with the number of Sentinels that it `knows`, those that are `up`, and the run ids of usable `replicas`.
+    about: A Sentinel's view, with the number of Sentinels that it `knows`, those that are `up`, and the address and run id of each usable replica.
     value: >-
       {'master': sentinel_words | regex_findall(' ip (\S+)') | first, 'quorum': sentinel_words | regex_findall(' quorum (\d+)') | first | int,
       'down_after': sentinel_words | regex_findall(' down-after-milliseconds (\d+)') | first | int,
       'knows': sentinel_words | regex_findall(' flags \S*sentinel') | length + 1,
       'up': sentinel_words | regex_findall(' flags sentinel(?:,master_down)? ') | length + 1,
-      'replicas': sentinel_words | regex_findall(' runid (\w+) flags slave ')}
+      'replicas': sentinel_words | regex_findall(' ip (\S+) port \d+ runid (\w*) flags slave ')}
   sentinels_needed: "[sentinel.quorum, sentinel.knows // 2 + 1] | max"
   has_sentinel:
     about: Whether a Sentinel listens on the node's host.
     command: cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | grep -c ':{{ '%04X' | format(redis_sentinel_port | int) }} [0:]* 0A '
     value: answer | int > 0
   failure_domain: "'zone ' ~ declared_zone if declared_zone else 'host ' ~ machine"
+  # The run id also matches behind NAT, but the Sentinels learn it up to 10 s after a restart.
   promotion_obstacle:
     about: Why the Sentinels would not promote this replica, or an empty string.
     value: >-
       '' if leader else 'it is not a replica' if info.role != 'slave' else 'its `replica-priority` is 0' if priority == 0
       else 'it has not been connected to the master since its start' if info.master_link_down_since_seconds | default('') == '-1'
-      else state.cannot_lead or ('' if info.run_id in sentinel.replicas
+      else state.cannot_lead or ('' if sentinel.replicas | length >= cluster_size - 1 or [address, info.run_id] | intersect(sentinel.replicas | flatten)
       else 'the Sentinels have not discovered it, or cannot connect or log in to it')
   replicates: leader or info.master_link_status | default('') == 'up'
   local_sentinel:
-    about: The unit of the Sentinel on the node's host, if the inventory does not list the Sentinels as a cluster.
-    applies: supervisor == 'systemd' and has_sentinel and not coordinators
+    about: The unit of the Sentinel on the node's host, unless the inventory lists the Sentinels as a cluster.
+    applies: not coordinators
+    value: sentinel_unit
+  sentinel_unit:
+    applies: supervisor == 'systemd' and has_sentinel
     needs: root
     command: |-
       pid=$(ps -eo pid,args | awk '/(redis|valkey)-(server|sentinel) .*:{{ redis_sentinel_port | int }} \[sentinel\]/ {print $1; exit}')
@@ -227,6 +245,7 @@ facts:
       file=$(systemctl show --property=ExecStart -- "$unit" | grep -o '/[^ ;]*[.]conf' | head -n 1)
       user=$(ps -o uid= -p "$pid" | tr -d ' ')
       echo "file=$file"
+      [ ! -r "$file" ] || echo "renamed=$(awk 'tolower($2) == "rename-command" {printf "%s ", tolower($4)}' "$file" | tr -d '"')"
       [ -n "$file" ] && [ "$(id -u)" = 0 ] || exit
       nsenter --target "$pid" --mount setpriv --reuid "$user" --regid "$(id -g "$user")" --init-groups \
         sh -c 'if [ -w "$1" ] && [ -w "${1%/*}" ]; then echo writable=yes; else echo writable=no; fi' sh "$file"
@@ -235,6 +254,16 @@ facts:
     applies: local_sentinel and local_sentinel.file | default('')
     value: local_sentinel.writable == 'yes' if local_sentinel.writable is defined else undef('cannot inspect ' ~ local_sentinel.file)
     needs: root
+  renamed_commands:
+    about: The commands of a promotion that the server has renamed, with whether each is disabled.
+    value: >-
+      dict(text | regex_findall('(?im)^\s*rename-command\s+"?(config|slaveof|client|multi|exec)"?\s+(""|\x27\x27)?'))
+  unknown_to_sentinels:
+    about: The renamed commands that the Sentinels cannot run. Unless a command is disabled, that takes the file of a local Sentinel.
+    applies: renamed_commands | length > 0
+    value: >-
+      renamed_commands | map('lower') | reject('in', sentinel_unit.renamed.split()) | list if sentinel_unit.renamed is defined
+      else renamed_commands | dictsort | selectattr(1) | map('first') | map('lower') | list
 
 rules:
   restart-empties-cluster:
@@ -311,8 +340,8 @@ rules:
       | unique(attribute='machine') | list | length < sentinels_needed
     evidence: >-
       {{ sentinel.up }} of {{ sentinel.knows }} Sentinels are up, and a failover needs {{ sentinels_needed }} (quorum {{ sentinel.quorum }}).
-      {% for domain, members in nodes | selectattr('has_sentinel') | groupby('failure_domain') %}
-      {{ 'They run in' if loop.first else 'and' }} {{ domain }} ({{ members | map(attribute='node') | join(', ') }}){% endfor %}
+      {% for member in nodes | selectattr('has_sentinel') %}{{ 'They share hosts with ' if loop.first else ', ' }}{{ member.node }}
+      {{- ' in zone ' ~ member.declared_zone if member.declared_zone else '' }}{% endfor %}
     consequence: after the loss of that host or zone, no replica can be promoted
     fix: >-
       run at least three Sentinels on separate hosts and zones, with a majority as their quorum. Remove Sentinels that no longer
@@ -329,6 +358,18 @@ rules:
     fix: >-
       make the server a replica with a `replica-priority` above 0, and check that its `bind` address and its password let the
       Sentinels connect
+
+  promotion-command-unavailable:
+    about: >-
+      The Sentinels cannot run a command of the transaction that promotes a server, because of `rename-command` or their ACL user.
+      That is critical if no replica is left.
+    kind: role
+    for_each: unknown_to_sentinels or denied_to_sentinels
+    item: item | upper
+    critical: not nodes | rejectattr('leader') | rejectattr('node', 'in', affected) | list
+    evidence: "{{ item | upper }} is {{ 'renamed or disabled' if unknown_to_sentinels else 'not permitted for the user ' ~ sentinel_user }}"
+    consequence: the server rejects the whole transaction, so the Sentinels can neither promote it nor point it to a new master
+    fix: grant the command to the Sentinels' user. Replace `rename-command` with ACLs, or add `sentinel rename-command` to every Sentinel
 
   replication-down:
     about: A replica is not connected to the master.

@@ -50,6 +50,8 @@ ways:
         else 'set redis_sentinel_password, and redis_sentinel_user for an ACL user' }}
       ^-NOPERM: "the Sentinels' user needs +sentinel +info +ping: ACL SETUSER"
 
+version: {ask: {sentinel: "INFO server\r\nPING"}, value: fields.valkey_version | default(fields.redis_version)}
+
 # Sentinels elect a leader only during a failover. This description treats the running Sentinel with the lowest node id
 # as the leader, so all Sentinels agree on the leader once they have discovered each other.
 status:

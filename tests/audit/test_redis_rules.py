@@ -37,6 +37,7 @@ INFO = {
     "maxmemory_policy": "noeviction",
     "rdb_last_bgsave_status": "ok",
 }
+CLIENTS = "$9\r\nid=3 flags=N user=shop\nid=4 name=sentinel-1-cmd flags=N user=sentinel\n\r\n"
 PONG = "+PONG\r\n"
 
 
@@ -48,7 +49,10 @@ def view(quorum: int = 2, others: str = "sentinel sentinel", replicas: str = "sl
     """Return a Sentinel's response, given the flags of the other Sentinels and of n2 and n3."""
     master = f"name m ip 10.0.0.1 flags master down-after-milliseconds 5000 quorum {quorum}"
     entries = [master, *(f"name s runid s flags {flags} x 0" for flags in others.split())]
-    entries += [f"name r runid n{n} flags {f} x 0" for n, f in enumerate(replicas.split(), 2)]
+    entries += [
+        f"name r ip 10.0.0.{n} port 1 runid old flags {f} x 0"
+        for n, f in enumerate(replicas.split(), 2)
+    ]
     return "".join(array(*entry.split()) for entry in entries) + PONG
 
 
@@ -62,7 +66,7 @@ def server(number: int = 1, text: str = CONFIG, **given: Any) -> GivenNode:
         "live": array(*(word for pair in live.items() for word in pair)) + PONG,
         "reported_save": array("save", live["save"]),
         "users": array(DEFAULT_USER, *given.pop("users", ())) + PONG,
-        "connected_users": "$9\r\nid=3 flags=N db=0 user=shop redir=-1\n\r\n" + PONG,
+        "clients": CLIENTS + PONG,
         "sentinel_words": view(),
         "has_sentinel": "1",
         "modules": "",
@@ -72,6 +76,7 @@ def server(number: int = 1, text: str = CONFIG, **given: Any) -> GivenNode:
         "state": {"no_failover": None, "cannot_lead": None},
         "machine": f"n{number}",
         "declared_zone": "",
+        "cluster_size": 3,
         "address": f"10.0.0.{number}",
         "version": "7.0.15",
         "service": "redis-server.service",
@@ -266,6 +271,25 @@ def test_a_single_weakness(rule: str, given: dict[str, Any], expected: str) -> N
     assert severity(rule, server(given.get("number", 1))) == "none"
 
 
+@pytest.mark.parametrize(
+    ("given", "expected"),
+    [
+        ({"text": 'rename-command CONFIG ""'}, ("CONFIG",)),
+        ({"text": 'rename-command KEYS ""'}, ()),
+        ({"text": "rename-command CONFIG c", "sentinel_unit": "unit=a\nrenamed="}, ("CONFIG",)),
+        ({"text": "rename-command CONFIG c", "sentinel_unit": "unit=a\nrenamed=config"}, ()),
+        ({"users": ["user sentinel on -@all +multi +exec +config|rewrite +client"]}, ("SLAVEOF",)),
+        ({"users": ["user sentinel on -@all +multi +exec +config +client|kill +slaveof"]}, ()),
+        ({"users": ["user sentinel on +@all -@dangerous"]}, ("SLAVEOF", "CONFIG")),
+        ({"users": ["user sentinel on +@all"]}, ()),
+    ],
+)
+def test_commands_of_a_promotion(given: dict[str, Any], expected: tuple[str, ...]) -> None:
+    usual: dict[str, Any] = {"sentinel_unit": "unit=a", "coordinators": []}
+    finding = finding_on("promotion-command-unavailable", server(**usual | given))
+    assert (finding.items if finding else ()) == expected
+
+
 def test_a_failover_does_not_need_the_sentinel_of_the_master() -> None:
     master = server(state={"no_failover": "no Sentinel answers"})
     assert severity("failover-unavailable", master, server(2), server(3)) == "none"
@@ -284,8 +308,8 @@ def test_the_unit_of_a_sentinel_beside_a_server() -> None:
         ("sentinel-does-not-return", "always", "no"),
         ("sentinel-configuration-not-writable", "yes", "no"),
     ]:
-        assert severity(rule, server(local_sentinel=unit, coordinators=[])) == "none"
-        weak = server(local_sentinel=unit.replace(old, new), coordinators=[])
+        assert severity(rule, server(sentinel_unit=unit, coordinators=[])) == "none"
+        weak = server(sentinel_unit=unit.replace(old, new), coordinators=[])
         assert severity(rule, weak) == "warning"
 
 

@@ -11,14 +11,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
-import yaml
 
 from .audit.sql import check_sound
-from .conftest import REPOSITORY, Fleet, only_in_soak
+from .conftest import Fleet, only_in_soak
 from .operations import maintain, switch_over
 from .test_deploy import changed
 from .test_existing_cluster import on
-from .vault import active_node, cli, vault_hosts
+from .vault import active_node, cli, vault_fleet
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -30,22 +29,7 @@ WARNING = "a host restarts its node but does not run the step `unseal`"
 
 @pytest.fixture(scope="module")
 def vault(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
-    """A three-node cluster with the settings of the bundled inventory, and with TLS."""
-    folder = tmp_path_factory.mktemp("vault")
-    with vault_hosts(folder) as (fleet, text):
-        inventory = yaml.safe_load(text)
-        shipped = yaml.safe_load((REPOSITORY / "inventory/vault-sandbox.yml").read_text())
-        inventory["all"]["vars"] |= shipped["all"]["children"]["raft"]["vars"] | {
-            "vault_init_file": str(folder / "init.json"),
-            "vault_tls_ca_file": str(folder / "cert.pem"),
-            "vault_tls_cert_file": str(folder / "cert.pem"),
-            "vault_tls_key_file": str(folder / "key.pem"),
-            "vault_raft_settings": {"autopilot_reconcile_interval": "3s"},
-            "api_scheme": {"api": "https"},
-            "api_ca_file": str(folder / "cert.pem"),
-        }
-        fleet.inventory.write_text(yaml.safe_dump(inventory))
-        fleet.up()
+    with vault_fleet(tmp_path_factory.mktemp("vault")) as fleet:
         yield fleet
 
 

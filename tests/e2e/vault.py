@@ -9,10 +9,12 @@ import subprocess
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
+import yaml
+
 from tests.conda_forge import from_conda_forge
 from tests.requirements import need, need_hosts
 
-from .conftest import sandbox_hosts
+from .conftest import REPOSITORY, sandbox_hosts
 from .test_heal import hosts_of
 
 if TYPE_CHECKING:
@@ -58,6 +60,26 @@ def vault_hosts(folder: Path) -> Iterator[tuple[Fleet, str]]:
         command = ["openssl", *request.split(), "-addext", f"subjectAltName={names}"]
         subprocess.run(command, cwd=folder, check=True, capture_output=True)
         yield fleet, text
+
+
+@contextmanager
+def vault_fleet(folder: Path) -> Iterator[Fleet]:
+    """Run three nodes with the settings of the bundled inventory, and with TLS."""
+    with vault_hosts(folder) as (fleet, text):
+        inventory = yaml.safe_load(text)
+        shipped = yaml.safe_load((REPOSITORY / "inventory/vault-sandbox.yml").read_text())
+        inventory["all"]["vars"] |= shipped["all"]["children"]["raft"]["vars"] | {
+            "vault_init_file": str(folder / "init.json"),
+            "vault_tls_ca_file": str(folder / "cert.pem"),
+            "vault_tls_cert_file": str(folder / "cert.pem"),
+            "vault_tls_key_file": str(folder / "key.pem"),
+            "vault_raft_settings": {"autopilot_reconcile_interval": "3s"},
+            "api_scheme": {"api": "https"},
+            "api_ca_file": str(folder / "cert.pem"),
+        }
+        fleet.inventory.write_text(yaml.safe_dump(inventory))
+        fleet.up()
+        yield fleet
 
 
 def cli(fleet: Fleet, node: str, arguments: str, token: str = "") -> Any:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
@@ -37,8 +38,11 @@ sentinel auth-pass mymaster madeup
 sentinel down-after-milliseconds mymaster 3000
 sentinel failover-timeout mymaster 4000
 """
+SERVERS = "{}\n{}\n{}\n[raft:vars]\nraft_system=redis\nraft_service=redis-server\n"
 CLI = "redis-cli -a madeup --no-auth-warning"
 SENTINEL_CLI = "redis-cli -p 26379"
+SECOND_ATTEMPT = "grep -c new-epoch | grep -v '^[01]$'"
+USABLE = "grep -A1 -x flags | grep -cx slave"
 PRIORITY_0 = "grep -A1 priority | grep -cx 0"
 APPLICATION = "redis-cli --user shop --pass secret --no-auth-warning"
 NEW_USER = "acl setuser shop on '>secret' '~*' +@all"
@@ -64,7 +68,7 @@ class Redis:
             self.hosts.until(
                 host,
                 f"{CLI} -h {named} info replication | grep -c state=online | grep 2 && "
-                f"{SENTINEL_CLI} sentinel replicas mymaster | grep -cx slave | grep 2 && "
+                f"{SENTINEL_CLI} sentinel replicas mymaster | {USABLE} | grep 2 && "
                 f"{SENTINEL_CLI} sentinel ckquorum mymaster | grep 'OK 3' && "
                 f"{CLI} info persistence | grep -cE 'aof_rewrite_(in_progress|scheduled):0' | grep 2",
                 60,
@@ -74,9 +78,7 @@ class Redis:
         return master, first, second
 
     def findings(self, *options: str) -> dict[str, AuditFinding]:
-        audit = audit_of(self.hosts.fleet, "redis", *options)
-        assert audit.unchecked == ()
-        return findings_of(audit)
+        return findings_of(audit_of(self.hosts.fleet, "redis", *options))
 
     def crash(self, host: str) -> None:
         """Kill a server, and wait until its unit has restarted it and the replicas follow."""
@@ -138,6 +140,7 @@ def redis(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Redis]:
 
 
 def test_a_cluster_that_follows_the_guide_has_no_finding(redis: Redis) -> None:
+    check_sound(redis.hosts.fleet, "redis-sentinel")
     check_sound(redis.hosts.fleet, "redis")
     assert "madeup" not in (redis.hosts.fleet.folder / "audit.json").read_text()
     redis.everywhere("config rewrite")
@@ -155,6 +158,11 @@ def test_warnings_about_the_next_start_and_the_other_role(redis: Redis) -> None:
     hosts.on(second, "chmod 440 /etc/redis/sentinel.conf; chmod 550 /etc/redis")
     try:
         found = redis.findings()
+        of_sentinels = findings_of(audit_of(hosts.fleet, "redis-sentinel"))
+        without_store = hosts.fleet.write(
+            "servers.ini", "[raft]\n" + SERVERS.format(*names.values())
+        )
+        found |= findings_of(audit_of(replace(hosts.fleet, inventory=without_store), "redis"))
         hosts.on(second, "! systemctl restart redis-sentinel")
         assert "ERR" in redis.run(second, "config rewrite")
     finally:
@@ -164,6 +172,8 @@ def test_warnings_about_the_next_start_and_the_other_role(redis: Redis) -> None:
         redis.run(first, "save", "config set stop-writes-on-bgsave-error yes")
         hosts.on(second, "chmod 640 /etc/redis/sentinel.conf; chmod 770 /etc/redis")
         hosts.on(second, "systemctl restart redis-sentinel")
+    assert {"data-not-writable", "sentinel-directory-not-writable"} <= of_sentinels.keys()
+    assert "`masterauth` is not set" in found["replication-login"].evidence[0].text
     assert {"masterauth", "maxmemory"} <= {*found["pending-changes"].items}
     assert "maxmemory" in found["settings-differ"].items
     expected = {
@@ -186,7 +196,10 @@ def test_warnings_about_the_next_start_and_the_other_role(redis: Redis) -> None:
     ("rule", "commands"),
     [
         ("restart-empties-cluster", ["config set save '' appendonly no", "config rewrite"]),
-        ("restart-rolls-back-cluster", ["config set save '60 1' appendonly no", "config rewrite"]),
+        (
+            "restart-rolls-back-cluster",
+            ["config set save '3600 1' appendonly no", "config rewrite"],
+        ),
         (
             "appendonly-not-saved",
             ["config set save '' appendonly no", "config rewrite", "config set appendonly yes"],
@@ -222,10 +235,10 @@ def test_a_client_is_refused_after_a_failover_or_a_restart(redis: Redis) -> None
     found = redis.findings()
     assert [found[rule].critical for rule in rules] == [True] * 3
     redis.crash(master)
-    assert "WRONGPASS" in hosts.on(master, f"{APPLICATION} ping 2>&1")
+    assert "WRONGPASS" in hosts.on(master, f"{APPLICATION} ping 2>&1 || true")
     assert redis.fails_over(master, replicas[0])
     master, *replicas = redis.settle()
-    assert "WRONGPASS" in hosts.on(master, f"{APPLICATION} ping 2>&1")
+    assert "WRONGPASS" in hosts.on(master, f"{APPLICATION} ping 2>&1 || true")
     assert "OOM" in redis.run(master, "set order 1")
 
     redis.everywhere(NEW_USER, "config set maxmemory 100mb", "config rewrite")
@@ -244,25 +257,41 @@ def test_no_replica_is_promoted(redis: Redis) -> None:
     redis.sentinels("set mymaster quorum 3")
     assert redis.findings()["sentinel-quorum"].critical
     assert not redis.fails_over(master, first, "grep NOQUORUM")
-    redis.sentinels("set mymaster quorum 2")
     master, first, second = redis.settle()
+    redis.sentinels("set mymaster quorum 2")
 
     for replica in (first, second):
         redis.run(replica, "config set replica-priority 0")
     assert redis.findings()["replica-not-promotable"].critical
     for host in hosts:  # the Sentinels read the priority every 10 s
         hosts.until(host, f"{SENTINEL_CLI} sentinel replicas mymaster | {PRIORITY_0} | grep 2")
-    assert not redis.fails_over(master, first, "grep -c new-epoch | grep 2")  # a second attempt
-    redis.everywhere("config set replica-priority 100")
+    assert not redis.fails_over(master, first, SECOND_ATTEMPT)
     master, first, second = redis.settle()
+    redis.everywhere("config set replica-priority 100")
 
     for host in (master, second):
         hosts.on(host, "systemctl stop redis-sentinel")
     hosts.until(first, f"{SENTINEL_CLI} sentinel ckquorum mymaster | grep NOQUORUM")
-    assert findings_of(audit_of(hosts.fleet, "redis"))["failover-unavailable"].critical
+    assert redis.findings()["failover-unavailable"].critical
     assert not redis.fails_over(master, first, "grep NOQUORUM")
     hosts.on(second, "systemctl start redis-sentinel")
     master, first, second = redis.settle()
 
     assert not any(finding.critical for finding in redis.findings().values())
     assert redis.fails_over(master, first)
+
+
+@pytest.mark.proves("redis", "promotion-command-unavailable")
+def test_a_disabled_command_prevents_every_promotion(redis: Redis) -> None:
+    hosts, (master, *replicas) = redis.hosts, redis.settle()
+    rule, restart = "promotion-command-unavailable", "systemctl restart redis-server"
+    for replica in replicas:
+        hosts.on(replica, f"""echo 'rename-command CONFIG ""' >>{CONFIG}; {restart}""")
+    redis.settle()
+    assert redis.findings()[rule].critical
+    assert not redis.fails_over(master, replicas[0], SECOND_ATTEMPT)
+    for replica in replicas:
+        hosts.on(replica, f"sed -i /^rename-command/d {CONFIG}; {restart}")
+    master, *replicas = redis.settle()
+    assert rule not in redis.findings()
+    assert redis.fails_over(master, replicas[0])

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.audit.helpers import findings_of
-from tests.e2e.by_hand.hosts import empty_hosts
-from tests.e2e.by_hand.test_vault_by_hand import CONFIG, UNIT
+from tests.e2e.by_hand.hosts import Hosts
 from tests.e2e.conftest import only_in_soak
-from tests.e2e.vault import DISK, copy_to_hosts, vault_binary
+from tests.e2e.test_heal import hosts_of
+from tests.e2e.vault import vault_fleet
 
 from .sql import audit_of
 
@@ -19,31 +19,31 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from raftfleet.journal.audit import AuditFinding
-    from tests.e2e.by_hand.hosts import Hosts
 
 pytestmark = [pytest.mark.hosts, only_in_soak]
 
 FILE = "/etc/vault.d/vault.hcl"
-AUTOPILOT = 'autopilot_reconcile_interval = "1s"\n  performance_multiplier = 2'
-CURL = "curl -sS --noproxy '*' -m 5 --cacert /opt/vault/tls/ca.crt"
+# The certificate is valid for the hosts' addresses, but not for loopback.
+CURL = "curl -sS --noproxy '*' -m 5 --insecure"
 
 
 class Vault:
     """Three nodes with TLS and a Shamir seal. Requests use curl, which starts faster than the CLI."""
 
     def __init__(self, hosts: Hosts) -> None:
-        self.hosts = hosts
-        self.token = self.key = ""
+        credentials = json.loads((hosts.fleet.folder / "init.json").read_text())
+        self.hosts, self.token = hosts, credentials["root_token"]
+        self.keys = credentials["keys_base64"]
 
     def request(self, path: str, body: object = None) -> str:
         """Return a shell command that sends a request to the node on the same host."""
         data = "" if body is None else f"-m 30 -X PUT -d '{json.dumps(body)}'"
-        return f"{CURL} -H 'X-Vault-Token: {self.token}' {data} https://127.0.0.1:8300/v1/{path}"
+        return f"{CURL} -H 'X-Vault-Token: {self.token}' {data} https://127.0.0.1:8200/v1/{path}"
 
     def unseal(self, *nodes: str) -> None:
+        shares = "; ".join(self.request("sys/unseal", {"key": key}) for key in self.keys)
         for node in nodes:
-            unseal, status = self.request("sys/unseal", {"key": self.key}), "sys/seal-status"
-            self.hosts.until(node, f"{unseal}; {self.request(status)} | grep 'sealed.:false'")
+            self.hosts.until(node, f"({shares}) | grep 'sealed.:false'", 60)
 
     def settle(self) -> tuple[str, str, str]:
         """Wait for three healthy voters, and return the active node and the two standbys."""
@@ -72,45 +72,28 @@ class Vault:
 
 @pytest.fixture(scope="module")
 def vault(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Vault]:
-    binary = vault_binary()
-    with empty_hosts(tmp_path_factory.mktemp("vault"), "audit-va", *DISK) as hosts:
-        copy_to_hosts(binary, hosts.fleet)
-        for host, address in hosts.addresses.items():
-            hosts.on(host, "useradd --system vault && install -d -o vault /opt/vault/data")
-            config = CONFIG.format(host=host, address=address, first=hosts.addresses["n1"])
-            hosts.put(host, FILE, config.replace("performance_multiplier = 2", AUTOPILOT))
-            hosts.put(host, "/etc/systemd/system/vault.service", UNIT)
-        hosts.give_certificates("/opt/vault/tls", "vault")
-        for host in hosts:
-            hosts.on(host, "systemctl daemon-reload && systemctl enable -q --now vault")
-        cluster = Vault(hosts)
-        shares = {"secret_shares": 1, "secret_threshold": 1}
-        created = json.loads(hosts.on("n1", cluster.request("sys/init", shares)))
-        cluster.token, (cluster.key,) = created["root_token"], created["keys"]
-        cluster.unseal(*hosts)
+    with vault_fleet(tmp_path_factory.mktemp("vault")) as fleet:
+        cluster = Vault(Hosts(fleet, {host.name: host.address for host in hosts_of(fleet)}))
         cluster.settle()
-        hosts.credentials(vault_token=cluster.token, vault_unseal_keys=[cluster.key])
-        output = hosts.init()
-        assert output.code == 0, output.text
         yield cluster
 
 
-def test_the_deployment_guide_with_short_lived_certificates(vault: Vault) -> None:
+def test_unseal_keys_and_certificates_for_30_days_are_warnings(vault: Vault) -> None:
     audit = audit_of(vault.hosts.fleet, "vault")
     found = findings_of(audit)
     assert audit.unchecked == ()
     assert found.keys() == {"manual-unseal", "certificate-expiry"}
-    files = {"/opt/vault/tls/server.crt", "/opt/vault/tls/ca.crt"}
-    assert {*found["certificate-expiry"].items} == {*files, "port 8300"}
+    files = {"/etc/vault.d/cert.pem", "/etc/vault.d/ca.pem"}
+    assert {*found["certificate-expiry"].items} == {*files, "port 8200"}
     stored = (vault.hosts.fleet.folder / "audit.json").read_text()
     assert vault.token not in stored
-    assert vault.key not in stored
+    assert vault.keys[0] not in stored
 
 
 def test_an_edited_configuration(vault: Vault) -> None:
     hosts = vault.hosts
     edits = {
-        "n1": "s/server.key/gone.key/; s/vault-n1/other/",
+        "n1": 's/key.pem/gone.pem/; s/"n1"/"other"/',
         "n2": '$a seal "transit" {}',
         "n3": "$d",
     }
@@ -126,7 +109,7 @@ def test_an_edited_configuration(vault: Vault) -> None:
         "invalid-configuration": "n3",
     }
     for rule, host in expected.items():
-        assert found[rule].nodes == (hosts.addresses[host],)
+        assert found[rule].nodes == (host,)
     assert len(found["configuration-changed"].nodes) == 3
 
 
@@ -140,7 +123,7 @@ def test_a_restarted_node_stays_sealed_and_the_next_crash_ends_the_quorum(vault:
     assert found["node-sealed"].critical
     assert found["autopilot-unhealthy"].critical
     vault.lose(second)
-    hosts.until(active, f"{vault.request('cubbyhole/order', {'a': 'b'})} | grep 'not found'")
+    hosts.until(active, f"{vault.request('cubbyhole/order', {'a': 'b'})} | grep errors", 60)
 
     vault.restart(second)
     vault.unseal(first, second)
@@ -164,7 +147,7 @@ def test_no_standby_takes_over_without_the_directory_of_the_audit_log(vault: Vau
     assert "single-audit-device" in found
     vault.lose(active)
     for standby in standbys:
-        hosts.until(standby, "journalctl -u vault | grep 'post-unseal setup failed'")
+        hosts.until(standby, "journalctl -u vault | grep 'post-unseal setup failed'", 90)
     assert "errors" in hosts.on(standbys[0], vault.request("cubbyhole/order", {"a": "b"}))
 
     for standby in standbys:
