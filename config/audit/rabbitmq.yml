@@ -107,7 +107,7 @@ facts:
         { {error, _, {errorlist, [Error | _]} }, _} -> #{error => unicode:characters_to_binary(cuttlefish_error:xlate(Error))};
         {_, {error, {Line, _, _} } } -> #{error => iolist_to_binary(io_lib:format("Syntax error in ~s on line ~w", [Advanced, Line]))};
         {_, Terms} ->
-          [application:load(App) || App <- [rabbit, aten]],
+          application:load(rabbit),
           [application:set_env(App, Key, Value) || {App, Values} <- Translated ++ [Term || {ok, [Given]} <- [Terms], Term <- Given],
             {Key, Value} <- Values],
           #{error => <<>>, settings => {{ read_settings }}} end
@@ -120,7 +120,8 @@ facts:
     value: "{'error': json.error, 'settings': json.settings | default(none)}"
   config_error: next_start.error if next_start else none
 
-  # RabbitMQ itself sets some keys while it starts, so a key is compared only if the files or the defaults have it.
+  # RabbitMQ itself sets some keys while it starts, such as the poll interval.
+  # A key is therefore compared only if the files or the defaults of `rabbit` and `kernel` have it.
   next_settings:
     applies: next_start and next_start.settings
     value: >-
@@ -144,7 +145,7 @@ rules:
     when: item.kind == 'classic queue'
     nodes: &queue_nodes nodes | selectattr('erlang_node', 'in', items | map(attribute='online') | flatten | unique | list) | map(attribute='node')
     critical: true
-    evidence: the classic queue {{ item.name }} in the virtual host {{ item.vhost }} is stored only on {{ item.members[0] }}
+    evidence: the classic queue {{ '' if item.vhost == '/' else item.vhost ~ '/' }}{{ item.name }} is stored only on {{ item.members[0] }}
     consequence: while that node is down, the queue accepts and delivers no messages. If its disk is lost, so are the messages
     fix: "declare the queue again with `x-queue-type: quorum`, and move its messages, for example with a shovel"
 
@@ -157,7 +158,7 @@ rules:
     nodes: *queue_nodes
     critical: true
     evidence: >-
-      the {{ item.kind }} {{ item.name }} in the virtual host {{ item.vhost }}
+      the {{ item.kind }} {{ '' if item.vhost == '/' else item.vhost ~ '/' }}{{ item.name }}
       {% if item.members | length == 1 %}has only one member, {{ item.members[0] }}
       {% else %}needs {{ item.members | length // 2 + 1 }} of its {{ item.members | length }} members, and runs on
       {{ item.online | join(', ') or 'no node' }}{% endif %}
@@ -175,7 +176,8 @@ rules:
       | map('last') | map('length') | max | default(0)) >= item.members | length
     nodes: nodes | selectattr('erlang_node', 'in', items | map(attribute='members') | flatten) | map(attribute='node')
     evidence: >-
-      the members of {{ item.name }}{% if item.count > 1 %} and {{ item.count - 1 }} more{% endif %} are {{ item.members | join(', ') }}
+      the members of {{ '' if item.vhost == '/' else item.vhost ~ '/' }}{{ item.name }}
+      {%- if item.count > 1 %} and {{ item.count - 1 }} more{% endif %} are {{ item.members | join(', ') }}
     consequence: while that zone is down, those queues accept and deliver no messages
     fix: move members with `rabbitmq-queues add_member` and `delete_member`. RabbitMQ does not consider zones when it places them
 

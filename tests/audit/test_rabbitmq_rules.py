@@ -63,6 +63,7 @@ def test_fragile_queues_are_named_with_their_virtual_host(rule: str, items: tupl
     finding = check_rule("rabbitmq", rule, *nodes, queues={"fragile": fragile})
     assert finding
     assert (finding.items, finding.nodes, finding.critical) == (items, ("n1",), True)
+    assert f" queue {items[0]} " in finding.evidence[0].text
 
 
 def test_only_a_queue_with_its_majority_in_one_zone_is_named() -> None:

@@ -36,7 +36,8 @@ ONE_NODE: dict[str, dict[str, Any]] = {
 
 @pytest.fixture(scope="module")
 def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
-    with rabbitmq_fleet(tmp_path_factory.mktemp("rabbitmq")) as fleet:
+    # The defaults of a node differ from those of its Erlang applications, but are no pending change.
+    with rabbitmq_fleet(tmp_path_factory.mktemp("rabbitmq"), rabbitmq_conf={}) as fleet:
         unnamed = Hosts(fleet, {})
         names = ("n1", "n2", "n3")
         yield Hosts(fleet, {name: unnamed.on(name, "hostname -I").split()[0] for name in names})
