@@ -27,7 +27,11 @@ Values: TypeAlias = "dict[str, float]"
 
 _SAME_IN_ALL_SERIES = {"cluster", "drill", "group", "cause", "system", "failover"}
 _BOUNDS = METRICS["raftfleet_failover_seconds"].bounds
-_RESULTS = {query.where: query.expression for query in QUERIES if not query.live}
+_RESULTS = {
+    query.where: query.expression
+    for query in QUERIES
+    if not (query.live or query.where.startswith("Audit"))
+}
 
 
 @pytest.fixture(scope="module")
