@@ -4,14 +4,14 @@
 format: toml
 facts:
   settings_source: files | first | default(missing_files | first)
-  # Without the section `runtime`, topics have other defaults than with an empty one.
+  # Without the section `runtime`, the defaults for topics differ, so they are not compared.
   default_settings: >-
     {'cluster_name': 'robust_mq_cluster_default', 'broker_id': 1, 'roles': ['broker', 'meta'], 'grpc_port': 1228, 'http_port': 58080,
      'data_path': './data', 'storage_runtime.data_path': [], 'log.log_config': './config/logger.toml',
      'broker_network.tls_cert': './config/certs/cert.pem', 'broker_network.tls_key': './config/certs/key.pem',
-     'meta_runtime.heartbeat_timeout_ms': 30000, 'meta_runtime.offset_raft_group_num': 1, 'meta_runtime.data_raft_group_num': 1,
-     'runtime.default_topic_replica_num': 1 if text is search('(?m)^\s*\[runtime\]') else 2,
-     'runtime.default_topic_partition_num': 1 if text is search('(?m)^\s*\[runtime\]') else 3}
+     'meta_runtime.heartbeat_timeout_ms': 30000, 'meta_runtime.offset_raft_group_num': 1, 'meta_runtime.data_raft_group_num': 1}
+    | combine({'runtime.default_topic_replica_num': 1, 'runtime.default_topic_partition_num': 1}
+    if config | select('match', 'runtime[.]') | list else {})
   running_config: {secret: true, applies: running, adapter: config, needs: "the admin API's login in `robustmq_config.admin`"}
   compared_keys: "'(%s|meta_addrs[.].*)$' % default_settings | join('|')"
   running_settings:
@@ -58,6 +58,7 @@ facts:
       {'first': answer.split()[0] | int, 'last': answer.split()[1] | int,
        'reserved': answer.split()[2:] | join | regex_replace('(?<![\d-])(\d+)(?![\d-])', '\1-\1') | regex_findall('(\d+)-(\d+)')
        | map('map', 'int') | map('list') | list}
+  topic_replicas: {applies: running, value: "running_config['runtime.default_topic_replica_num']"}
   tenant_count: {applies: running, adapter: tenant_count}
   applied_index: {applies: running, value: state.last_applied}
   membership: {applies: running, value: state.voters | flatten | unique | sort}
@@ -94,9 +95,9 @@ rules:
   unreplicated-topics:
     about: New topics have only one replica.
     kind: data
-    applies: cluster_size > 1
-    when: next_settings['runtime.default_topic_replica_num'] < 2
-    evidence: "`runtime.default_topic_replica_num` is {{ next_settings['runtime.default_topic_replica_num'] }}"
+    applies: running and cluster_size > 1
+    when: topic_replicas < 2
+    evidence: "`runtime.default_topic_replica_num` is {{ topic_replicas }}"
     consequence: a topic is unavailable while its node is down, and its messages are lost with that node's disk
     fix: set it to 2 in {{ settings_source }}, restart one node at a time, and create the topics again
 

@@ -68,15 +68,13 @@ facts:
     else (([] if starts_standalone else [data_dir ~ '/myid']) + key_stores
     + [properties.dynamicConfigFile | default(''), properties['java.security.auth.login.config'] | default('')]) | select | list
   certificate_files: key_stores | select('search', '[.](pem|crt)$') | unique | list
-  # The election port is left alone, because a handshake there delays the votes of other servers.
-  tls_ports: >-
-    ([properties.secureClientPort | int] if running and 'secureClientPort' in properties else [])
-    + ([zookeeper_quorum_port] if quorum_tls and running and leader else [])
+  # The ports for peers are left alone, because a failed handshake there can disturb the ensemble.
+  tls_ports: "[properties.secureClientPort | int] if running and 'secureClientPort' in properties else []"
   data_files:
     about: The number of snapshots and transaction logs where the next start would look, and the size of the newest snapshot.
     applies: running and data_dir and supervisor not in ['container', 'pod']
     command: >-
-      for d in {{ data_dir | quote }} {{ log_dir | quote }}; do
+      cd {{ folder | quote }} 2>/dev/null; for d in {{ data_dir | quote }} {{ log_dir | quote }}; do
       LC_ALL=C ls -lnt "$d/version-2/" 2>&1 | awk '/Permission denied/ {print "denied"} / snapshot[.]/ {if (!s++) size = $5} / log[.]/ {l++}
       END {print s + 0, l + 0, size ? size : 0}'; done;
       [ {{ data_dir | quote }} -ef {{ log_dir | quote }} ] && echo 0 || echo 1

@@ -48,9 +48,9 @@ def broker(old: str = "", new: str = "", **given: Any) -> GivenNode:
 def test_pending_changes() -> None:
     assert finding_on("pending-changes", broker()) is None
     assert finding_on("pending-changes", broker("0.13", "0.14")).items == ("meta_addrs.3",)
-    assert "runtime.default_topic_replica_num" in (
-        finding_on("pending-changes", broker("[runtime]", "")).items
-    )
+    more = broker("[runtime]", "[runtime]\ndefault_topic_replica_num = 2")
+    assert finding_on("pending-changes", more).items == ("runtime.default_topic_replica_num",)
+    assert finding_on("pending-changes", broker("[runtime]", "")) is None
     overridden = broker("58080", "1", environment={"ROBUST_MQ_SERVER_HTTP_PORT": "58080"})
     assert finding_on("pending-changes", overridden) is None
 
@@ -93,7 +93,7 @@ def test_another_data_path() -> None:
 
 def test_topic_replicas() -> None:
     assert finding_on("unreplicated-topics", broker(), broker())
-    replicated = broker("[runtime]", "")
+    replicated = broker(running_config=RUNNING | {"runtime.default_topic_replica_num": 2})
     assert finding_on("unreplicated-topics", replicated, replicated) is None
 
 

@@ -130,16 +130,8 @@ def test_a_server_that_never_started_uses_up_the_redundancy(hosts: Hosts) -> Non
     restart(hosts, "n3")
 
 
-def test_certificates_and_an_observer(hosts: Hosts) -> None:
-    tls = "/etc/zookeeper/tls"
-    hosts.give_certificates(tls, "zookeeper")
-    lines = ["sslQuorum=true", f"server.3={hosts.addresses['n3']}:2888:3888:observer"]
-    lines += [f"ssl.quorum.keyStore.location={tls}/server.pem"]
-    lines += [f"ssl.quorum.trustStore.location={tls}/ca.pem"]
-    stores = (
-        f"cat {tls}/server.crt {tls}/server.key >{tls}/server.pem; cp {tls}/ca.crt {tls}/ca.pem"
-    )
-    restart(hosts, *hosts, after=f"{stores}; printf '%s\\n' {' '.join(lines)} >>{FILE}")
-    findings = findings_of(audit(hosts.fleet))
-    assert {"port 2888", f"{tls}/server.pem"} <= {*findings["certificate-expiry"].items}
-    assert findings["quorum-on-one-host"].nodes == ("n1", "n2")
+def test_an_observer_is_not_a_voter(hosts: Hosts) -> None:
+    observer = f"server.3={hosts.addresses['n3']}:2888:3888:observer"
+    restart(hosts, *hosts, after=f"echo {observer} >>{FILE}")
+    assert findings_of(audit(hosts.fleet))["quorum-on-one-host"].nodes == ("n1", "n2")
+    restart(hosts, *hosts, after=UNDO)

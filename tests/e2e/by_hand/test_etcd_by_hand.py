@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.audit.helpers import findings_of
+from tests.e2e.audit.audited_hosts import audit
 from tests.e2e.conftest import only_in_soak
 from tests.requirements import need
 
@@ -54,6 +56,9 @@ def check_crash(hosts: Hosts, etcdctl: str) -> None:
     hosts.crash(lambda: only(hosts, is_leader))
     for host in hosts:
         assert hosts.on(host, f"{etcdctl} get '' --prefix --consistency s").split() == ["ours", "1"]
+    result = audit(hosts.fleet)
+    assert result.unchecked == ()
+    assert "/etc/etcd/server.crt, port 12379" in findings_of(result)["certificate-expiry"].items
 
 
 @pytest.fixture

@@ -12,6 +12,8 @@ import pytest
 
 from raftfleet import sandbox
 from raftfleet.simulator.bundle import bundle
+from tests.audit.helpers import findings_of
+from tests.e2e.audit.audited_hosts import audit
 from tests.e2e.conftest import only_in_soak
 from tests.requirements import need
 
@@ -83,3 +85,6 @@ def test_brokers_without_a_supervisor(tmp_path: Path) -> None:
 
         hosts.crash(leader, "metadata_0")
         assert all(hosts.on(host, "pgrep -cx broker-server") == "1" for host in hosts)
+        result = audit(hosts.fleet)
+        assert {"invalid-configuration", "missing-file", "pending-changes"} <= {*result.passed}
+        assert "unknown-setting" not in findings_of(result)

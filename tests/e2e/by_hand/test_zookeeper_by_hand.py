@@ -6,6 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.audit.helpers import findings_of
+from tests.e2e.audit.audited_hosts import audit
 from tests.e2e.conftest import only_in_soak
 from tests.requirements import need
 
@@ -47,3 +49,9 @@ def test_an_ensemble_under_an_init_script(tmp_path: Path) -> None:
         listing = hosts.on("n1", f"{CLIENT} 'ls /' 2>&1")
         assert "zookeeper" in listing
         assert "raftfleet" not in listing
+        result = audit(hosts.fleet)
+        # The inventory has only the commands that start and stop the init script.
+        unknown = {"not-started-at-boot", "not-restarted-after-crash"}
+        assert {entry.rule for entry in result.unchecked} <= unknown
+        assert "no-autopurge" in findings_of(result)
+        assert {"invalid-configuration", "missing-file", "config-file-changed"} <= {*result.passed}
