@@ -243,17 +243,14 @@ facts:
       [ -n "$unit" ] || exit
       systemctl show --property=UnitFileState,WantedBy,RequiredBy,Restart -- "$unit"
       file=$(systemctl show --property=ExecStart -- "$unit" | grep -o '/[^ ;]*[.]conf' | head -n 1)
-      user=$(ps -o uid= -p "$pid" | tr -d ' ')
+      echo "owner=$(stat -c %U "/proc/$pid")"
       echo "file=$file"
       [ ! -r "$file" ] || echo "renamed=$(awk 'tolower($2) == "rename-command" {printf "%s ", tolower($4)}' "$file" | tr -d '"')"
-      [ -n "$file" ] && [ "$(id -u)" = 0 ] || exit
-      nsenter --target "$pid" --mount setpriv --reuid "$user" --regid "$(id -g "$user")" --init-groups \
-        sh -c 'if [ -w "$1" ] && [ -w "${1%/*}" ]; then echo writable=yes; else echo writable=no; fi' sh "$file"
     value: fields if fields.unit is defined else undef('the process of the Sentinel was not found')
-  sentinel_can_write:
-    applies: local_sentinel and local_sentinel.file | default('')
-    value: local_sentinel.writable == 'yes' if local_sentinel.writable is defined else undef('cannot inspect ' ~ local_sentinel.file)
-    needs: root
+  sentinel_paths:
+    about: The configuration file of that Sentinel and its directory, if the Sentinel has the server's user.
+    applies: local_sentinel.file | default('') != '' and local_sentinel.owner == user
+    paths: "[local_sentinel.file, local_sentinel.file | dirname]"
   renamed_commands:
     about: The commands of a promotion that the server has renamed, with whether each is disabled.
     value: >-
@@ -426,9 +423,11 @@ rules:
   sentinel-configuration-not-writable:
     about: A Sentinel on a server's host cannot write its configuration file or the directory of that file.
     kind: restart
-    applies: sentinel_can_write is not none
-    when: not sentinel_can_write
-    evidence: "{{ local_sentinel.unit }} cannot write {{ local_sentinel.file }} or its directory"
+    applies: sentinel_paths is not none
+    for_each: sentinel_paths
+    item: item.path
+    when: not item.writable
+    evidence: "{{ item.path }} is not writable for {{ user }}"
     consequence: the Sentinel cannot record a failover, and it refuses to start with a read-only file
     fix: make the file and its directory writable for the Sentinel's user
     refuses: [reboot]

@@ -302,15 +302,19 @@ def test_a_full_cache_is_normal() -> None:
 
 def test_the_unit_of_a_sentinel_beside_a_server() -> None:
     unit = "unit=s.service\nUnitFileState=enabled\nWantedBy=a.target\nRequiredBy=\nRestart=always\n"
-    unit += "file=/s.conf\nwritable=yes"
-    for rule, old, new in [
-        ("sentinel-does-not-return", "a.target", ""),
-        ("sentinel-does-not-return", "always", "no"),
-        ("sentinel-configuration-not-writable", "yes", "no"),
-    ]:
-        assert severity(rule, server(sentinel_unit=unit, coordinators=[])) == "none"
-        weak = server(sentinel_unit=unit.replace(old, new), coordinators=[])
-        assert severity(rule, weak) == "warning"
+    rule = "sentinel-does-not-return"
+    assert severity(rule, server(sentinel_unit=unit, coordinators=[])) == "none"
+    for weak in (unit.replace("a.target", ""), unit.replace("always", "no")):
+        assert severity(rule, server(sentinel_unit=weak, coordinators=[])) == "warning"
+        assert severity(rule, server(sentinel_unit=weak, coordinators=["store"])) == "none"
+
+
+@pytest.mark.parametrize(("owner", "expected"), [("redis", "warning"), ("other", "none")])
+def test_the_file_of_a_sentinel_beside_a_server(owner: str, expected: str) -> None:
+    unit, paths = f"unit=s\nfile=/s.conf\nowner={owner}", [{"path": "/s.conf", "writable": False}]
+    given: dict[str, Any] = {"sentinel_paths": paths} if owner == "redis" else {}
+    node = server(sentinel_unit=unit, coordinators=[], user="redis", **given)
+    assert severity("sentinel-configuration-not-writable", node) == expected
 
 
 def test_the_file_of_a_separate_sentinel_was_replaced() -> None:

@@ -83,8 +83,8 @@ def test_unseal_keys_and_certificates_for_30_days_are_warnings(vault: Vault) -> 
     found = findings_of(audit)
     assert audit.unchecked == ()
     assert found.keys() == {"manual-unseal", "certificate-expiry"}
-    files = {"/etc/vault.d/cert.pem", "/etc/vault.d/ca.pem"}
-    assert {*found["certificate-expiry"].items} == {*files, "port 8200"}
+    sources = ("/etc/vault.d/cert.pem", "/etc/vault.d/ca.pem", "port 8200")
+    assert all(source in found["certificate-expiry"].evidence[0].text for source in sources)
     stored = (vault.hosts.fleet.folder / "audit.json").read_text()
     assert vault.token not in stored
     assert vault.keys[0] not in stored
