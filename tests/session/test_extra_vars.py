@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.discovery.attach import _absolute_if_file
+from raftfleet.discovery.command_line import _absolute_if_file
 from raftfleet.errors import UsageError
 from raftfleet.session.extra_vars import extra_variables
 
