@@ -243,7 +243,7 @@ facts:
       [ -n "$unit" ] || exit
       systemctl show --property=UnitFileState,WantedBy,RequiredBy,Restart -- "$unit"
       file=$(systemctl show --property=ExecStart -- "$unit" | grep -o '/[^ ;]*[.]conf' | head -n 1)
-      echo "owner=$(stat -c %U "/proc/$pid")"
+      echo "owner=$(id -un "$(awk '/^Uid:/ {print $3}' "/proc/$pid/status")")"
       echo "file=$file"
       [ ! -r "$file" ] || echo "renamed=$(awk 'tolower($2) == "rename-command" {printf "%s ", tolower($4)}' "$file" | tr -d '"')"
     value: fields if fields.unit is defined else undef('the process of the Sentinel was not found')
