@@ -18,7 +18,7 @@ from raftfleet.journal import read_journal
 from raftfleet.journal.events import OperationSkipped, StoreDigested
 from tests.systems.etcd.versions import program
 
-from .audit.audited_hosts import assert_fit_for_production
+from .audit_proofs.audited_hosts import assert_fit_for_production
 from .conftest import FAULT_DRILLS, only_in_soak, sandbox_fleet
 from .operations import maintain, switch_over
 

@@ -8,7 +8,7 @@ import pytest
 
 from tests.requirements import need
 
-from .audit.sql import check_sound
+from .audit_proofs.sql import check_sound
 from .conftest import Fleet, only_in_soak, shipped_fleet, soak_only
 from .operations import maintain
 from .test_existing_cluster import on

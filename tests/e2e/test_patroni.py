@@ -13,7 +13,7 @@ import yaml
 from raftfleet import sandbox
 from raftfleet.errors import SandboxError
 from raftfleet.sandbox.tools import require_systemd
-from tests.e2e.audit.sql import check_sound
+from tests.e2e.audit_proofs.sql import check_sound
 from tests.e2e.client_loop import PatroniMember
 from tests.e2e.conftest import REPOSITORY, Fleet, need_hosts, only_in_soak
 from tests.e2e.daemon import until

@@ -11,7 +11,7 @@ import pytest
 import yaml
 
 from raftfleet import sandbox
-from tests.e2e.audit.sql import check_sound
+from tests.e2e.audit_proofs.sql import check_sound
 from tests.e2e.conftest import REPOSITORY, Fleet, only_in_soak, sandbox_hosts
 
 if TYPE_CHECKING:

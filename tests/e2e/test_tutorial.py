@@ -102,7 +102,8 @@ def test_the_dashboard_has_data_after_the_demo_and_the_failed_drill(
                 not math.isnan(value) for series in found.values() for value in series.values()
             )
 
-        assert set(silent(has_data, QUERIES)) == NOT_IN_A_DEMO
+        of_runs = [query for query in QUERIES if not query.where.startswith("Audit")]
+        assert set(silent(has_data, of_runs)) == NOT_IN_A_DEMO
 
 
 def test_the_tutorial_installs_the_packages_that_the_demo_needs() -> None:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from .audit.sql import check_sound
+from .audit_proofs.sql import check_sound
 from .conftest import Fleet, only_in_soak
 from .operations import maintain, switch_over
 from .test_deploy import changed

@@ -10,7 +10,7 @@ import pytest
 
 from tests.requirements import need
 
-from .audit.audited_hosts import assert_fit_for_production
+from .audit_proofs.audited_hosts import assert_fit_for_production
 from .client_loop import ZooKeeperServer
 from .conftest import Fleet, only_in_soak, shipped_fleet, soak_only
 from .many_kills import check_many_kills

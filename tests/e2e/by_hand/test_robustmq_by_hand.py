@@ -13,7 +13,7 @@ import pytest
 from raftfleet import sandbox
 from raftfleet.simulator.bundle import bundle
 from tests.audit.helpers import findings_of
-from tests.e2e.audit.audited_hosts import audit
+from tests.e2e.audit_proofs.audited_hosts import audit
 from tests.e2e.conftest import only_in_soak
 from tests.requirements import need
 

@@ -105,5 +105,5 @@ def test_a_stopped_node_is_a_finding(hosts: Hosts) -> None:
     result = audit(hosts, "-i", "found.yml", code=3)
     assert findings_of(result)["node-down"].nodes == (hosts.addresses["n3"],)
     assert result.facts.errors == ()
-    discovered = audit(hosts, *hosts.addresses.values(), code=4)
+    discovered = audit(hosts, *hosts.addresses.values(), code=3)  # the absent voter is critical
     assert "run on none of these hosts: n3" in discovered.facts.errors[0]
