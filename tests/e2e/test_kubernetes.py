@@ -34,8 +34,8 @@ pytestmark = pytest.mark.hosts
 MANIFEST = "/etc/kubernetes/manifests/etcd.yaml"
 THEIRS = """\
 files=$(find /etc/kubernetes /etc/systemd/system -type f 2>/dev/null | sort)
-stat -c '%n %a %u:%g %i %s %Y' $files
-md5sum $files
+stat -c '%n %a %u:%g %i %s %Y' $files || echo a file was moved meanwhile
+md5sum $files || echo a file was moved meanwhile
 """
 """A script that lists the host's files, which a drill must not change, add to or remove."""
 

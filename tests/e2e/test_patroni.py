@@ -162,6 +162,7 @@ def test_keys_are_read_in_batches(patroni: Fleet) -> None:
     assert "read_many reads several keys with one query" in output.text
 
 
+@only_in_soak
 def test_a_replica_with_changed_data_is_found(patroni: Fleet) -> None:
     drill = patroni.write("changed.yml", CHANGED_REPLICA)
     output = patroni.run("drill", drill, "-i", patroni.inventory)

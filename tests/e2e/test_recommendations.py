@@ -136,6 +136,7 @@ def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
         yield fleet
 
 
+@only_in_soak
 def test_etcd_pre_vote(etcd: Fleet) -> None:
     if "Version: 3.4." not in on(etcd, "n1", "etcd --version"):
         pytest.skip("pre-vote is off by default only in etcd 3.4")
