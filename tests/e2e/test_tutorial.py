@@ -97,7 +97,7 @@ def test_the_dashboard_has_data_after_the_demo_and_the_failed_drill(
     with prometheus(tmp_path, free_ports(1)) as server:
 
         def has_data(expression: str) -> bool:
-            found = server.range(expression, start, end + 1)
+            found = server.range(expression, start, end + 2)  # timestamps are rounded up
             return any(
                 not math.isnan(value) for series in found.values() for value in series.values()
             )
