@@ -351,7 +351,7 @@ def with_limits(
     commanded: Mapping[str, TimeLimit],
     project: Mapping[str, TimeLimit],
 ) -> Declaration:
-    """Return the drill's settings with its limits on failover, outage, latency and data loss filled in.
+    """Return the drill's settings with the user's limits filled in.
 
     Each limit is taken from the first of these places that sets it: the command line
     (``commanded``), the drill's `budget:` section, the inventory (``variables``), and

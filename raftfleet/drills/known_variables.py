@@ -55,6 +55,8 @@ LIMITS: Final = {
     "max_outage": ("derived from the timeouts", "The maximum time without an acknowledged write (RTO). It must be at least 0.25 s."),
     "max_latency": ("", "The maximum p99 latency of writes during and after each fault, such as `200ms`."),
     "max_data_loss": ("what the configuration allows", "The maximum period whose acknowledged writes a failover or a power failure loses (RPO). `0` allows no loss."),
+    "max_time_to_redundancy": ("", "The maximum time from a crash or reboot until every node is back by itself and has caught up."),
+    "max_time_to_detection": ("", "The maximum time from a fault until each alert of `raft_alerts` fires."),
     "accepted_findings": ("", "Known findings that do not fail an audit, as a list of `{rule, reason, expires}` with optional `nodes` and `items`. See docs/guides/audit.md."),
     "accepted_failures": ("", "Known failures that do not fail `raftfleet validate`, as a list of `{drill, reason, expires}` with an optional `check`. See docs/guides/validate.md."),
     "allow_host_reset": ("`false`", "Whether to inject faults into a node that uses a watchdog device, although that resets its host."),

@@ -1,4 +1,4 @@
-"""Parse the user's limits on failover time, write outages, write latency and data loss.
+"""Parse the user's limits, such as those on failover time, write outages and data loss.
 
 In descending precedence, a limit comes from the command line, a drill's `budget:`, an inventory
 variable or the project settings. A limit on a percentile over repeated runs, such as "p95 10s", can
@@ -24,6 +24,8 @@ LIMITS = {
     "outage": "max_outage",
     "latency": "max_latency",
     "data_loss": "max_data_loss",
+    "time_to_redundancy": "max_time_to_redundancy",
+    "time_to_detection": "max_time_to_detection",
 }
 """Maps each key of `budget:` to the equivalent inventory variable or project setting."""
 _NUMBER = re.compile(r"\d+(\.\d+)?")

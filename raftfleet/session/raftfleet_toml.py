@@ -54,6 +54,8 @@ class Settings(Record, frozen=True, kw_only=True):
         max_outage: The write outage limit, if neither the command line nor the inventory sets it.
         max_latency: The p99 latency limit, if neither the command line nor the inventory sets it.
         max_data_loss: The data loss limit, if neither the command line nor the inventory sets it.
+        max_time_to_redundancy: The limit on the time until full redundancy, if the inventory sets none.
+        max_time_to_detection: The limit on the time until an alert fires, if the inventory sets none.
         clusters: The settings of individual clusters, by cluster name.
     """
 
@@ -64,6 +66,8 @@ class Settings(Record, frozen=True, kw_only=True):
     max_outage: TimeLimit | None = None
     max_latency: TimeLimit | None = None
     max_data_loss: TimeLimit | None = None
+    max_time_to_redundancy: TimeLimit | None = None
+    max_time_to_detection: TimeLimit | None = None
     clusters: Mapping[str, ClusterSettings] = field(default_factory=dict)
 
     @property

@@ -87,6 +87,8 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
         outage: The longest write outage, without the time in which the drill left no quorum.
         latency: The p99 write latency that counts against `max_latency`, if that limit is set.
         data_loss: The longest period whose acknowledged writes were lost.
+        time_to_redundancy: The longest time from a crash or reboot until full redundancy.
+        time_to_detection: The longest time from a fault until an alert fired.
         lost_writes: The number of acknowledged writes that were lost, even if the cluster's
             configuration allows the loss.
         endpoints: The client endpoints whose measurements ``outage``, ``data_loss`` and
@@ -108,6 +110,8 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     outage: Bounds | None = None
     latency: Bounds | None = None
     data_loss: Bounds | None = None
+    time_to_redundancy: Bounds | None = None
+    time_to_detection: Bounds | None = None
     lost_writes: int = 0
     endpoints: tuple[str, ...] = ()
     messaging: MessagingScope = MessagingScope()

@@ -112,6 +112,8 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
             + [_bounds(client.counted) for client in clients]
         ),
         latency=_worst([_bounds(drill.longest.get("latency")) for drill in drills]),
+        time_to_redundancy=_worst([_bounds(d.longest.get("time_to_redundancy")) for d in drills]),
+        time_to_detection=_worst([_bounds(d.longest.get("time_to_detection")) for d in drills]),
         data_loss=_worst(
             [*map(_data_loss, drills), *(_bounds(client.data_loss) for client in clients)]
         ),

@@ -50,6 +50,8 @@ OBJECTIVES: Final = {
     "outage": "outage (RTO)",
     "latency": "p99 latency",
     "data_loss": "data loss (RPO)",
+    "time_to_redundancy": "time to full redundancy",
+    "time_to_detection": "time to detection",
 }
 """The name under which each objective is shown."""
 
