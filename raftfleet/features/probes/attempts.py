@@ -2,31 +2,23 @@
 
 from __future__ import annotations
 
-import json
 import math
-import time
-import warnings
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
-from urllib.parse import urlencode, urlsplit
-
-import requests
-from msgspec.structs import replace
 
 from raftfleet.errors import RaftfleetError
-from raftfleet.redaction import HIDDEN, redact
 from raftfleet.transport import Command, Exited, Lost, Signalled, TimedOut
+
+from .fetching import REQUEST_ERRORS, describe_error, excerpt, fetch, instant_query
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from raftfleet.transport import Transport
 
-    from .settings import Probe, Request
+    from .settings import Probe
 
 __all__ = ["Health", "attempt", "no_response"]
-
-_LARGEST_BODY: Final = 4 << 20
-_EXCERPT: Final = 120
 
 
 class Health(NamedTuple):
@@ -48,20 +40,15 @@ def attempt(probe: Probe, timeout: float, connect: Callable[[str], Transport]) -
         if probe.kind == "command":
             return _command(probe, timeout, connect(probe.host))
         return _http(probe, timeout) if probe.kind == "http" else _promql(probe, timeout)
-    except (requests.Timeout, TimeoutError):
-        return no_response(probe, timeout)
     except RaftfleetError as error:
-        return Health("unknown", _excerpt(probe, error.message))
-    except (OSError, ValueError) as error:  # the errors of `requests` are among these
-        cause = _first_cause(error)
-        if isinstance(cause, TimeoutError):
-            return no_response(probe, timeout)
-        return _unreachable(probe, _excerpt(probe, str(getattr(cause, "strerror", "") or cause)))
+        return Health("unknown", excerpt(probe.request, error.message))
+    except REQUEST_ERRORS as error:
+        return _unreachable(probe, describe_error(probe.request, error, timeout))
 
 
 def no_response(probe: Probe, timeout: float) -> Health:
     """Return the result of an attempt that received no response within ``timeout`` seconds."""
-    return _unreachable(probe, f"no response within {round(timeout, 1):g} s")
+    return _unreachable(probe, describe_error(probe.request, TimeoutError(), timeout))
 
 
 def _unreachable(probe: Probe, reason: str) -> Health:
@@ -75,61 +62,22 @@ def _unreachable(probe: Probe, reason: str) -> Health:
     return Health("unknown", f"{probe.host or 'Prometheus'}: {reason}")
 
 
-def _first_cause(error: BaseException) -> BaseException:
-    """Return the innermost cause of an exception. The outer ones are long and quote the URL."""
-    while cause := error.__cause__ or error.__context__:
-        error = cause
-    return error
-
-
-def _excerpt(probe: Probe, text: str) -> str:
-    """Return the start of a response or an error as one line, with secrets masked."""
-    for secret in probe.secrets:
-        text = text.replace(secret, HIDDEN)
-    text = " ".join(redact(text[: 20 * _EXCERPT]).split())
-    return text if len(text) <= _EXCERPT else f"{text[: _EXCERPT - 3]}..."
-
-
-def _fetch(request: Request, timeout: float, needs_body: Callable[[int], bool]) -> tuple[int, str]:
-    """Send a request on a new connection, and return the response's status and body."""
-    deadline = time.monotonic() + timeout
-    if request.verify is False:
-        warnings.filterwarnings("ignore", "Unverified HTTPS request")
-    with requests.request(
-        request.method,
-        request.url,
-        headers=request.headers,
-        data=request.data.encode(),
-        verify=request.verify,
-        cert=request.cert,
-        allow_redirects=request.follow_redirects,
-        timeout=timeout,
-        stream=True,
-    ) as response:
-        body = bytearray()
-        for chunk in response.iter_content(1024) if needs_body(response.status_code) else ():
-            body += chunk
-            if len(body) >= _LARGEST_BODY:
-                break
-            if time.monotonic() > deadline:
-                raise TimeoutError
-        return response.status_code, body.decode(errors="replace")
-
-
 def _http(probe: Probe, timeout: float) -> Health:
     def accepted(status: int) -> bool:
         return status in (probe.statuses or range(200, 300))
 
-    status, body = _fetch(probe.request, timeout, lambda s: bool(probe.pattern) or not accepted(s))
+    status, body = fetch(probe.request, timeout, lambda s: bool(probe.pattern) or not accepted(s))
     if not accepted(status):
-        return Health("failed", f"HTTP {status}: {_excerpt(probe, body)}".removesuffix(": "))
+        return Health("failed", f"HTTP {status}: {excerpt(probe.request, body)}".removesuffix(": "))
     return _matched(probe, "body", body)
 
 
 def _matched(probe: Probe, key: str, text: str) -> Health:
     if probe.pattern is None or probe.pattern.search(text):
         return _OK
-    return Health("failed", f"`{key}` does not match: {_excerpt(probe, text) or 'it is empty'}")
+    return Health(
+        "failed", f"`{key}` does not match: {excerpt(probe.request, text) or 'it is empty'}"
+    )
 
 
 def _command(probe: Probe, timeout: float, transport: Transport) -> Health:
@@ -140,7 +88,7 @@ def _command(probe: Probe, timeout: float, transport: Transport) -> Health:
         ending = (
             f"exit status {result.status}" if isinstance(result, Exited) else f"SIG{result.signal}"
         )
-        output = _excerpt(probe, result.err.strip() or result.out)
+        output = excerpt(probe.request, result.err.strip() or result.out)
         return Health("failed", f"{ending}: {output}".removesuffix(": "))
     if isinstance(result, TimedOut) and result.ended_remote:
         return Health("failed", f"the command did not finish within {round(timeout, 1):g} s")
@@ -150,19 +98,7 @@ def _command(probe: Probe, timeout: float, transport: Transport) -> Health:
 
 
 def _promql(probe: Probe, timeout: float) -> Health:
-    url = urlsplit(probe.request.url)
-    url = url._replace(
-        path=f"{url.path.rstrip('/').removesuffix('/api/v1/query')}/api/v1/query",
-        query="&".join(filter(None, (url.query, urlencode({"query": probe.source})))),
-    )
-    status, body = _fetch(replace(probe.request, url=url.geturl()), timeout, lambda _: True)
-    try:
-        reply = json.loads(body)
-        if reply["status"] != "success":
-            return _unreachable(probe, _excerpt(probe, str(reply["error"])))
-        return _judged(probe, reply["data"]["resultType"], reply["data"]["result"])
-    except (ValueError, LookupError, TypeError):
-        return _unreachable(probe, f"not a query result (HTTP {status}): {_excerpt(probe, body)}")
+    return instant_query(probe.request, probe.source, timeout, partial(_judged, probe))
 
 
 def _judged(probe: Probe, kind: str, result: Any) -> Health:
@@ -186,5 +122,5 @@ def _judged(probe: Probe, kind: str, result: Any) -> Health:
         labels = dict(sample["metric"])
         series = labels.pop("__name__", "")
         series += "{" + ",".join(f'{k}="{v}"' for k, v in labels.items()) + "}" if labels else ""
-        return Health("failed", f"{_excerpt(probe, series) or 'the result'} {problem}")
+        return Health("failed", f"{excerpt(probe.request, series) or 'the result'} {problem}")
     return _OK
