@@ -103,7 +103,10 @@ def run_drill(steps: DrillSteps, tasks: Callable[[], None]) -> None:
 def _run_and_heal(steps: DrillSteps, features: Participants, tasks: Callable[[], None]) -> None:
     aborted = "an error interrupted it"
     try:
-        aborted = steps.remember_logs() or _start_clients(steps, features) or steps.run_tasks(tasks)
+        reason = steps.remember_logs() or _start_clients(steps, features) or steps.run_tasks(tasks)
+        if not reason:
+            features.before_undo()
+        aborted = reason
     except InterruptedRun as error:
         aborted = error.message
         raise

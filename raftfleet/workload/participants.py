@@ -46,6 +46,13 @@ class Participant:
         del without
         return ""
 
+    def before_undo(self) -> None:
+        """Wait for as long as the feature needs the drill's faults to stay active.
+
+        It is called before a task undoes a fault, and after the last task unless the drill was
+        aborted. There is not always an active fault, because some faults end by themselves.
+        """
+
     def after_tasks(self) -> str:
         """Prepare for the undoing of the faults. Return why the feature aborted the tasks, or ""."""
         return ""
@@ -129,6 +136,11 @@ class Participants(Participant):
     def await_recovery(self, without: str = "") -> str:
         """Wait for each participant, and return the first message."""
         return _first([each.await_recovery(without) for each in self._all])
+
+    def before_undo(self) -> None:
+        """Wait until no participant needs the faults any longer."""
+        for each in self._all:
+            each.before_undo()
 
     def after_tasks(self) -> str:
         """Notify each participant, and return the first reason for an abort."""

@@ -12,6 +12,7 @@ from raftfleet.cluster.selection import RaftView
 from raftfleet.errors import InterruptedRun, TaskError
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import FaultConfirmed, FaultIntent, FaultUndone
+from raftfleet.workload.participants import Participants
 
 
 class Scene:
@@ -24,6 +25,7 @@ class Scene:
             names=("n1", "n2"), remember_led=lambda _: None, start=self.restart, stop=self.stop
         )
         self.waits = self
+        self.writes = SimpleNamespace(participants=Participants())
         self.dependent_nodes = SimpleNamespace(check=lambda _: None)
         self.now = 1.0
         self.interrupted = False

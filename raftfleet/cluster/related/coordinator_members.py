@@ -62,6 +62,7 @@ def stop_store_members(
         if count >= breaks_quorum:
             record(ev.FaultConfirmed(fault=fault, at=Interval(began, control.now)))
         control.waits.sleep_for(seconds, f"{', '.join(chosen)} to be started again")
+        control.writes.participants.before_undo()
     finally:
         began = control.now
         try:

@@ -60,6 +60,7 @@ def inject_temporarily(
         if seconds is not None:
             try:
                 control.waits.sleep_for(seconds, f"the {fault.kind} to end")
+                control.writes.participants.before_undo()
             finally:
                 fault.undo(control, nodes)
     return Result(Status.CHANGED, values=values, acted_on=tuple(nodes))

@@ -43,6 +43,7 @@ class RaftHeal(RaftModule):
         control, wanted = self.checked_control(context), arguments["node"]
         if context.check_mode:
             return Result(values={"nodes": [], "left": 0})
+        control.writes.participants.before_undo()
         nodes = undo(control, only=None if wanted is None else select(control.look(), wanted))
         status = Status.CHANGED if nodes else Status.OK
         return Result(status, values={"nodes": list(nodes), "left": 0}, acted_on=nodes)

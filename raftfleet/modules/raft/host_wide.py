@@ -144,6 +144,7 @@ class HostWideModule(FaultModule):
         if (seconds := arguments.get("seconds")) is not None:
             try:
                 control.waits.sleep_for(seconds, f"the {self._kind} to end")
+                control.writes.participants.before_undo()
             finally:
                 undo(control, keep=before)
         return Result(Status.CHANGED, values=values, acted_on=everyone)

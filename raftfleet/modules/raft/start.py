@@ -70,6 +70,7 @@ class RaftStart(RaftModule):
             refused = stopped_by_others(control.nodes, wanted, untouched)
             wanted = [node for node in wanted if node not in refused]
         if wanted and not context.check_mode:
+            control.writes.participants.before_undo()
             context.progress(f"starting {', '.join(wanted)}")
             PowerOff.restore(control, wanted)
             self._start(control, wanted, arguments["timeout"], arguments["until"])

@@ -33,7 +33,7 @@ class Scene:
     ) -> None:
         self.works, self.interrupted, self.reason, self.drill = works, interrupted, reason, drill
         self.did: list[Any] = []
-        self.waits = self
+        self.waits = self.writes = self.participants = self
         self.inconclusive_reason = ""
 
     def check_quorum(self, nodes: Sequence[str]) -> None:
@@ -54,6 +54,9 @@ class Scene:
         self.did.append(seconds)
         if self.interrupted:
             raise InterruptedRun("interrupted")
+
+    def before_undo(self) -> None:
+        self.did.append("hold")
 
     def undo(self, _: object, nodes: Sequence[str]) -> None:
         self.did.append(("undo", *nodes))
@@ -76,7 +79,7 @@ class Scene:
 def test_a_fault_is_undone_only_if_seconds_is_given() -> None:
     scene, staying = Scene(), Scene()
     done = scene.run(3.0)
-    assert scene.did == ["guard", "lock", "inject", 3.0, ("undo", "n1")]
+    assert scene.did == ["guard", "lock", "inject", 3.0, "hold", ("undo", "n1")]
     assert (done.status, done.values["groups"]) == (Status.CHANGED, ["g"])
     staying.run()
     assert staying.did == ["guard", "lock", "inject"]
