@@ -70,6 +70,7 @@ nav:
       - Stay safe:
           - guides/production.md
           - guides/probes.md
+          - guides/alerts.md
           - guides/supervisors.md
           - guides/clean-up.md
           - guides/troubleshooting.md

@@ -38,6 +38,7 @@ FEATURES: Final = (
     "latency",
     "kubernetes",
     "probes",
+    "alerts",
     "contention",
     "watches",
     "audit",

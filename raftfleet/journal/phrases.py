@@ -10,6 +10,7 @@ from typing import Final
 
 NO_NODE_UP: Final = "no node is up"
 NO_STEADY_STATE: Final = "no steady state to begin with"
+ALERT_UNUSABLE: Final = "an alert cannot be checked"
 PROBE_FAILING: Final = "a health probe is failing"
 PROBE_TRIPPED: Final = "a health probe exceeded its limit"
 REFUSED: Final = "the drill was refused, because it could cause lasting damage"

@@ -99,6 +99,20 @@ def _drills() -> Iterator[Builder[model.Panel]]:
         {"{{drill}} {{check}} {{severity}}": f"{findings} or on (cluster, drill) {none}"},
         unit="short",
     )
+    yield lines(
+        "Time to detection",
+        "The time from a drill's fault until each alert of raft_alerts fired (lower bound), and the alert's deadline. An alert that never fired is at or above its deadline.",
+        {
+            "{{drill}} {{alert}}": peak(
+                "raftfleet_time_to_detection_min_seconds", f"{by}, alert", DRILL
+            ),
+            "{{drill}} {{alert}} deadline": peak(
+                "raftfleet_alert_deadline_seconds", f"{by}, alert", DRILL
+            ),
+        },
+        dashed=".* deadline",
+        size=(24, 8),
+    )
 
 
 def _ago(metric: str, by: str) -> str:

@@ -22,6 +22,7 @@ from raftfleet.metrics.backfill import write_openmetrics
 from raftfleet.metrics.textfile import write_audit, write_shared
 from raftfleet.shipped import shipped
 from raftfleet.testing.journal import Story
+from tests.features.alerts.story import with_alert
 from tests.features.endpoints.story import EndpointStory
 from tests.features.messaging.story import MessagingStory
 from tests.grafana.dashboard import FILE, rendered
@@ -172,7 +173,7 @@ def told() -> Journal:
         "n1", term=2, leader="n2", role=Role.FOLLOWER
     )
     story.let(0.5).say("n1").let(1.5)
-    story.fault("pause", "n3").let(7).undo("pause", "n3").let(2).writer_stops("n2")
+    with_alert(story, "(FFFFFFF)..", deadline=60).writer_stops("n2")
     messages = MessagingStory(story).works()
     messages.wait().begin_drain().record(DrainEnded, outcome="complete")
     return EndpointStory(story).wait().end()

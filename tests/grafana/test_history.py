@@ -167,6 +167,8 @@ def expected_latest(history: History) -> dict[str, Values]:
         "Drills: Drills: F": {"": 1},
         "Drills: Verdicts: A": {"": 3},
         "Drills: Findings: A": {"failover-in-interval violation": 1},
+        "Drills: Time to detection: A": {},  # these runs expect no alert
+        "Drills: Time to detection: B": {},
         "Failovers: Failover by group: A": {"": failover.elected.middle},
         "Failovers: Failover by group: B": {"": failover.predicted.hi},
         "Failovers: Failover by group: C": {"": failover.predicted.lo},

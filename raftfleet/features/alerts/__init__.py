@@ -1,0 +1,15 @@
+"""The alerts that a fault must raise in Prometheus or Alertmanager, and the time to detection."""
+
+from __future__ import annotations
+
+from raftfleet.features import Feature
+
+FEATURE = Feature(
+    variables={
+        "raft_alerts": (
+            "",
+            "The alerts that a fault must raise in Prometheus or Alertmanager, by name. The drill holds its fault until they fire. See docs/guides/alerts.md.",
+        ),
+    },
+    requires=("probes",),
+)

@@ -1,0 +1,200 @@
+"""Polls the alerts during one drill, and holds its fault until they fire."""
+
+from __future__ import annotations
+
+import math
+import threading
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.clock import Deadline
+from raftfleet.journal import phrases
+from raftfleet.workload.participants import Participant
+
+from .analysis import RELEVANT, AlertHistory, describe_labels, incident_in
+from .events import AlertHoldEnded, AlertPolled
+from .servers import AlertReader
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Sequence
+
+    from raftfleet.clock import Clock
+    from raftfleet.drills.declaration import Declaration
+    from raftfleet.journal import Recorder
+    from raftfleet.journal.events import Event
+
+    from .events import AlertExpected
+    from .settings import Alert
+
+__all__ = ["DrillAlerts", "obstacle_in", "poll"]
+
+_FIRST_POLLS: Final = 3
+"""A drill does not start if this many consecutive polls of an alert fail."""
+_OTHER_INSTANCES: Final = 20
+"""How many instances with unexpected labels a poll records, to explain an alert that is missing."""
+_TICK: Final = 0.1
+
+
+def poll(reader: AlertReader, expected: AlertExpected, clock: Clock) -> AlertPolled:
+    """Read the state of an alert once."""
+    sent = clock.monotonic()
+    instances, error = reader.instances()
+    others = [instance for instance in instances if not expected.is_about_cluster(instance)]
+    kept = (*filter(expected.is_about_cluster, instances), *others[:_OTHER_INSTANCES])
+    return AlertPolled(
+        t=clock.monotonic(), alert=expected.alert, sent=sent, instances=kept, error=error
+    )
+
+
+def obstacle_in(expected: AlertExpected, polled: AlertPolled | None) -> str:
+    """Return why a fault's effect on an alert could not be measured in this state, or ""."""
+    if polled is None or polled.error:
+        error = polled.error if polled else "no response"
+        return f"{expected.alert}: {expected.server} at {expected.url}: {error}"
+    for instance in filter(expected.is_about_cluster, polled.instances):
+        state = "pending" if instance.pending else "firing"
+        return f"{expected.alert} is already {state}, with {describe_labels(instance.labels)}"
+    return ""
+
+
+class DrillAlerts(Participant):
+    """Polls each alert in its own thread. The waits decide from the events that a check reads too.
+
+    ``check_interrupt`` raises `InterruptedRun` if the user or a health probe has ended the run.
+    """
+
+    def __init__(
+        self,
+        alerts: Sequence[Alert],
+        drill: Declaration,
+        recorder: Recorder,
+        clock: Clock,
+        check_interrupt: Callable[[], None],
+    ) -> None:
+        limit = drill.budget.get("time_to_detection")
+        self._expected = [alert.expected(limit) for alert in alerts]
+        self._readers = {alert.name: AlertReader(alert) for alert in alerts}
+        self._drill = drill
+        self._recorder = recorder
+        self._clock = clock
+        self._check_interrupt = check_interrupt
+        self._events: list[Event] = []
+        self._closed = threading.Event()
+        self._holding = threading.Lock()  # a task in the background can undo a fault too
+        self._held = self._tasks_ended = False
+        # A wait allows for the poll that is in progress at a deadline, and for the next poll.
+        self._grace = max(each.interval + 2 * each.timeout for each in self._expected)
+
+    @contextmanager
+    def observing(self, undo: Callable[[], object]) -> Iterator[str]:
+        """Poll the alerts during the `with` block, which begins when none is pending or firing."""
+        del undo
+        self._recorder.subscribe(self._follow)
+        try:
+            for expected in self._expected:
+                self._recorder.record(expected)
+                name = f"alert {expected.alert}"
+                threading.Thread(
+                    target=self._repeat, args=(expected,), name=name, daemon=True
+                ).start()
+            yield self._await_quiet()
+        finally:
+            self._closed.set()
+            self._recorder.unsubscribe(self._follow)
+
+    def before_undo(self) -> None:
+        """After the drill's first fault, wait until every alert has fired or missed its deadline."""
+        with self._holding:
+            incident = incident_in(self._events[:])
+            if self._held or incident is None:
+                return
+
+            def undecided(expected: AlertExpected) -> bool:
+                due = incident.at.hi + expected.deadline
+                return not (self._history(expected).fired or self._polled_since(expected, due))
+
+            end = incident.at.hi + max(expected.deadline for expected in self._expected)
+            self._await(undecided, "the alerts to fire", end - self._clock.monotonic())
+            self._held = True
+            self._recorder.record(AlertHoldEnded())
+            for expected in self._expected:
+                if not self._history(expected).fired and (
+                    rule := self._readers[expected.alert].rule()
+                ):
+                    self._recorder.record(rule)
+
+    def after_tasks(self) -> str:
+        """Note that the next `await_recovery` follows the last fault."""
+        self._tasks_ended = True
+        return ""
+
+    def await_recovery(self, without: str = "") -> str:
+        """After the last fault, wait until every alert that fired has resolved."""
+        del without
+        incident = incident_in(self._events[:])
+        if incident is None or not self._tasks_ended or self._drill.leaves == "down":
+            return ""
+
+        def undecided(expected: AlertExpected) -> bool:
+            seconds = self._history(expected).time_to_resolve
+            due = incident.restored + expected.resolve_deadline
+            return bool(seconds and math.isinf(seconds.hi)) and not self._polled_since(
+                expected, due
+            )
+
+        end = incident.restored + max(expected.resolve_deadline for expected in self._expected)
+        self._await(undecided, "the alerts to resolve", end - self._clock.monotonic())
+        self._closed.set()
+        return ""
+
+    def _await_quiet(self) -> str:
+        """Wait until the alerts of an earlier drill have resolved. Return an obstacle, or ""."""
+        began = self._clock.monotonic()
+
+        def obstacle(expected: AlertExpected) -> str:
+            return obstacle_in(expected, next(reversed(self._polls(expected)), None))
+
+        def undecided(expected: AlertExpected) -> bool:
+            errors = sum(bool(polled.error) for polled in self._polls(expected)[-_FIRST_POLLS:])
+            overdue = self._polled_since(expected, began + expected.resolve_deadline)
+            return bool(obstacle(expected)) and errors < _FIRST_POLLS and not overdue
+
+        longest = max(expected.resolve_deadline for expected in self._expected)
+        self._await(undecided, "the alerts to be inactive", longest)
+        obstacles = "; ".join(filter(None, map(obstacle, self._expected)))
+        return obstacles and f"{phrases.ALERT_UNUSABLE}: {obstacles}"
+
+    def _await(self, undecided: Callable[[AlertExpected], bool], what: str, seconds: float) -> None:
+        timeout = max(seconds, 0.0) + self._grace
+        deadline, wakeup = Deadline.after(timeout, self._clock), threading.Condition()
+        with self._recorder.waiting(what, timeout) as wait, wakeup:
+            while names := [expected.alert for expected in filter(undecided, self._expected)]:
+                self._check_interrupt()
+                if deadline.passed:
+                    wait.met, wait.last_seen = False, f"no response about {', '.join(names)}"
+                    return
+                self._clock.wait(wakeup, _TICK)
+
+    def _history(self, expected: AlertExpected) -> AlertHistory:
+        events = self._events[:]
+        incident = incident_in(events)
+        assert incident is not None  # noqa: S101 - the callers have checked it
+        return AlertHistory(expected, incident, events)
+
+    def _polls(self, expected: AlertExpected) -> list[AlertPolled]:
+        return [e for e in self._events if isinstance(e, AlertPolled) and e.alert == expected.alert]
+
+    def _polled_since(self, expected: AlertExpected, t: float) -> bool:
+        """Return whether a poll that was sent at or after ``t`` has succeeded."""
+        return any(polled.sent >= t and not polled.error for polled in self._polls(expected))
+
+    def _follow(self, event: Event) -> None:
+        if isinstance(event, RELEVANT):
+            self._events.append(event)
+
+    def _repeat(self, expected: AlertExpected) -> None:
+        while not self._closed.is_set():
+            polled = poll(self._readers[expected.alert], expected, self._clock)
+            if not self._closed.is_set():
+                self._recorder.record(polled)
+            self._closed.wait(polled.sent + expected.interval - self._clock.monotonic())
