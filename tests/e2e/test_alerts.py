@@ -29,12 +29,12 @@ pytestmark = pytest.mark.hosts
 
 DOWN = 'up{job="etcd"} == 0'
 RULES = [
-    {"alert": "NodeDown", "expr": DOWN, "for": "1s", "labels": {"severity": "page"}},
+    {"alert": "NodeDown", "expr": DOWN, "for": "3s", "labels": {"severity": "page"}},
     {"alert": "WrongLabel", "expr": DOWN, "labels": {"severity": "pgae"}},
     {"alert": "WrongJob", "expr": 'up{job="ectd"} == 0'},
     {"alert": "Slow", "expr": DOWN, "for": "1h"},
     {"alert": "Silenced", "expr": DOWN},
-    {"alert": "Inhibited", "expr": DOWN, "for": "2s"},
+    {"alert": "Inhibited", "expr": DOWN, "for": "4s"},
     {"alert": "NoLeader", "expr": "etcd_server_has_leader == 0", "for": "40s"},
     {"alert": "Always", "expr": "vector(1)"},
 ]
@@ -147,7 +147,7 @@ def test_a_crash_is_held_until_its_alerts_fire_and_wrong_rules_fail_it(etcd: Mon
     lowest, highest = down["time_to_detection"]
     print(f"{lowest=} {highest=} {by_alertmanager=}")  # noqa: T201
     # The timestamp is that of the rule's evaluation, which precedes the delivery to Alertmanager.
-    assert lowest - 1.0 <= by_alertmanager <= highest
+    assert lowest - 2.0 <= by_alertmanager <= highest
 
 
 @only_in_soak

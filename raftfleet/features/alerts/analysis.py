@@ -18,7 +18,14 @@ if TYPE_CHECKING:
 
     from .events import AlertExpected, AlertInstance
 
-__all__ = ["RELEVANT", "AlertHistory", "Incident", "describe_labels", "incident_in"]
+__all__ = [
+    "RELEVANT",
+    "AlertHistory",
+    "Incident",
+    "describe_labels",
+    "describe_state",
+    "incident_in",
+]
 
 RELEVANT: Final = (
     *(ev.FaultIntent, ev.FaultConfirmed, ev.FaultUndone, ev.NodeSignalled, ev.NodeReady),
@@ -67,6 +74,12 @@ def describe_labels(labels: Mapping[str, str], names: Iterable[str] = ()) -> str
     """Return labels in PromQL notation: those in ``names``, or all if there are no names."""
     shown = sorted(names) or sorted(labels)
     return "{" + ", ".join(f'{name}="{labels.get(name, "")}"' for name in shown) + "}"
+
+
+def describe_state(instance: AlertInstance) -> str:
+    """Return an instance's state and labels, such as 'firing with {job="etcd"}'."""
+    labels = f" with {describe_labels(instance.labels)}" if instance.labels else ""
+    return ("pending" if instance.pending else "firing") + labels
 
 
 class AlertHistory:

@@ -11,7 +11,7 @@ from raftfleet.clock import Deadline
 from raftfleet.journal import phrases
 from raftfleet.workload.participants import Participant
 
-from .analysis import RELEVANT, AlertHistory, describe_labels, incident_in
+from .analysis import RELEVANT, AlertHistory, describe_state, incident_in
 from .events import AlertHoldEnded, AlertPolled
 from .servers import AlertReader
 
@@ -52,8 +52,7 @@ def obstacle_in(expected: AlertExpected, polled: AlertPolled | None) -> str:
         error = polled.error if polled else "no response"
         return f"{expected.alert}: {expected.server} at {expected.url}: {error}"
     for instance in filter(expected.is_about_cluster, polled.instances):
-        state = "pending" if instance.pending else "firing"
-        return f"{expected.alert} is already {state}, with {describe_labels(instance.labels)}"
+        return f"{expected.alert} is already {describe_state(instance)}"
     return ""
 
 

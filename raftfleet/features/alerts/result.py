@@ -12,7 +12,7 @@ from raftfleet.analysis.spans import longest_of
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
-from .analysis import RELEVANT, AlertHistory, describe_labels, incident_in
+from .analysis import RELEVANT, AlertHistory, describe_labels, describe_state, incident_in
 from .events import AlertExpected, AlertRuleRead
 
 if TYPE_CHECKING:
@@ -109,9 +109,7 @@ def _results(window: Window) -> Iterator[AlertResult]:
             continue
         history = AlertHistory(expected, incident, events)
         if active := history.active_before:
-            state = "pending" if active[0].pending else "firing"
-            labels = describe_labels(active[0].labels)
-            cause = f"it was already {state} before the fault, with {labels}"
+            cause = f"before the fault, it was already {describe_state(active[0])}"
             yield AlertResult(*settings, cause=cause)
             continue
         must_resolve = not window.cut and window.drill.leaves != "down"

@@ -84,8 +84,8 @@ def test_a_missed_alert_fails_the_drill(script: str, rule: Any, message: str) ->
 @pytest.mark.parametrize(
     ("script", "message"),
     [
-        ("F(F).", 'already firing before the fault, with {node="n3"}'),
-        ("p(F).", "already pending before the fault"),
+        ("F(F).", 'before the fault, it was already firing with {node="n3"}'),
+        ("p(F).", "it was already pending"),
         (".(?????).", "Alertmanager at http://alerts could not be read: refused"),
         (".(???..).", "could not be read"),
         (".(?????F).", "could not be read"),
