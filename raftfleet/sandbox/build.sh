@@ -57,7 +57,8 @@ echo 30 >proc/sys/net/ipv4/neigh/eth0/retrans_time_ms
         esac
     done
     echo "link set eth0 up"
-} | ip -batch -
+} >run/network
+ip -batch run/network
 
 pivot_root . mnt
 cd /
@@ -76,7 +77,13 @@ if [ "$init" = systemd ]; then
     # In a container, systemd reads kernel options from its own command line. These two are needed only with cgroup v1.
     [ -e /sys/fs/cgroup/cgroup.controllers ] ||
         set -- "$@" systemd.unified_cgroup_hierarchy=0 systemd.legacy_systemd_cgroup_controller=1
+    # For reboot.sh.
+    mkdir /etc/raftfleet-boot
+    cp /run/network /etc/raftfleet-boot
+    findmnt --raw --noheadings --output TARGET >/etc/raftfleet-boot/mounts
+    echo "exec env -i PATH=$PATH LC_ALL=C container=raftfleet RAFTFLEET_SANDBOX=$RAFTFLEET_SANDBOX $* >>/dev/console 2>&1" >/etc/raftfleet-boot/init
 else
     set -- /bin/sh /etc/raftfleet-host
 fi
+rm /run/network
 exec setpriv --bounding-set="$dropped" --inh-caps="$dropped" "$@"

@@ -3,7 +3,8 @@
 A sandbox host shares the controller's operating system files. Unit files from packages stay
 visible, so that a playbook can start them. The files that would start them at boot are hidden:
 /etc/systemd/system, the ``*.wants`` directories, init scripts and fstab. A host starts only
-journald, D-Bus on demand, sshd, and units that are later enabled on that host.
+journald, D-Bus on demand, sshd, and units that are later enabled on that host. A reboot starts systemd
+again within the same namespaces (see `reboot.sh`).
 """
 
 from __future__ import annotations
@@ -47,6 +48,15 @@ RuntimeDirectoryMode=0755
 WantedBy=multi-user.target
 Alias=sshd.service
 """
+# Unlike systemd's own unit, this does not require umount.target, which would free the host's disks.
+_REBOOT: Final = """\
+[Unit]
+Description=System Reboot
+DefaultDependencies=no
+Requires=shutdown.target final.target
+After=shutdown.target final.target
+SuccessAction=reboot-force
+"""
 # Keep the journal in memory, like all of a host's data, and disable rate limiting.
 _JOURNAL: Final = "[Journal]\nStorage=volatile\nRuntimeMaxUse=16M\nRateLimitBurst=0\n"
 
@@ -86,6 +96,11 @@ def write_seed(seed: Path) -> None:
         for name in wanted:
             home = "/etc" if name == "ssh.service" else "/lib"
             (units / target / name).symlink_to(f"{home}/systemd/system/{name}")
+    (units / "systemd-reboot.service").write_text(_REBOOT, encoding="utf-8")
+    shutdown = seed / Path("/lib/systemd").resolve().relative_to("/") / "systemd-shutdown"
+    shutdown.parent.mkdir(parents=True, exist_ok=True)
+    shutdown.write_bytes(Path(__file__).with_name("reboot.sh").read_bytes())
+    shutdown.chmod(0o755)
     settings = seed / "etc/systemd/journald.conf.d"
     settings.mkdir()
     (settings / "raftfleet.conf").write_text(_JOURNAL, encoding="utf-8")
