@@ -32,6 +32,7 @@ all:
     store:
       vars:
         raft_system: etcd
+        etcd_config: {pre-vote: true} # otherwise a returning member forces an election, which triggers patroni#3318
       hosts:                          # the same three hosts
         etcd1: {ansible_host: 10.77.58.11}
         etcd2: {ansible_host: 10.77.58.12}

@@ -19,3 +19,10 @@ defects:
     versions: [{first: 3.0.2, last: 3.0.2}]
     checks: [progress]
     faults: [raft_fill_disk]
+  patroni#3318:
+    link: https://github.com/patroni/patroni/pull/3318
+    symptom: after a partition, nodes read an outdated leader lock from the returning etcd member, and the old leader is promoted again
+    versions: [{first: 3.0.2, fixed: 4.0.6}]
+    workaround: enable pre-vote in etcd, which makes it less likely
+    checks: [one-leader-per-term, writes-survive, converges]
+    faults: [raft_partition]
