@@ -57,6 +57,7 @@ nav:
           - guides/secrets.md
       - Run drills:
           - guides/run-drills.md
+          - guides/unassisted.md
           - guides/limits.md
           - guides/repeat.md
           - guides/endpoints.md

@@ -12,7 +12,7 @@
     seconds: ""
   drill:
     id: hanging-disk
-    suite: {level: thorough}
+    suite: {level: thorough, vars: {seconds: 45}}   # long enough for leases to expire
     requires: [frequent-syncs]
     expects:
       - converges

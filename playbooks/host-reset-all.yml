@@ -1,14 +1,16 @@
 # Host reset of all: hard-reset the hosts of all nodes simultaneously. This also kills everything else on them.
 #
 # This simulates a rack power failure for nodes whose data is on the hosts' system disks. `power-loss-all` does not reboot
-# the hosts. The nodes' systemd units must be enabled at boot.
+# the hosts. The nodes must return by themselves.
 - name: "Host reset of all: reset every node's host at the same moment"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   drill:
     id: host-reset-all
-    suite: {level: thorough, opt_in: [reset-hosts]}
+    suite: {level: thorough, opt_in: [reset-hosts], exclusive: true}
+    requires: [supervised]
     expects:
+      - returns-unassisted
       - starts
       - rejoins
       - converges
@@ -32,18 +34,8 @@
       watched_percent: 50
     allow_quorum_loss: true
   tasks:
-    - name: Reset the hosts, and wait until they are back
+    - name: Reset the hosts, and wait for their nodes to return by themselves
       raft_reset_host:
         node: all
 
-    - name: Wait until every Raft group has a leader
-      raft_wait:
-        for: leader
-
-    - name: Wait until every node has caught up
-      raft_wait:
-        for: converged
-
-    - name: Wait until all nodes agree
-      raft_wait:
-        for: agreement
+    - import_tasks: steps/settle.yml

@@ -2,8 +2,8 @@
 #
 #   -e victim=follower      target node: leader, follower, "leader of GROUP", any or a node name (default: leader)
 #
-# Use this drill for nodes whose data is on the host's system disk. `power-loss` does not reboot the host. The node's
-# systemd unit must be enabled at boot.
+# Use this drill for nodes whose data is on the host's system disk. `power-loss` does not reboot the host. As in `reboot`,
+# the nodes on that host must return by themselves.
 - name: "Host reset: reset the host of {{ victim }}"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -11,10 +11,12 @@
     victim: leader
   drill:
     id: host-reset
-    suite: {level: standard, opt_in: [reset-hosts]}
+    suite: {level: standard, opt_in: [reset-hosts], exclusive: true}
+    requires: [supervised]
     expects:
       - leader-moves
       - failover-in-interval
+      - returns-unassisted
       - starts
       - rejoins
       - converges
@@ -40,7 +42,7 @@
       groups_seen: 1
       watched_percent: 50
   tasks:
-    - name: "Reset the host of {{ victim }}, and wait until it is back"
+    - name: "Reset the host of {{ victim }}, and wait for its nodes to return by themselves"
       raft_reset_host:
         node: "{{ victim }}"
 

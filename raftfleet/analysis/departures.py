@@ -80,7 +80,10 @@ def departures(window: Window) -> Iterator[Departure]:
         if process.vanished is not None and window.inside(process.vanished_index)
     ]
     departed += [
-        _cut(fault, target) for fault in window.faults if fault.isolates for target in fault.targets
+        _cut(fault, target)
+        for fault in window.faults
+        if fault.isolates and fault.kind != "reboot"  # its nodes depart with a graceful stop
+        for target in fault.targets
     ]
     departed += _removed_while_running(window)
     yield from sorted(departed, key=lambda departure: departure.opens)

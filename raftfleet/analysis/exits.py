@@ -14,7 +14,7 @@ import enum
 import math
 from typing import TYPE_CHECKING, NamedTuple
 
-from raftfleet.journal.values import Interval
+from raftfleet.journal.values import REBOOT, Interval
 from raftfleet.portability import LinuxSignal
 from raftfleet.record import Record
 
@@ -82,7 +82,10 @@ def exits_of(
     cluster: ev.ClusterDescribed | None,
     processes: Mapping[str, list[NodeProcess]],
 ) -> list[Exit]:
-    """Return every exit of a node's process during a run, in journal order."""
+    """Return every exit of a node's process during a run, in journal order.
+
+    Exits in an orderly reboot are omitted, because neither their status nor their latency is known.
+    """
     exits = [
         exit_
         for node_processes in processes.values()
@@ -99,7 +102,7 @@ def _exits(
     following: list[NodeProcess],
 ) -> list[Exit]:
     exits = [_not_exited(process, sent) for sent in process.signals if sent.not_exited is not None]
-    if process.exited is not None:
+    if process.exited is not None and process.exited.signal != REBOOT:
         exits.append(_ended(logs, cluster, process, process.exited, following))
     return exits
 

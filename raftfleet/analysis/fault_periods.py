@@ -9,6 +9,7 @@ from raftfleet.record import Record
 from .operations import SWITCHOVER
 
 if TYPE_CHECKING:
+    from .absences import Absence
     from .window import Window
 
 __all__ = ["FaultPeriod", "fault_periods"]
@@ -33,7 +34,7 @@ def fault_periods(window: Window) -> list[FaultPeriod]:
     """Return the periods of a drill with an active fault, in order and without overlaps."""
     faults = [(fault.lo, fault.hi, fault.kind, fault.targets) for fault in window.faults]
     faults += [
-        (absence.lo, absence.hi, absence.kind, (absence.node,))
+        (absence.lo, absence.hi, _kind(window, absence), (absence.node,))
         for absence in window.absences
         if not absence.isolated and window.start <= absence.lo <= window.end
     ]
@@ -54,3 +55,14 @@ def fault_periods(window: Window) -> list[FaultPeriod]:
         names = (f"{each} of {', '.join(sorted(targets[each]))}" for each in targets)
         periods.append(FaultPeriod(" and ".join(names), first, last))
     return periods
+
+
+def _kind(window: Window, absence: Absence) -> str:
+    """Return the cause of a downtime. A stop during a reboot is a part of that reboot."""
+    is_reboot = any(
+        fault.kind == "reboot"
+        and absence.node in fault.targets
+        and fault.lo <= absence.lo <= fault.hi
+        for fault in window.faults
+    )
+    return "reboot" if is_reboot else absence.kind

@@ -208,9 +208,10 @@ _COUNTERS: Mapping[str, Callable[[DrillFacts], int]] = {
     "members_replaced": lambda window: sum(
         member.voter is not None for member in replacements(window)
     ),
-    "partitions": lambda window: _faults(window, "partition"),
+    "partitions": lambda window: _faults(window, "partition", "blackhole"),
     "pauses": lambda window: _faults(window, "pause"),
     "process_kills": lambda window: _faults(window, "kill-process"),
+    "reboots": lambda window: _faults(window, "reboot"),
     "slow_links": lambda window: _faults(window, "slow-link"),
     "starts": _starts,
     "stops": _stops,
@@ -250,6 +251,7 @@ Counters:
     pauses: Pauses whose effect was confirmed.
     power_cuts: Power failures whose effect was confirmed.
     process_kills: Kills of one supervised process whose effect was confirmed.
+    reboots: Orderly reboots, each of one or more hosts.
     slow_links: Slow links whose effect was confirmed.
     starts: Starts of nodes.
     stops: Stops of nodes, including kills.

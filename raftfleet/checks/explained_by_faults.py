@@ -24,6 +24,7 @@ __all__ = ["explained_by_faults"]
 _JUST_AFTER: Final = 5.0
 """A fault can still explain a finding for this many seconds after it has ended."""
 _MENTIONS: Final = {
+    "blackhole": "silent",
     "clock-jump": "clock",
     "cpu-load": "busy",
     "failing-disk": "disk",
@@ -34,6 +35,7 @@ _MENTIONS: Final = {
     "partition": "partitioned",
     "pause": "paused",
     "power-off": "power",
+    "reboot": "reboot",
     "slow-disk": "disk",
     "slow-link": "slow",
 }
@@ -55,6 +57,7 @@ class _State(NamedTuple):
 
 
 _PLAIN: Final = {
+    "blackhole": _State("the host of ", "silent"),
     "failing-disk": _State("the disk of ", "failing"),
     "fill-disk": _State("the disk of ", "full"),
     "hanging-disk": _State("the disk of ", "hanging"),
@@ -62,6 +65,7 @@ _PLAIN: Final = {
     "lose-store": _State("", "partitioned from the DCS"),
     "pause": _State("", "paused"),
     "power-off": _State("", "without power"),
+    "reboot": _State("the host of ", "rebooting"),
 }
 """The words that describe a fault without parameters, as in "the disk of n1 was full"."""
 

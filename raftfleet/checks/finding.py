@@ -41,6 +41,7 @@ class Finding(Record, frozen=True):
             paused".
         client: The `ClientResult.label` of the client that it concerns, such as "endpoint app".
         explains: Whether it quotes the log line that most probably explains the drill's failure.
+        has_cause: Whether ``message`` names the root cause, so that no log line has to explain it.
     """
 
     check: str
@@ -55,6 +56,7 @@ class Finding(Record, frozen=True):
     during: str = ""
     client: str = ""
     explains: bool = False
+    has_cause: bool = False
 
     @property
     def endpoint(self) -> str:

@@ -28,7 +28,7 @@ def host_loss_findings(check: str, window: DrillFacts) -> Iterator[Finding]:
 
     Each cluster that lost its quorum gets a warning. This becomes a violation if the cluster under
     test was left without a leader. A partition is never a violation, because the partitioned hosts
-    can hold a working majority.
+    can hold a working majority. A reboot that breaks a quorum does so on purpose, and ends by itself.
     """
     for fault in window.of(ev.FaultAcrossClusters):
         others = [
@@ -39,7 +39,7 @@ def host_loss_findings(check: str, window: DrillFacts) -> Iterator[Finding]:
         if others:
             text = f"the {fault.kind} also affected {'; '.join(others)}"
             yield Finding(check, Severity.NOTE, text, t=fault.t)
-        for cluster in fault.without_quorum:
+        for cluster in () if fault.kind in {"reboot", "reset"} else fault.without_quorum:
             text = f"{cluster} has no quorum without {', '.join(fault.nodes[cluster])}"
             severity = Severity.WARNING
             if _left_without_leader(window, fault, cluster):

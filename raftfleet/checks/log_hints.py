@@ -43,7 +43,9 @@ def log_hints(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[Findi
     violations = [
         finding
         for finding in findings
-        if finding.severity is Severity.VIOLATION and finding.check != LOGS_CLEAN.name
+        if finding.severity is Severity.VIOLATION
+        and finding.check != LOGS_CLEAN.name
+        and not finding.has_cause
     ]
     candidates = _unusual(window, violations)
     passes = not violations and not any(finding.severity is Severity.GAP for finding in findings)

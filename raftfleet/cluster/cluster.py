@@ -18,6 +18,7 @@ from .api.settings import access_to
 from .concurrently import on_each
 from .hosts.host_clocks import HostClocks
 from .hosts.host_shell import HostShell
+from .hosts.pace import POLL_PERIOD, configured_seconds
 from .inspection.node_settings import NodeSettings
 from .inspection.tunable_settings import tunable_settings
 from .locking.fence import Fence
@@ -168,7 +169,7 @@ class Cluster:
         transports: The connection to each node's host.
         recorder: Writes the journal.
         clock: The controller's clock.
-        period: The seconds between two status polls of a node.
+        period: The seconds between two status polls of a node. `raft_poll_period` can raise it.
         timeout: The timeout of a status poll, in seconds.
         root: Overrides the directory in which the hosts store the nodes' PIDs.
         holder: Identifies this controller. If set, every change requires the cluster lock.
@@ -176,6 +177,7 @@ class Cluster:
 
     Attributes:
         settings: The settings that the nodes run with.
+        after_start: Runs the action that a node needs after each start, such as unsealing.
         led: For each node, the Raft groups (with terms) that it led before its latest fault.
     """
 
@@ -199,7 +201,8 @@ class Cluster:
         self.nodes = tuple(nodes)
         self.recorder = recorder
         self.clocks = HostClocks(recorder, clock)
-        self._period = period = max(period, system.poll_period)
+        period = max([period, *(configured_seconds(node, POLL_PERIOD) for node in nodes)])
+        self._period = max(period, system.poll_period)
         fence = Fence() if holder else None
         self._shells = {
             node.name: HostShell(
@@ -225,7 +228,7 @@ class Cluster:
         self._accesses = {
             node.name: access_to(node, system.ports(node), transports[node.name]) for node in nodes
         }
-        elections = ElectionTimer(system.leadership, self._accesses, recorder, clock)
+        elections = ElectionTimer(system.leadership, self._accesses, recorder, clock, period)
         observer = Observer(
             system,
             self._accesses,
@@ -233,12 +236,12 @@ class Cluster:
             recorder,
             clock,
             reconcile=lambda name: self._processes[name].reconcile(),
-            period=period,
+            period=self._period,
             timeout=timeout,
             on_status=elections.saw,
         )
         self.clock = clock
-        steps = AfterStartSteps(system, self._accesses, recorder)
+        self.after_start = steps = AfterStartSteps(system, self._accesses, recorder)
         self._watching = ClusterWatch(
             system,
             observer,

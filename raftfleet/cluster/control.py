@@ -27,6 +27,7 @@ from .nodes import user_to_become
 from .process.after_start import after_start_obstacle, host_undo_warning
 from .process.dependent_nodes import DependentNodes
 from .process.stopped_by_others import HOW_TO_PROCEED, describe_stopped_by_others, stopped_by_others
+from .process.unassisted import Unassisted
 from .process.upgrades import Upgrades
 from .related.other_clusters import OtherClusters
 from .selection import view_of
@@ -86,6 +87,9 @@ class Control:
         self.host_faults = HostFaults(cluster)
         self.dependent_nodes = cluster.dependent_nodes = DependentNodes(self, neighbour)
         self.other_clusters: OtherClusters[Control] = OtherClusters(self)
+        self.unassisted = Unassisted(
+            cluster, lambda name: self.other_clusters.control(name).cluster, stop
+        )
         self.triggers = Triggers(cluster, self.waits, self.look)
         self._stop_dcs_members = stop_dcs_members
         self._guarded = False

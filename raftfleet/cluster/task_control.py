@@ -102,6 +102,19 @@ class _Triggers(Protocol):
     def results(self) -> list[Any]: ...
 
 
+class _Unassisted(Protocol):
+    """The part of `Unassisted` that tasks use."""
+
+    def incident(
+        self,
+        kind: str,
+        nodes: Mapping[str, Sequence[str]],
+        timeout: float | None,
+        *,
+        allow_data_loss: bool = False,
+    ) -> AbstractContextManager[list[str]]: ...
+
+
 class _Upgrades(Protocol):
     """The part of `Upgrades` that tasks use."""
 
@@ -161,6 +174,8 @@ class TaskControl(Protocol):
     def operations(self) -> _Operations: ...
     @property
     def triggers(self) -> _Triggers: ...
+    @property
+    def unassisted(self) -> _Unassisted: ...
     @property
     def upgrades(self) -> _Upgrades: ...
     @property

@@ -109,7 +109,11 @@ def _remains_leader(cluster_state: ClusterState, victim: str, now: float | None)
     """
     timing = cluster_state.cluster.timing if cluster_state.cluster else None
     faults = [fault.kind for fault in cluster_state.faults.values() if victim in fault.targets]
-    if timing is None or not all(map(cluster_state.votes.may_keep, faults)):
+    if (
+        timing is None
+        or victim in cluster_state.silent_hosts
+        or not all(map(cluster_state.votes.may_keep, faults))
+    ):
         return False
     since = cluster_state.isolated.get(victim, math.inf)
     return (cluster_state.t if now is None else now) - since > timing.reaction

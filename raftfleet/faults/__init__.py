@@ -12,8 +12,8 @@ from .lose_store import LoseStore
 from .partition import Partition
 from .pause import Pause
 from .power_off import PowerOff
+from .reboot import Reboot, ResetHost
 from .remove_member import RemoveMember
-from .reset_host import ResetHost
 from .residue import undo_first, undo_residue
 from .slow_link import SlowLink
 from .stop import Stop
@@ -29,6 +29,7 @@ __all__ = [
     "Partition",
     "Pause",
     "PowerOff",
+    "Reboot",
     "RemoveMember",
     "ResetHost",
     "SlowLink",

@@ -13,6 +13,7 @@ from raftfleet.journal.events import FaultAcrossClusters
 from .fault import undo
 from .host_partition import HostPartition
 from .link_ends import link_ends, runs_on_controller
+from .silent_host import SilentHost
 from .stop import Stop
 
 if TYPE_CHECKING:
@@ -79,8 +80,10 @@ class AcrossClusters:
         self._record(kind)
         return exited
 
-    def partition(self, direction: str) -> bool:
+    def partition(self, direction: str, *, silent: bool = False) -> bool:
         """Partition the target nodes' hosts from the other hosts, and return whether that worked.
+
+        If ``silent`` is true, they are also partitioned from all clients.
 
         Raises `TaskError` if a cluster would lose its quorum, unless the drill allows that. Raises
         `PrerequisiteError` if a host is missing a tool or a privilege.
@@ -119,12 +122,23 @@ class AcrossClusters:
             inside -= {placement.machine for placement in placed}  # one set of rules per host
             if placed:
                 targets, peers = [p.node for p in placed], outside.get(cluster, ())
-                faults.append((cluster, HostPartition(targets, peers, ends, direction)))
+                kind = SilentHost if silent else HostPartition
+                faults.append((cluster, kind(targets, peers, ends, direction)))
         # The cluster under test goes last, so that its failover is timed from a complete partition.
         if not self._inject(faults[::-1]):
             return False
         self._record("partition")
         return True
+
+    def prepare_reboot(self, kind: str) -> None:
+        """Check and lock the other clusters that a "reboot" or "reset" of the hosts affects.
+
+        Raises `TaskError` if a cluster would lose its quorum, unless the drill allows that.
+        """
+        if len(self._affected()) > 1:
+            self._check_quorums(())
+            self._lock()
+            self._others.record(self._event(kind))
 
     def _affected(self) -> list[str]:
         """Return the names of the clusters that this fault can affect.
@@ -159,20 +173,23 @@ class AcrossClusters:
 
     def _inject(self, faults: Sequence[tuple[str, Fault]]) -> bool:
         """Lock all affected clusters and inject the faults. Return whether all were confirmed."""
-        others = self._others
         for cluster, fault in faults:
             with self._healing(cluster) as control:
                 if missing := fault.missing(control):
                     raise PrerequisiteError(missing)
-        for cluster in self._affected():
-            others.control(cluster).acquire_lock()
-        for cluster in self._affected()[1:]:
-            others.will_change(cluster, partial(undo, others.control(cluster)))
+        self._lock()
         confirmed = []
         for cluster, fault in faults:
             with self._healing(cluster) as control:
                 confirmed.append(fault.inject(control))
         return all(confirmed)
+
+    def _lock(self) -> None:
+        others = self._others
+        for cluster in self._affected():
+            others.control(cluster).acquire_lock()
+        for cluster in self._affected()[1:]:
+            others.will_change(cluster, partial(undo, others.control(cluster)))
 
     @contextmanager
     def _healing(self, cluster: str) -> Iterator[TaskControl]:
@@ -192,15 +209,16 @@ class AcrossClusters:
         others = self._others
         targets = self.nodes.get(others.name, ())
         lost = tuple(name for name in others.coordinators if name in self._without_quorum)
-        others.record(
-            FaultAcrossClusters(
-                kind=kind,
-                selection=self._description,
-                cluster=others.name,
-                nodes=self.nodes,
-                without_quorum=tuple(self._without_quorum),
-                coordinators=others.coordinators,
-            )
-        )
+        others.record(self._event(kind))
         if lost and (remaining := [n for n in self._control.view.up if n not in targets]):
             others.begin_dcs_outage(remaining)
+
+    def _event(self, kind: str) -> FaultAcrossClusters:
+        return FaultAcrossClusters(
+            kind=kind,
+            selection=self._description,
+            cluster=self._others.name,
+            nodes=self.nodes,
+            without_quorum=tuple(self._without_quorum),
+            coordinators=self._others.coordinators,
+        )

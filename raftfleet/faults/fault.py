@@ -17,8 +17,8 @@ from .lose_store import LoseStore
 from .partition import Partition
 from .pause import Pause
 from .power_off import PowerOff
+from .reboot import Reboot, ResetHost
 from .remove_member import RemoveMember
-from .reset_host import ResetHost
 from .slow_link import SlowLink
 from .stop import Stop
 
@@ -74,6 +74,7 @@ _KINDS: tuple[type[Fault], ...] = (
     ClockJump,
     KillProcess,
     PowerOff,
+    Reboot,
     ResetHost,
     Stop,
     RemoveMember,
@@ -83,8 +84,18 @@ _KINDS: tuple[type[Fault], ...] = (
 _STALLING: tuple[type[HostFault], ...] = (Pause, Disk, CpuLoad, ClockJump, PowerOff)
 """The faults that can make a node miss its watchdog keep-alive, and so reboot its host."""
 
-_RESTARTING: tuple[type[Fault], ...] = (Stop, KillProcess, PowerOff, ResetHost, Disk, FillDisk)
+_RESTARTING: tuple[type[Fault], ...] = (
+    Stop,
+    KillProcess,
+    PowerOff,
+    Reboot,
+    ResetHost,
+    Disk,
+    FillDisk,
+)
 """The faults that can end a node's process, so that the node has to be restarted."""
+
+_KILLS = frozenset({"raft_kill", "raft_crash"})
 
 
 def inject(control: TaskControl, fault: Fault) -> bool:
@@ -123,12 +134,12 @@ def injects_faults(modules: Collection[str]) -> bool:
 
     Membership changes do not count.
     """
-    return bool(injected_by(modules) or {"raft_stop", "raft_kill"}.intersection(modules))
+    return bool(injected_by(modules) or {"raft_stop", *_KILLS}.intersection(modules))
 
 
 def stalls_nodes(modules: Collection[str]) -> bool:
     """Return whether any of the named playbook modules kills a node or can make it hang."""
-    return "raft_kill" in modules or any(kind in _STALLING for kind in injected_by(modules))
+    return not _KILLS.isdisjoint(modules) or any(kind in _STALLING for kind in injected_by(modules))
 
 
 def injected(control: TaskControl) -> frozenset[tuple[str, str]]:

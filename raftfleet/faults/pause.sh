@@ -1,9 +1,15 @@
 # Pauses and resumes a node's process tree, with the supervisor's pause command if there is one and otherwise with SIGSTOP.
+# Input: $main_only (set if only the main process is paused).
 # include unit.sh
 # signal_all STOP|CONT COMMAND: runs the supervisor's COMMAND, or sends the signal if COMMAND is empty.
 signal_all() {
-  if [ -n "$2" ]; then eval "as_root $2" >/dev/null 2>&1; else kill "-$1" $(family "$life_pid"); fi
+  if [ -n "$main_only" ]; then with_right kill kill "-$1" "$life_pid"
+  elif [ -n "$2" ]; then eval "as_root $2" >/dev/null 2>&1
+  else kill "-$1" $(family "$life_pid")
+  fi
 }
+
+members() { if [ -n "$main_only" ]; then echo "$life_pid"; else family "$life_pid"; fi; }
 
 # frozen PID: succeeds if the process's cgroup is frozen, as after `podman pause`.
 frozen() {
@@ -27,7 +33,7 @@ fault_check() { [ "$life_pid" != 0 ] || echo "missing a running node"; }
 fault_inject() { [ "$life_pid" != 0 ] && before_stall && signal_all STOP "$pause_command"; }
 fault_holds() {
   [ "$life_pid" != 0 ] || return
-  for member in $(family "$life_pid"); do
+  for member in $(members); do
     is_paused "$member"
     [ $? != 1 ] || return 1
   done
@@ -38,7 +44,7 @@ fault_undo() {
   [ "$life_pid" != 0 ] || return 0
   signal_all CONT "$resume_command"
   after_stall || return 1
-  for member in $(family "$life_pid"); do
+  for member in $(members); do
     ! is_paused "$member" || return 1
   done
 }

@@ -32,6 +32,7 @@ __all__ = ["FEATURES", "Feature", "declarations", "provided", "provided_classes"
 FEATURES: Final = (
     "upgrades",
     "dcs",
+    "recovery",
     "endpoints",
     "messaging",
     "topics",

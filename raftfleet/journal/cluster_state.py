@@ -22,6 +22,7 @@ __all__ = [
     "FREEZING",
     "ISOLATING",
     "SETTLES",
+    "SILENT_HOST",
     "ClockJump",
     "ClusterState",
     "DynamicGroup",
@@ -32,7 +33,9 @@ __all__ = [
     "ProcessState",
 ]
 
-FREEZING = frozenset({"pause", "hanging-disk", "power-off"})
+SILENT_HOST = "blackhole"
+"""The fault kind under which a host drops all packets, also those of clients."""
+FREEZING = frozenset({"pause", "hanging-disk", "power-off", "reboot", SILENT_HOST})
 """Fault kinds under which a node can stop responding while its connections stay open."""
 ISOLATING = FREEZING | frozenset({"partition", "partition-in", "partition-out", "lose-store"})
 """Fault kinds under which a node's process is alive but cannot take part in the cluster."""
@@ -285,6 +288,11 @@ class ClusterState(Record, frozen=True):
     def nodes_in_state(self, *wanted: ProcessState, now: float | None = None) -> tuple[str, ...]:
         """Return the sorted names of the nodes that are in one of the ``wanted`` states."""
         return tuple(name for name in sorted(self.nodes) if self.process_state(name, now) in wanted)
+
+    @property
+    def silent_hosts(self) -> set[str]:
+        """The nodes whose hosts drop all packets, also those of clients."""
+        return {node for f in self.faults.values() if f.kind == SILENT_HOST for node in f.targets}
 
     def live(self, now: float | None = None) -> tuple[str, ...]:
         """Return the nodes that are running and responding, and were not signalled to stop."""

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "IMPRECISE",
+    "REBOOT",
     "Chooser",
     "GroupStatus",
     "Incarnation",
@@ -24,6 +25,7 @@ __all__ = [
     "MemberState",
     "MissingKeys",
     "NodeIdentity",
+    "NodeReturn",
     "Port",
     "RetentionLimit",
     "Role",
@@ -449,3 +451,30 @@ class RetentionLimit(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     setting: str
     messages: int = 0
     seconds: float = 0.0
+
+
+REBOOT = "REBOOT"
+"""The ``signal`` of a stop by an orderly reboot, whose real signal and exit status are unknown."""
+
+
+class NodeReturn(msgspec.Struct, frozen=True, kw_only=True):
+    """Whether one node returned by itself after a crash or reboot.
+
+    Attributes:
+        cluster: The name of its cluster, or "" for the cluster under test.
+        ready: When it was seen to be ready, or None if it was not.
+        observed: False if its host did not respond at the end of the wait.
+        cause: Why it did not return.
+        lost_data: Why it no longer has its data, or "" if it has.
+        hint: How to remove the cause.
+        other_units: The systemd units on its host that ran before the reboot, but are not enabled.
+    """
+
+    node: str
+    cluster: str = ""
+    ready: float | None = None
+    observed: bool = True
+    cause: str = ""
+    lost_data: str = ""
+    hint: str = ""
+    other_units: tuple[str, ...] = ()

@@ -43,6 +43,7 @@ from .operations import DryRunOperations
 from .predicted_state import healthy, predict_state
 from .supervision import DryRunSupervision
 from .triggers import DryRunTriggers
+from .unassisted import DryRunUnassisted
 from .upgrades import DryRunUpgrades
 from .waits import USUAL, DryRunWaits
 
@@ -180,6 +181,7 @@ class DryRunCluster:
         self.triggers = DryRunTriggers(self)
         self.supervision = DryRunSupervision(self)
         self.waits = DryRunWaits(self)
+        self.unassisted = DryRunUnassisted(self)
         self.participants = Participants()
         self.operations = DryRunOperations(self, self.supervision.warn)
         self.upgrades = DryRunUpgrades(
@@ -358,6 +360,8 @@ class DryRunCluster:
             units = self.supervision.before_stop(name, signal, undo_later=undo_later)
         outage = self.end_process(name)
         undo = f"{name} is {_HEAL}" if undo_later else _STAYS
+        if self.unassisted.is_active:
+            undo = f"by its supervisor. Otherwise {undo}"
         default = f"kill -{signal} its process"
         does = self._external_command(name, "kill" if signal == "KILL" else "stop") or default
         if with_all:
@@ -449,7 +453,9 @@ class DryRunCluster:
             killable = bool(supervision and supervision.killer)
             self.hazards.injected(plan, name, self.view, killable=killable)
             outage = self.take_away(name) if plan.shown in ISOLATING else 0.0
-            harm = "reset of its whole host" if plan.reboots else f"{plan.shown}{others}"
+            harm = f"{plan.shown}{others}"
+            if plan.reboots:
+                harm = f"{plan.kind.removesuffix('-host')} of its whole host"
             does = plan.does.get(name, harm)
             undo = "none: its host boots again" if plan.reboots else f"at the end, {_BY_HOST}"
             self.note(name, does, _MARGIN, undo, harm=harm, outage=outage)

@@ -61,7 +61,7 @@ class DryRunHazards:
         leads = bool(view.led_by(node))
         if leads:
             self.add(Hazard.FAILOVER, node)
-        if plan.shown == "power-off":
+        if plan.shown in {"power-off", "reboot"}:
             self.add(Hazard.REBOOT, node)
             self.stopped(node, view)
         elif killable or plan.shown in _CAN_END_PROCESS:

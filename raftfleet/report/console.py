@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final, Self
 from raftfleet.journal import events as ev
 from raftfleet.journal.cleanup_events import SetupReplaced
 from raftfleet.journal.feature_events import Alert
-from raftfleet.journal.values import Role
+from raftfleet.journal.values import REBOOT, Role
 
 from .diffs import diff_lines
 from .event_warnings import warning_of
@@ -291,6 +291,9 @@ class ClusterLines:
         status = "an unknown status" if event.status is None else f"status {event.status}"
         if event.latency is None:
             self._terminal.line(f"  {event.node} exited unexpectedly with {status}", "red")
+            return
+        if event.signal == REBOOT:
+            self._terminal.line(f"  the host of {event.node} has rebooted", "dim")
             return
         after = f"{seconds(event.latency)} after SIG{event.signal.removeprefix('SIG')}"
         self._terminal.line(f"  {event.node} exited with {status}, {after}", "dim")

@@ -48,6 +48,7 @@ _FIRST = (
     "messages-delivered",
     "one-leader-per-term",
     "stores-equal",
+    "returns-unassisted",
     "bystanders-alive",
     "upgraded",
     "starts",

@@ -9,16 +9,19 @@ cluster of this size carries out all its tasks.
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
 from raftfleet.analysis.operations import PRECAUTION
+from raftfleet.audit.host import read_host
 from raftfleet.checks.evidence import NEEDS
+from raftfleet.cluster import is_externally_managed
 from raftfleet.cluster.membership.operations import why_unsupported
 from raftfleet.drills.declaration import Declaration
 from raftfleet.errors import TaskError
 from raftfleet.faults import FillDisk, RemoveMember, injected_by, stalls_nodes
+from raftfleet.faults.link_ends import runs_on_controller
 from raftfleet.journal import phrases
 from raftfleet.plan.dry_run import dry_run
 from raftfleet.plan.dry_run_cluster import fresh_view
@@ -241,6 +244,14 @@ def _membership_changes(control: Control) -> str:
     return _first(RemoveMember.cannot_put_back(control, node) for node in control.view.voters)
 
 
+def _own_hosts(control: Control) -> str:
+    for node in filter(runs_on_controller, control.nodes):
+        return (
+            f"{node.name} runs on the controller, so the fault would also affect raftfleet itself"
+        )
+    return why_quorum_at_risk(control, "host")
+
+
 def _real_product(control: Control) -> str:
     return "the nodes run the simulator" if control.cluster.simulated() else ""
 
@@ -250,6 +261,33 @@ def _replicated_writes(control: Control) -> str:
     if votes.to_go_on(len(control.nodes)) > 1:
         return ""
     return "a single node of this cluster is allowed to accept writes, so it has no quorum to lose"
+
+
+def _restart_policy(control: Control) -> str:
+    for name in control.cluster.names:
+        facts = _host_facts(control, name)
+        if facts["restarts"] is False:
+            return f"{name} is not set to restart after a crash ({facts['restart_policy']})"
+        if facts["restarts"] is not True:
+            return f"no supervisor is known to restart {name} after a crash"
+    return ""
+
+
+def _supervised(control: Control) -> str:
+    for node in control.nodes:
+        is_deployed = not is_externally_managed(node.variables)
+        if is_deployed and _host_facts(control, node.name)["starts_at_boot"] is not True:
+            return f"raftfleet deployed {node.name}, and nothing starts it at boot"
+    return ""
+
+
+def _host_facts(control: Control, node: str) -> dict[str, Any]:
+    return read_host(control.cluster.process(node).shell, (), _TIMEOUT, responds=True)
+
+
+def _several_processes(control: Control) -> str:
+    system = control.system
+    return "" if system.processes[1:] else f"a node of {system.name} has only one process"
 
 
 def _separate_controller(control: Control) -> str:
@@ -288,10 +326,14 @@ _REQUIREMENTS: Final[Mapping[str, Callable[[Control], str]]] = {
     "known-log-size": _known_log_size,
     "maintenance": _maintenance,
     "membership-changes": _membership_changes,
+    "own-hosts": _own_hosts,
     "real-product": _real_product,
     "replicated-writes": _replicated_writes,
+    "restart-policy": _restart_policy,
     "separate-controller": _separate_controller,
     "shared-hosts": _shared_hosts,
+    "several-processes": _several_processes,
+    "supervised": _supervised,
     "switchover": _switchover,
     "zones": _zones,
 }

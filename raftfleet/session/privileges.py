@@ -32,6 +32,7 @@ __all__ = [
 _TIMEOUT: Final = 10.0
 _USES: Final = {
     "raft_kill": {"kill", "stop"},
+    "raft_crash": {"kill"},
     "raft_stop": {"stop"},
     "raft_start": {"start"},
     "raft_heal": {"start"},

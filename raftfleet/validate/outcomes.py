@@ -95,6 +95,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
             ``lost_writes`` include. It is empty if the run measured only directly on the nodes.
         messaging: The messaging clients whose stalls and lost messages these three include, and
             those that the run left out.
+        assistance: raftfleet's repairs that a real incident would not get, as a sentence, or "".
         caveats: The (label, text) of each result line that reports a problem with an endpoint, a
             messaging client, `kubectl`, a health probe or the write rate.
     """
@@ -116,6 +117,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     endpoints: tuple[str, ...] = ()
     messaging: MessagingScope = MessagingScope()
     problems: tuple[Problem, ...] = ()
+    assistance: str = ""
     caveats: tuple[tuple[str, str], ...] = ()
     recommendations: tuple[Recommendation, ...] = ()
 

@@ -138,7 +138,7 @@ def _details(cluster: ClusterResult) -> Iterator[str]:
     yield from (
         f"objective: {wording.objective_text(objective)}" for objective in cluster.objectives
     )
-    yield from filter(None, [wording.scope(cluster)])
+    yield from filter(None, [wording.scope(cluster), wording.assistance(cluster)])
     for drill in cluster.drills:
         yield from (f"{drill.drill}, {label}: {text}" for label, text in wording.remarks(drill))
     yield from (recommendation.sentence for recommendation in wording.recommendations(cluster))

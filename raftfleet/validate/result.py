@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 __all__ = ["Attempts", "attempt_result", "is_pending", "result_of"]
 
 _MAX_ATTEMPTS: Final = 2
-_IN_TABLE: Final = frozenset({"failover", "expected"})
+_IN_TABLE: Final = frozenset({"failover", "expected", "recovery"})
 """The result lines that are not minor, but for which a validation's table has a column."""
 
 
@@ -93,7 +93,7 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
     else:
         outcome = Outcome.INCONCLUSIVE
         reasons = [*errors, *reasons, (f"the run ended with exit code {int(code)}", "")]
-    drills = judgement.drills
+    drills, rows = judgement.drills, result_rows(results)
     clients = [client for drill in drills for client in drill.features.clients]
     scope = summary.features.scope
     expected = [failover.predicted.hi for failover in summary.failovers if failover.predicted]
@@ -124,9 +124,10 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         messaging=scope.messaging,
         endpoints=scope.endpoints,
         problems=problems,
+        assistance=next((row.text for row in rows if row.about == "assisted"), ""),
         caveats=tuple(
             (row.about, row.text)
-            for row in result_rows(results)
+            for row in rows
             if not (row.minor or row.about in _IN_TABLE or row.verdict is Verdict.PASS)
         ),
         recommendations=judgement.recommendations,

@@ -17,6 +17,7 @@ from .outcomes import Outcome
 from .record import blocker
 from .wording import (
     OBJECTIVES,
+    assistance,
     audit_findings,
     change_text,
     cluster_verdict,
@@ -276,8 +277,8 @@ def _show_cluster(terminal: Terminal, cluster: ClusterResult) -> None:
     for objective in cluster.objectives:
         text = f"objective: {objective_text(objective)}"
         show_wrapped(terminal, text, 2, _STYLES.get(objective.status, ""))
-    if measured := scope(cluster):
-        show_wrapped(terminal, measured, 2)
+    for line in filter(None, (scope(cluster), assistance(cluster))):
+        show_wrapped(terminal, line, 2)
     _show_recommendations(terminal, recommendations(cluster))
     if cluster.audit:
         _show_audit(terminal, cluster.audit, audit_findings(cluster))

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "OBJECTIVES",
+    "assistance",
     "audit_findings",
     "change_text",
     "cluster_verdict",
@@ -183,6 +184,18 @@ def scope(cluster: ClusterResult) -> str:
     return (
         f"measured {scope_text(Scope(tuple(endpoints), _messaging(cluster)))}" if attempts else ""
     )
+
+
+def assistance(cluster: ClusterResult) -> str:
+    """Return a line that names the drills in which raftfleet repaired the cluster itself, or ""."""
+    assisted = {
+        d.drill: d.final.assistance for d in cluster.drills if d.final and d.final.assistance
+    }
+    if not assisted:
+        return ""
+    first, *others = sorted(assisted, key=lambda drill: -len(assisted[drill]))
+    also = f"; it also assisted in {', '.join(others)}" if others else ""
+    return f"assisted: in {first}, {assisted[first]}{also}"
 
 
 def change_text(change: Change) -> str:

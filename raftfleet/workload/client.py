@@ -48,10 +48,18 @@ class WriteResult(Record, frozen=True):
 class WriteClient:
     """Sends writes to any node, and retries at the leader if the node redirects them.
 
-    Each ``timeout`` is in seconds and includes all redirects.
+    Each ``timeout`` is in seconds and includes all redirects. Nothing is sent to a node for which
+    ``is_silent`` is true: no client could reach it, although raftfleet can through SSH.
     """
 
-    def __init__(self, system: System, accesses: Mapping[str, Access], clock: Clock) -> None:
+    def __init__(
+        self,
+        system: System,
+        accesses: Mapping[str, Access],
+        clock: Clock,
+        is_silent: Callable[[str], bool] = lambda _: False,
+    ) -> None:
+        self._is_silent = is_silent
         self._writes = needed(system.writes, "writes", system)
         self._system, self._swaps = system, system.swaps
         self._clean_up = system.clean_up
@@ -135,7 +143,11 @@ class WriteClient:
         until, node = first + timeout, via
         while True:
             sent = self._clock.monotonic()
-            response = send(self._accesses[node], max(0.001, until - sent))
+            response = (
+                Refused("its host is silent")
+                if self._is_silent(node)
+                else send(self._accesses[node], max(0.001, until - sent))
+            )
             legs.append(_leg(node, sent, self._clock.monotonic(), response))
             leader = self._nodes.get(response.leader) if isinstance(response, Refused) else None
             tried = {leg.via for leg in legs}

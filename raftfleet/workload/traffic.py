@@ -120,7 +120,9 @@ class Traffic:
             system, serving, recorder, prefix=prefix, rates=rates, locate=locate
         )
         self.system = system = self._load.system
-        self.client = WriteClient(system, accesses, clock)
+        self.client = WriteClient(
+            system, accesses, clock, lambda node: node in recorder.cluster_state.silent_hosts
+        )
         self._reading = ReadBack(
             system,
             accesses,

@@ -162,6 +162,7 @@ def test_evidence_is_counted() -> None:
         "nodes_seen": 3,
         "partitions": 0,
         "pauses": 1,
+        "reboots": 0,
         "slow_links": 0,
         "starts": 1,
         "stops": 2,

@@ -125,3 +125,10 @@ def test_terminal_control_sequences_are_removed(raw: str, shown: str) -> None:
 @pytest.mark.parametrize(("text", "value"), [("1.5", 1.5), ("", 0), ("17.%N", 0)])
 def test_an_invalid_number_is_read_as_zero(text: str, value: float) -> None:
     assert number(text) == value
+
+
+def test_the_inventory_gives_a_slow_host_more_time(fake: FakeTransport, shell: HostShell) -> None:
+    shell.node.variables["raft_script_timeout"] = 40
+    fake.freeze()
+    with pytest.raises(ConnectionBrokenError, match="no answer within 40 s"):
+        shell.ask("record.sh", timeout=3)

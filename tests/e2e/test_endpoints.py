@@ -56,20 +56,32 @@ listen balanced
 listen pinned
   bind {pinned}
   server n1 {n1}:2379
+defaults patient
+  mode tcp
+  retries 2
+  option redispatch 1
+listen first
+  bind {first}
+  balance first
+  server n1 {n1}:2379 check inter 200ms fall 1
+  server n2 {n2}:2379 check inter 200ms fall 1
 """
 
 
 @pytest.fixture(scope="module")
 def proxied(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Proxied]:
-    """An etcd cluster, and the addresses of a proxy for all nodes and of one for n1 only."""
+    """An etcd cluster, and the addresses of its proxies.
+
+    `balanced` uses all nodes, and `pinned` only n1. `first` prefers n1, and has no timeouts.
+    """
     need("haproxy")
     folder = tmp_path_factory.mktemp("endpoints")
     timing = {"etcd_heartbeat_interval": 30, "etcd_election_timeout": 300}
     with shipped_fleet(folder, "etcd", systemd=False, **timing) as fleet:
         hosts = sandbox.load(fleet.name)
         nodes = {name: hosts.host(name).address for name in ("n1", "n2", "n3")}
-        first, second = free_ports(2)
-        addresses = {"balanced": f"127.0.0.1:{first}", "pinned": f"127.0.0.1:{second}"}
+        ports = zip(("balanced", "pinned", "first"), free_ports(3), strict=True)
+        addresses = {name: f"127.0.0.1:{port}" for name, port in ports}
         config = fleet.write("haproxy.cfg", HAPROXY.format(**nodes, **addresses))
         with subprocess.Popen(["haproxy", "-db", "-q", "-f", config]) as haproxy:
             try:
@@ -114,6 +126,22 @@ def test_a_pinned_proxy_fails_the_drill_and_a_correct_one_passes(proxied: Proxie
         "endpoints"
     }
     assert not drill_keys(addresses["balanced"])
+
+
+def test_only_a_silent_host_finds_connections_that_never_time_out(proxied: Proxied) -> None:
+    fleet, addresses = proxied
+    endpoints = {
+        "impatient": {"address": addresses["first"]},
+        "patient": {"address": addresses["first"], "timeout": "1h", "recovery_timeout": "6s"},
+    }
+    code, text = crash(fleet, victim="n1", raft_endpoints=endpoints)
+    assert code == 0, text
+    variables = json.dumps({"victim": "n1", "raft_endpoints": endpoints})
+    output = fleet.run("drill", "silent-host", "-i", fleet.inventory, "-e", variables)
+    assert output.code == 3, output.text
+    assert "operations got neither a response nor an error" in output.unwrapped
+    verdicts = [endpoint["verdict"] for endpoint in fleet.summary()["drills"][0]["endpoints"]]
+    assert verdicts == ["pass", "fail"], output.text
 
 
 @contextmanager

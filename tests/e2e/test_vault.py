@@ -17,6 +17,7 @@ from .conftest import Fleet, only_in_soak
 from .operations import maintain, switch_over
 from .test_deploy import changed
 from .test_existing_cluster import on
+from .unassisted.helpers import fails
 from .vault import active_node, cli, vault_fleet
 
 if TYPE_CHECKING:
@@ -99,6 +100,13 @@ def test_switchover_and_maintenance_need_their_capabilities(vault: Fleet) -> Non
     listed = vault.run("drill", "--list", "-i", vault.inventory, *options)
     assert "`sudo` on sys/step-down" in listed.unwrapped
     assert "`read` on sys/storage/raft/snapshot" in listed.unwrapped
+
+
+@only_in_soak
+def test_a_node_with_unseal_keys_does_not_return_by_itself(vault: Fleet) -> None:
+    repairs = fails(vault, "crash-restart", "-e", "victim=n2", cause="sealed", timeout=15)
+    assert repairs == ["ran the step `unseal` on n2"]
+    assert fails(vault, "reboot", "-e", "victim=n2", cause="sealed", timeout=10) == repairs
 
 
 def test_a_second_up_changes_nothing(vault: Fleet) -> None:

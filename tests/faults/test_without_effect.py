@@ -21,6 +21,7 @@ from raftfleet.faults import (
     Partition,
     Pause,
     PowerOff,
+    Reboot,
     RemoveMember,
     ResetHost,
     SlowLink,
@@ -131,6 +132,12 @@ def test_a_kill_without_effect_is_inconclusive() -> None:
 def test_every_kind_of_fault_has_such_a_test() -> None:
     """Every kind of fault is tested here, with two exceptions.
 
-    `tests/cluster` covers member removal, and `tests/e2e/test_host_reset.py` covers host resets.
+    `tests/cluster` covers member removal, and `tests/e2e/unassisted` covers reboots and resets.
     """
-    assert {kind.kind for kind in _KINDS} == {*FAULTS, Stop.kind, RemoveMember.kind, ResetHost.kind}
+    assert {kind.kind for kind in _KINDS} == {
+        *FAULTS,
+        Stop.kind,
+        RemoveMember.kind,
+        Reboot.kind,
+        ResetHost.kind,
+    }

@@ -111,7 +111,15 @@ def _drills() -> Iterator[Builder[model.Panel]]:
             ),
         },
         dashed=".* deadline",
-        size=(24, 8),
+    )
+    yield lines(
+        "Time to full redundancy",
+        "The time from a crash or reboot until every node was back by itself and had caught up (lower bound), and the objective. If a node did not return, it is the time that the drill waited.",
+        {
+            "{{drill}}": peak("raftfleet_time_to_redundancy_min_seconds", by, DRILL),
+            "{{drill}} objective": peak("raftfleet_time_to_redundancy_budget_seconds", by, DRILL),
+        },
+        dashed=".* objective",
     )
 
 

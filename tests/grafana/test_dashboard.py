@@ -15,7 +15,8 @@ import yaml
 
 from raftfleet.checks import judge
 from raftfleet.features.messaging.events import DrainEnded
-from raftfleet.journal.values import Role
+from raftfleet.journal.events import ReturnAwaited
+from raftfleet.journal.values import NodeReturn, Role
 from raftfleet.metrics import METRICS, MetricsState, state_path
 from raftfleet.metrics.audit_samples import audit_metrics
 from raftfleet.metrics.backfill import write_openmetrics
@@ -164,7 +165,7 @@ def told() -> Journal:
     story = Story(groups=("data", "meta")).running()
     story.drill(
         "leader-moves",
-        budget={"outage": 9.0, "failover": 9.0, "latency": 9.0},
+        budget={"outage": 9.0, "failover": 9.0, "latency": 9.0, "time_to_redundancy": 60.0},
         stated={"failover": ""},
     )
     story.writer("n2").writes(1, via="n2").let(3)
@@ -173,6 +174,8 @@ def told() -> Journal:
         "n1", term=2, leader="n2", role=Role.FOLLOWER
     )
     story.let(0.5).say("n1").let(1.5)
+    returned = (NodeReturn(node="n1", ready=story.now),)
+    story.record(ReturnAwaited(incident="crash", since=0.0, timeout=30, nodes=returned))
     with_alert(story, "(FFFFFFF)..", deadline=60).writer_stops("n2")
     messages = MessagingStory(story).works()
     messages.wait().begin_drain().record(DrainEnded, outcome="complete")

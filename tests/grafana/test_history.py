@@ -169,6 +169,8 @@ def expected_latest(history: History) -> dict[str, Values]:
         "Drills: Findings: A": {"failover-in-interval violation": 1},
         "Drills: Time to detection: A": {},  # these runs expect no alert
         "Drills: Time to detection: B": {},
+        "Drills: Time to full redundancy: A": {},  # nor do they leave a node to return by itself
+        "Drills: Time to full redundancy: B": {},
         "Failovers: Failover by group: A": {"": failover.elected.middle},
         "Failovers: Failover by group: B": {"": failover.predicted.hi},
         "Failovers: Failover by group: C": {"": failover.predicted.lo},

@@ -22,6 +22,6 @@ DEFECT = Defect(
     release=release,
     # Require a new 16 MB WAL segment for every second with writes, as on a busy server.
     variables={"postgresql_parameters": {"archive_timeout": 1}},
-    drill="disk-full -e victim=leader -e seconds=120 --max-outage 60s",
+    drill="disk-full-leader",
     found_by="progress",
 )

@@ -10,7 +10,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.drills.suite import OPT_INS
 from raftfleet.inventory import load_yaml
+from raftfleet.validate.suite import select_drills
 
 from .defect import is_right
 from .page import PAGE, defects, first_cell, page, row, rows
@@ -20,6 +22,7 @@ if TYPE_CHECKING:
     from .defect import Defect
 
 DEFECTS = defects()
+SHIPPED = {name: defect for name, defect in DEFECTS.items() if "/" not in defect.drill}
 
 
 @pytest.mark.parametrize("defect", DEFECTS.values(), ids=DEFECTS)
@@ -68,3 +71,11 @@ def test_a_row_is_replaced_when_its_defect_was_tried_again() -> None:
     assert ": pass" not in text
     assert text.startswith("Some text.")
     assert text.endswith("\n\nMore.")
+
+
+@pytest.mark.parametrize("defect", SHIPPED.values(), ids=SHIPPED)
+def test_the_thorough_suite_runs_each_shipped_drill_as_its_defect_needs(defect: Defect) -> None:
+    name, *options = shlex.split(defect.drill)
+    (drill,) = (d for d in select_drills("thorough", OPT_INS).drills if d.name == name)
+    variables = drill.step(()).extra_vars
+    assert set(options) <= {"-e", *(f"{key}={value}" for key, value in variables.items())}

@@ -113,6 +113,7 @@ def test_every_drill_states_the_evidence_that_its_verdict_needs(name: str) -> No
         "bad_disks",
         "slow_links",
         "power_cuts",
+        "reboots",
         "cpu_loads",
         "clock_jumps",
         "process_kills",

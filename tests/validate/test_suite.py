@@ -42,18 +42,17 @@ def test_maintenance_discards_history_only_with_an_opt_in(allowed: str, discards
 
 
 def test_no_drill_wipes_resets_or_breaks_the_quorum_without_an_opt_in(project: Project) -> None:
-    risky = []
-    with Session(
-        RunOptions(inventories=[project.folder / "hosts.yml"], cluster="east", keep=False)
-    ) as session:
+    risky, inventory = [], project.folder / "hosts.yml"
+    inventory.write_text(inventory.read_text().partition("    west:")[0])
+    with Session(RunOptions(inventories=[inventory], cluster="east", keep=False)) as session:
         for drill in select_drills("thorough", OPT_INS).drills:
-            if drill.suite.exclusive:
+            if drill.suite.exclusive and not drill.suite.opt_in:
                 continue
             (plan,) = dry_run(session, [drill.step(())])
             harms = {action.harm for action in plan.actions}
             risks = {
                 "wipe-data": "empty its data" in harms,
-                "reset-hosts": "reset of its whole host" in harms,
+                "reset-hosts": any(harm.endswith("of its whole host") for harm in harms),
                 "break-quorum": any(action.margin < 0 for action in plan.actions),
             }
             risky += (found := [risk for risk, present in risks.items() if present])

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from secrets import token_hex
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from msgspec import field
 
@@ -19,11 +19,11 @@ from raftfleet.cluster.inspection.node_network import NodeNetwork, read_network
 from raftfleet.cluster.inspection.privileges import missing_privileges
 from raftfleet.cluster.inspection.sudoers import PRINT_ALL
 from raftfleet.cluster.inspection.watchdogs import Watchdogs, refuse_host_reset
-from raftfleet.cluster.process.host_resets import await_boots
+from raftfleet.cluster.process.reboots import LONGEST_BOOT, RebootWatch
 from raftfleet.errors import NodeError, RaftfleetError, try_all
 from raftfleet.journal import events as ev
 from raftfleet.journal import phrases
-from raftfleet.journal.values import Interval
+from raftfleet.journal.values import REBOOT, Interval
 from raftfleet.record import Record
 
 from .host_clocks import SHELL_TICK
@@ -38,6 +38,8 @@ if TYPE_CHECKING:
     from .host_shell import Reply
 
 __all__ = ["FaultPlan", "HostFaults"]
+
+T = TypeVar("T")
 
 _TIMEOUT: Final = 20.0
 _PREPARE: Final = 2.0
@@ -73,7 +75,7 @@ class FaultPlan(Record, frozen=True):
             The script receives the planned boot-clock time in ``moment``, and prints the actual
             time as ``cut_at``. Because such a fault kills the nodes, the script also receives the
             variables of `NodeProcess.start_again`, and the logs are collected beforehand.
-        reboots: Whether the fault forcibly reboots the hosts.
+        reboots: The signal with which a reboot of the hosts ends the nodes, or "" without a reboot.
     """
 
     kind: str
@@ -89,7 +91,7 @@ class FaultPlan(Record, frozen=True):
     unseen: Callable[[], str] = lambda: ""
     rights: tuple[str, ...] = ()
     concurrently: bool = False
-    reboots: bool = False
+    reboots: str = ""
 
 
 class HostFaults:
@@ -190,7 +192,8 @@ class HostFaults:
                     injected_at = {
                         node: self._injected_at(node, reply) for node, reply in replies.items()
                     }
-            failed = failed or _too_far_apart(injected_at)
+            if plan.reboots != REBOOT:  # each orderly shutdown takes its own time
+                failed = failed or _too_far_apart(injected_at)
         except RaftfleetError as error:
             failed = error.message
         if failed:
@@ -224,29 +227,22 @@ class HostFaults:
     def _reboot(
         self, plan: FaultPlan, fault: str, moments: Mapping[str, float]
     ) -> dict[str, Interval]:
-        """Reboot the target hosts forcibly, wait for them, and return when each went down."""
-        processes = [self._cluster.process(node) for node in plan.targets]
+        """Reboot the target hosts, wait for them, and return when each node stopped responding."""
+        cluster = self._cluster
+        watches = {node: RebootWatch(cluster, node) for node in plan.targets}
         scheduled = {
-            node: self._cluster.clocks.to_controller_time(
-                process.shell, Interval(moment, moment)
-            ).lo
-            for process, (node, moment) in zip(processes, moments.items(), strict=True)
+            node: cluster.clocks.to_controller_time(cluster.process(node).shell, Interval(t, t)).lo
+            for node, t in moments.items()
         }
-        for process in processes:
-            process.host_resets = True
-        try:
-            replies = self._on_each(plan, "inject", fault, moments)
-            if not_set := [node for node, reply in replies.items() if "set" not in reply]:
-                missing = " and ".join(replies[not_set[0]].all("missing"))
-                reason = f"it now lacks {missing}" if missing else "it did not confirm the request"
-                raise NodeError(
-                    f"cannot force a reboot of the host of {not_set[0]}: {reason}",
-                    hint="a forced reboot needs root privileges, a writable /proc/sysrq-trigger, and a systemd unit that starts the node at boot",
-                )
-            return await_boots(self._cluster, scheduled)
-        finally:
-            for process in processes:
-                process.host_resets = False
+        replies = self._on_each(plan, "inject", fault, moments)
+        if not_set := [node for node, reply in replies.items() if "injected" not in reply]:
+            missing = " and ".join(replies[not_set[0]].all("missing"))
+            reason = f"it now lacks {missing}" if missing else "it did not confirm the request"
+            raise NodeError(f"cannot reboot the host of {not_set[0]}: {reason}")
+        timeout = LONGEST_BOOT + plan.settings.get("delay", 0.0)
+        return _in_parallel(
+            plan.targets, lambda n: watches[n].await_boot(plan.reboots, scheduled[n], timeout)
+        )
 
     def _injected_at(self, node: str, reply: Reply) -> Interval:
         """Return when a host injected the fault, on the controller's clock."""
@@ -340,7 +336,7 @@ def _how_to_allow(refused: Sequence[MissingPrivilege]) -> str:
     )
 
 
-def _in_parallel(nodes: Sequence[str], step: Callable[[str], Reply]) -> dict[str, Reply]:
+def _in_parallel(nodes: Sequence[str], step: Callable[[str], T]) -> dict[str, T]:
     with ThreadPoolExecutor(len(nodes), "fault") as pool:
         steps = {node: pool.submit(step, node) for node in nodes}
     return {node: future.result() for node, future in steps.items()}

@@ -22,6 +22,8 @@ from raftfleet.record import Record
 from raftfleet.transport.protocol import Command, Exited, Lost, TimedOut
 from raftfleet.transport.retry import attempts, interrupted
 
+from .pace import SCRIPT_TIMEOUT, configured_seconds
+
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
@@ -241,6 +243,8 @@ class HostShell(Record, frozen=True):
         )
         if not stdin and len(quote(command.line)) > _LONGEST_LINE:
             command, stdin = replace(command, line='eval "$(cat)"'), command.line.encode()
+        if script != _LOCK:
+            timeout = max(timeout, configured_seconds(self.node, SCRIPT_TIMEOUT))
         deadline = Deadline.after(timeout, SystemClock())
         for attempt in attempts(deadline):
             seconds = timeout if attempt == 1 else deadline.left
@@ -281,7 +285,7 @@ class HostShell(Record, frozen=True):
         if isinstance(outcome, TimedOut):
             raise ConnectionBrokenError(
                 f"{self.host}: no answer within {outcome.after:g} s from raftfleet's script {script} on that host",
-                hint="check with `raftfleet ping` that the host is reachable and not overloaded",
+                hint="check with `raftfleet ping` that the host is reachable and not overloaded; `raft_script_timeout` gives a slow host more time",
             )
         if isinstance(outcome, Exited) and outcome.status == 0:
             return outcome

@@ -5,17 +5,16 @@ The sources are the configuration files on the hosts and the nodes' APIs.
 
 from __future__ import annotations
 
-import math
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from raftfleet.cluster.concurrently import on_each
+from raftfleet.cluster.hosts.pace import START_TIMEOUT, configured_seconds
 from raftfleet.cluster.process.start_script import Deployed, describe_differences, differences
 from raftfleet.journal.events import SettingsDiffer
 from raftfleet.systems.protocol import AccessError, UnsentError
 from raftfleet.systems.reported_settings import unreadable_in
-from raftfleet.systems.setting_errors import mark_at, setting_error
 from raftfleet.systems.unread_config import UNREAD_CONFIG
 
 if TYPE_CHECKING:
@@ -33,7 +32,6 @@ _TIMEOUT = 5.0
 _ELECTIONS = 3
 _SLACK = 15.0
 _AT_LEAST = 60.0
-_START_TIMEOUT = "raft_start_timeout"
 
 
 def wait_timeout(timing: Timing | None) -> float:
@@ -51,21 +49,10 @@ def start_timeout(system: System, nodes: Sequence[Node]) -> float | None:
     The variable `raft_start_timeout` overrides the adapter's value. If the nodes have different
     timeouts, the longest applies. Raises `UsageError` for an invalid value.
     """
-    timeouts = [_configured_start_timeout(node) or system.start_timeout(node) for node in nodes]
+    timeouts = [
+        configured_seconds(node, START_TIMEOUT) or system.start_timeout(node) for node in nodes
+    ]
     return max(filter(None, timeouts), default=None)
-
-
-def _configured_start_timeout(node: Node) -> float | None:
-    value = node.variables.get(_START_TIMEOUT)
-    if value is None:
-        return None
-    with suppress(ValueError):
-        if 0 < (seconds := float(str(value))) < math.inf:
-            return seconds
-    raise setting_error(
-        f"{node.name}: `{_START_TIMEOUT}` must be a positive number of seconds, not {value!r}",
-        mark_at(node.variables, _START_TIMEOUT, of_value=True),
-    )
 
 
 class NodeSettings:

@@ -49,6 +49,8 @@ class Supervision(Record, frozen=True):
     start_burst: int = 0
     start_interval: float = 0.0
     """systemd allows `start_burst` starts within this many seconds. 0 means no limit."""
+    restart_delay: float = 0.0
+    """The seconds that systemd waits before it restarts the node."""
     killer: str = ""
     kills_after: float = 0.0
     """The seconds that a node can hang before its systemd watchdog or liveness probe kills it."""
@@ -111,6 +113,7 @@ def read_supervision(shell: HostShell, system: System) -> Supervision:
         dependents=dependents,
         start_burst=int(number(reply.last("burst"))),
         start_interval=number(reply.last("interval")),
+        restart_delay=number(reply.last("restart_delay")),
         killer=killer,
         kills_after=kills_after if killer else 0.0,
         killed_at_logout="killed_at_logout" in reply,

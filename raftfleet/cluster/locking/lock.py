@@ -59,6 +59,7 @@ _DRIFT = 1 / 30
 
 _ACQUIRE_TIMEOUT = 5.0
 _JITTER = (0.02, 0.3)
+_REGAIN_EVERY = 0.5
 _RELEASE_TIMEOUT = 2.0
 _RELEASE_POLL = (0.01, 0.06)
 
@@ -324,8 +325,10 @@ class ClusterLock:
                 return
             if self._granted > began and not self._not_ready:
                 return
+            with self._wakeup:  # a host needs several renewals before it accepts commands
+                self._wakeup.notify_all()
             with wakeup:
-                self._clock.wait(wakeup, min(_JITTER[1], deadline.left))
+                self._clock.wait(wakeup, min(_REGAIN_EVERY, deadline.left))
 
     # --- releasing ---------------------------------------------------------------------------
 

@@ -1,7 +1,7 @@
 # Signals one process and times its exit.
 # Input: $pid, $start, $counter, $signal (a number), $grace (seconds), $python and $perl (the sources of
 # end_process.*), $methods (the methods to try, in order) and $undo (lines that identify the run that will restart the
-# node, or empty if it stays down).
+# node, or empty if it stays down). If $unassisted is set, the supervisor is left to restart the node.
 # include unit.sh
 by_python() {
   for python_binary in /usr/bin/python3 python3; do
@@ -69,9 +69,10 @@ else
 fi
 
 # Keep the supervisor from restarting the node automatically.
-hold_down || exit 1
+[ -n "$unassisted" ] || hold_down || exit 1
 send= hold= waits=
 how_to_end "$signal"
+[ -z "$unassisted" ] || hold=
 [ -z "$undo" ] || arm stop || exit 1
 
 refused=
@@ -84,7 +85,7 @@ if [ -n "$refused" ]; then
   exit 0
 fi
 
-if ! same_process "$pid" "$start"; then
+if [ -z "$unassisted" ] && ! same_process "$pid" "$start"; then
   within "$exit_wait" ended
   print_record exit "$state/exit-$counter"
   [ -z "$send" ] || [ "$signal" = 9 ] || asked_at

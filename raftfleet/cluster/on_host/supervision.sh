@@ -23,6 +23,7 @@ logind_property() {
 [ -n "$node_unit" ] && [ "$(unit_property LoadState "$node_unit")" = loaded ] || exit 0
 echo "unit $(unit_property Id "$node_unit")"
 echo "watchdog $(unit_seconds WatchdogUSec "$node_unit")"
+echo "restart_delay $(unit_seconds RestartUSec "$node_unit")"
 echo "burst $(unit_property StartLimitBurst "$node_unit")"
 echo "interval $(unit_seconds StartLimitIntervalUSec "$node_unit")"
 find_dependents

@@ -56,7 +56,8 @@ class AfterStartSteps:
     """Runs a post-start action, such as unsealing, on each started node until it succeeds.
 
     Each node has its own background thread. The action runs for every process that raftfleet starts
-    or waits for. During a drill, it also runs after a restart by a supervisor such as systemd.
+    or waits for. During a drill, it also runs after a restart by a supervisor such as systemd. It is
+    postponed while a node is in ``withheld``.
     """
 
     def __init__(self, system: System, accesses: Mapping[str, Access], recorder: Recorder) -> None:
@@ -64,6 +65,7 @@ class AfterStartSteps:
         self._accesses = {
             name: at for name, at in accesses.items() if step and step.is_needed(at.node)
         }
+        self.withheld: set[str] = set()
         self._recorder = recorder
         self._seen: dict[str, Incarnation] = {}
         self._requested: dict[str, Incarnation] = {}
@@ -118,7 +120,7 @@ class AfterStartSteps:
 
     def _due(self, name: str) -> Incarnation | None:
         """Return a node's process if it awaits a post-start action, such as unsealing, or None."""
-        process = self._running(name)
+        process = None if name in self.withheld else self._running(name)
         requested = same_process(self._requested.get(name), process)
         return (
             process if requested and not same_process(self._succeeded.get(name), process) else None

@@ -80,8 +80,8 @@ class NodeProcess:
         self._recorded_exits: set[tuple[int, int]] = set()
         self._stopping: Incarnation | None = None
         self._lost = ""
-        self.host_resets = False
-        """Whether a fault is rebooting the host. That fault then records the node's exit."""
+        self.unassisted = False
+        """Whether the node is left to return by itself. `Unassisted` then records its process."""
 
     @property
     def name(self) -> str:
@@ -132,10 +132,10 @@ class NodeProcess:
         """Return whether the node's process is running, and record any change in the journal.
 
         This is called when a node stops responding, to detect a crash. It returns True without
-        checking while the host reboots. It also does so while another thread starts, stops or
+        checking while the node is ``unassisted``. It also does so while another thread starts, stops or
         checks the node, unless ``blocking`` is true.
         """
-        if self.host_resets or not self._lock.acquire(blocking=blocking):
+        if self.unassisted or not self._lock.acquire(blocking=blocking):
             return True
         try:
             process = self._look(wait=0.2)
@@ -211,28 +211,21 @@ class NodeProcess:
             )
         )
 
-    def ended_by_reset(self, at: Interval) -> None:
-        """Record that a forced reboot killed the node at the time ``at``.
-
-        If the node has started again since the reboot, that start is recorded too.
-        """
+    def ended_by_reboot(self, signal: str, signalled: Interval, at: Interval) -> None:
+        """Record that a reboot sent ``signal`` to the node, and ended it at the time ``at``."""
         with self._lock:
-            ended = self._recorder.cluster_state.node(self.name).incarnation
-            if ended is not None:
-                killed = ev.NodeSignalled(
-                    node=self.name, signal="KILL", incarnation=ended, at=at, sigign=""
-                )
-                exited = ev.NodeExited(
-                    node=self.name,
-                    incarnation=ended,
-                    at=at,
-                    status=None,
-                    latency=Interval(0.0, at.hi - at.lo),
-                    signal="KILL",
-                )
-                self._recorder.record(killed)
-                self._recorder.record(exited)
-            self.record_external_start()
+            known = self._recorder.cluster_state.node(self.name)
+            if known.incarnation is None or known.process is ProcessState.DOWN:
+                return
+            process: dict[str, Any] = {
+                "node": self.name,
+                "incarnation": known.incarnation,
+                "signal": signal,
+            }
+            self._recorder.record(ev.NodeSignalled(at=signalled, **process))
+            self._recorder.record(
+                ev.NodeExited(at=at, status=None, latency=at.minus(signalled), **process)
+            )
 
     # --- start -----------------------------------------------------------------------------
 
@@ -249,16 +242,23 @@ class NodeProcess:
             if "begun" not in reply:
                 self._recorder.record(ev.NodeFound(node=self.name, incarnation=process.incarnation))
                 return False
+            if begins:
+                self._recorder.record(
+                    ev.Assisted(action=f"bootstrapped the cluster on {self.name}")
+                )
             at = self._clocks.to_controller_time(self.shell, process.began)
             empty = {"nothing": True, "something": False}.get(reply.last("held"))
             self._started(process, meet(at, Interval(intent.t, reply.received)), empty=empty)
             return True
 
     def record_external_start(self) -> None:
-        """Record in the journal that a playbook task or the host's boot started the node."""
+        """Record in the journal that a playbook task, a supervisor or a boot started the node."""
         with self._lock:
-            process = self._look()
-            if process is not None and process.alive:
+            process, known = self._look(), self._recorder.cluster_state.node(self.name)
+            is_recorded = (
+                process and known.started and same_process(known.incarnation, process.incarnation)
+            )
+            if process is not None and process.alive and not is_recorded:
                 self._started(
                     process, self._clocks.to_controller_time(self.shell, process.began), empty=None
                 )
@@ -435,6 +435,7 @@ class NodeProcess:
             undo=undo,
             how_to_start=self._how_to_start() if undo else None,
             with_all=with_all,
+            unassisted=self.unassisted,
         )
 
     def start_again(self, undo: str) -> Mapping[str, str]:

@@ -104,11 +104,13 @@ def stop(
     undo: str = "",
     how_to_start: Mapping[str, str] | None = None,
     with_all: bool = False,
+    unassisted: bool = False,
 ) -> Stopped:
     """Send a signal to a node's process, wait for its exit and record the result.
 
     ``incarnation`` holds the PID and start time of the process. If ``with_all`` is true, the other
-    Kubernetes control plane components on the host are killed too.
+    Kubernetes control plane components on the host are killed too. If ``unassisted`` is true, the
+    supervisor is not kept from restarting the node.
 
     To have the host restart the node if raftfleet crashes, pass this run's identity as ``undo``
     and the shell variables for the start script as ``how_to_start``.
@@ -131,6 +133,7 @@ def stop(
             methods=" ".join(methods),
             undo=undo,
             with_all="yes" if with_all else "",
+            unassisted="yes" if unassisted else "",
             **dead_man_scripts(shell, incarnation, undo, how_to_start or {}),
             python=for_old_python(host_script("end_process.py")),
             perl=host_script("end_process.pl"),

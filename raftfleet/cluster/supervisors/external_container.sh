@@ -144,7 +144,9 @@ explain() {
 
 # how_to_end SIGNAL: sets $send to the command that ends the container, and $waits if it blocks until the exit.
 # `podman kill` with another signal is not suitable, because Podman 4.3 then applies the restart policy.
+# An engine does not restart a container that it was told to kill, so an unassisted crash signals the process directly.
 how_to_end() {
+  if [ -n "$unassisted" ]; then send="kill -KILL $pid 2>'$state/stop.err'"; return; fi
   send=$kill_command
   [ "$1" = 9 ] || { send=$stop_command waits=yes; echo "sends ${stop_signal:-TERM}"; }
   send="$sudo$send >/dev/null 2>'$state/stop.err'"

@@ -20,6 +20,7 @@ from raftfleet.journal.values import Interval, Role
 from raftfleet.systems.protocol import AccessError
 
 from .clock_comparison import ClockComparison
+from .observer import PERIOD
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping
@@ -33,12 +34,11 @@ if TYPE_CHECKING:
 __all__ = ["ElectionTimer"]
 
 _log = logging.getLogger(__name__)
-_FAR: Final = 0.01
-"""A host is far away if even its fastest status poll has a round trip of more seconds than this."""
+_FAR: Final = 0.5
+"""A host is far away if even its fastest status poll takes more than this part of a period."""
 _FIRST_LOOK: Final = 0.5
 """Seconds of polling before distance is first judged. One slow poll does not prove distance."""
 _COMPARE_EVERY: Final = 2.0
-_POLL_EVERY: Final = 0.02
 _TIMEOUT: Final = 1.0
 _FORMER_LEADER: Final = 10.0
 """For how many seconds after a node was last leader its clock comparisons are still recorded."""
@@ -57,7 +57,9 @@ class ElectionTimer:
         accesses: Mapping[str, NodeAccess],
         recorder: Recorder,
         clock: Clock,
+        period: float = PERIOD,
     ) -> None:
+        self._period = period
         self._leadership = leadership
         self._accesses = accesses
         self._recorder = recorder
@@ -73,7 +75,8 @@ class ElectionTimer:
     def start(self) -> None:
         """Start a background thread that times leader elections on the nodes' own hosts.
 
-        It is active only while the round trip from the controller to some host exceeds 10 ms.
+        It is active only while the round trip from the controller to some host exceeds half of
+        the polling period.
         """
         self._stopping.clear()
         self._previous.clear()
@@ -119,7 +122,7 @@ class ElectionTimer:
                 )
 
     def _is_needed(self) -> bool:
-        is_far = max([0.0, *self._round_trips.values()]) > _FAR
+        is_far = max([0.0, *self._round_trips.values()]) > _FAR * self._period
         is_possible = self._leadership is not None or bool(self._previous)
         return is_far and is_possible and not self._stopping.is_set()
 
@@ -168,7 +171,7 @@ class ElectionTimer:
         """
         access = self._accesses[node]
         query = leadership.query(access)
-        watch = self._watches[node] = access.watch(query, every=_POLL_EVERY, timeout=_TIMEOUT)
+        watch = self._watches[node] = access.watch(query, every=self._period, timeout=_TIMEOUT)
         try:
             while self._active and query == leadership.query(access):
                 try:

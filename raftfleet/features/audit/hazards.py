@@ -28,8 +28,8 @@ _RESTART: Final = (Hazard.RESTART, *_FAILOVER)
 _REBOOT: Final = (Hazard.REBOOT, *_RESTART)
 _EVENTS: Final = {
     **dict.fromkeys(("raft_stop", "raft_kill", "raft_kill_process", "raft_gather"), _RESTART),
-    **dict.fromkeys(("raft_upgrade", "raft_disk", "raft_fill_disk"), _RESTART),
-    **dict.fromkeys(("raft_power_off", "raft_reset_host"), _REBOOT),
+    **dict.fromkeys(("raft_crash", "raft_upgrade", "raft_disk", "raft_fill_disk"), _RESTART),
+    **dict.fromkeys(("raft_power_off", "raft_reboot", "raft_reset_host"), _REBOOT),
     **dict.fromkeys(("raft_pause", "raft_partition", "raft_slow_link"), _FAILOVER),
     **dict.fromkeys(("raft_cpu_load", "raft_clock_jump", "raft_member"), _FAILOVER),
     **dict.fromkeys(("raft_switchover", "raft_lose_store", "raft_stop_store"), _FAILOVER),
@@ -52,7 +52,9 @@ def possible_events(playbook: Playbook, *, killable: bool) -> set[Hazard]:
 
 def can_stop_other_clusters(playbook: Playbook) -> bool:
     """Return whether a playbook can stop nodes of other clusters: by host, zone or unit dependency."""
-    return not playbook.modules.isdisjoint({"raft_stop", "raft_kill", "raft_stop_store"})
+    return not playbook.modules.isdisjoint(
+        {"raft_stop", "raft_kill", "raft_stop_store", "raft_reboot", "raft_reset_host"}
+    )
 
 
 def predicted_hazards(

@@ -47,7 +47,7 @@ _SHORTEST: Final = 0.3
 """A shorter gap between acknowledged writes counts as an outage only if a write failed in it."""
 _LATE: Final = 0.1
 """A write that begins this many seconds behind schedule shows that the controller was stalled."""
-_HOST_FAULTS: Final = ("power-off", "partition")
+_HOST_FAULTS: Final = ("power-off", "partition", "blackhole", "reboot")
 """The prefixes of the fault kinds that take a host down. A reset is recorded as a power-off."""
 
 
@@ -84,6 +84,8 @@ class FailedRecovery(Record, frozen=True):
         observed: False if, for much of the wait, the controller was stalled or disconnected, or
             the drill had taken down the host from which the clients connect (`via`). It is true
             regardless if the endpoint was seen to keep failing at the end of the wait.
+        hanging: The number of their operations that were in flight for the whole second half of
+            the wait.
     """
 
     t: float
@@ -94,6 +96,7 @@ class FailedRecovery(Record, frozen=True):
     sent: int
     error: str
     observed: bool
+    hanging: int = 0
 
 
 class EndpointResult(Record, frozen=True):
@@ -381,6 +384,11 @@ class _Endpoint:
             return event.connection in failing and wait.since <= event.sent <= wait.t
 
         failures = list(filter(is_counted, self._failures))
+
+        def hangs(event: ev.EndpointWrite | ev.EndpointRead) -> bool:
+            is_early = event.sent <= (wait.since + wait.t) / 2
+            return event.connection in failing and is_early and event.t > wait.t
+
         unobserved = total(within(self._unobserved, wait.since, wait.t))
         still_failing = any(self._still_failing(connection, wait) for connection in failing)
         return FailedRecovery(
@@ -391,6 +399,7 @@ class _Endpoint:
             failed=len(failures),
             sent=sum(map(is_counted, self._writes)),
             error=failures[-1].reason if failures else "",
+            hanging=sum(map(hangs, self._writes)) + sum(map(hangs, self._reads)),
             observed=(unobserved < wait.timeout / 2 or still_failing) and not self._window.holes,
         )
 

@@ -33,6 +33,10 @@ _HINT_PROXY: Final = (
 _HINT_POOL: Final = (
     "make the proxy or the pool close its connections to a node that is no longer leader"
 )
+_HINT_TIMEOUTS: Final = (
+    "set connect and request timeouts in the application and the proxy, and give the endpoint the "
+    "application's `timeout`"
+)
 _HINT_AGAIN: Final = (
     "check the controller's load and its connection to the hosts, and run the drill again"
 )
@@ -74,6 +78,9 @@ def _recovery(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]
         if not failure.observed:
             text = f"{_not_recovered(failure)}, but much of that time was not observed"
             yield _finding(endpoint, Severity.GAP, text, _hint_via(endpoint) or _HINT_AGAIN)
+        elif failure.hanging and not failure.failed:
+            text = f"{_not_recovered(failure)}: {failure.hanging} operations got neither a response nor an error"
+            yield _finding(endpoint, Severity.VIOLATION, text, _HINT_TIMEOUTS)
         elif not failure.failed:
             text = f"{_not_recovered(failure)}: no request failed, but too few completed to confirm a recovery"
             yield _finding(endpoint, Severity.GAP, text, "raise the endpoint's `recovery_timeout`")

@@ -129,9 +129,11 @@ class ProbesRun(FeatureRun):
                 self._lost = frozenset()
 
     def host_is_down(self, probe: Probe) -> bool:
-        """Return whether this run has reset, failed or partitioned the host that evaluates a probe."""
+        """Return whether this run has rebooted, failed or partitioned the host that evaluates a probe."""
         faults = self.run.recorder.cluster_state.faults.values()
-        reset = [fault.targets for fault in faults if fault.fault.startswith("reset-host")]
+        reset = [
+            fault.targets for fault in faults if fault.fault.startswith(("reset-host", "reboot"))
+        ]
         return not self._neighbours[probe.name].isdisjoint(self._lost.union(*reset))
 
     def connect(self, host: str) -> Transport:

@@ -46,6 +46,7 @@ from .lock import LockAcquired, LockLost, LockReleased, LockRenewedLate
 from .logs import LogCollected, LogLine, LogMissing, LogTally
 from .nodes import (
     AfterStartEnded,
+    Assisted,
     DependentsChecked,
     DependentsStopped,
     NodeActivity,
@@ -62,6 +63,7 @@ from .nodes import (
     NodeSupervised,
     NodeVersion,
     NodeWiped,
+    ReturnAwaited,
     SupervisorKilled,
     UpgradeBegan,
     UpgradeEnded,
@@ -88,6 +90,7 @@ from .writes import (
 
 __all__ = [
     "AfterStartEnded",
+    "Assisted",
     "ChangeApplied",
     "ClusterDescribed",
     "ClusterGeneration",
@@ -144,6 +147,7 @@ __all__ = [
     "PlayStarted",
     "ReadEnded",
     "ReadMissed",
+    "ReturnAwaited",
     "RunEnded",
     "RunError",
     "RunStarted",

@@ -24,7 +24,7 @@ class FaultAcrossClusters(Event, frozen=True, kw_only=True, tag="fault.across_cl
     """A fault was injected into a whole host or zone, or into the nodes of several clusters.
 
     Attributes:
-        kind: One of kill, stop and partition.
+        kind: One of kill, stop, partition, reboot and reset.
         selection: The task's `node` argument, such as "zone a".
         cluster: The name of the cluster under test.
         nodes: The target nodes, by the name of their cluster.
@@ -87,9 +87,9 @@ class FaultIntent(Event, frozen=True, kw_only=True, tag="fault.intent"):
 
     Attributes:
         fault: The ID by which later events refer to this fault.
-        kind: One of pause, partition (both directions), partition-in, partition-out, lose-store,
-            slow-link, fill-disk, hanging-disk, slow-disk, failing-disk, power-off, cpu-load,
-            clock-jump and kill-process.
+        kind: One of pause, partition (both directions), partition-in, partition-out,
+            blackhole, lose-store, slow-link, fill-disk, hanging-disk, slow-disk,
+            failing-disk, power-off, reboot, cpu-load, clock-jump and kill-process.
         targets: The nodes that the fault is injected into.
         peers: For a network fault, the nodes at the other end of the affected links.
         clock_ahead: The offset of the targets' wall clocks during the fault, in seconds. It also

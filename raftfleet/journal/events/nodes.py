@@ -5,12 +5,14 @@ from __future__ import annotations
 from raftfleet.journal.values import (
     Incarnation,
     Interval,
+    NodeReturn,
 )
 
 from .base import Event
 
 __all__ = [
     "AfterStartEnded",
+    "Assisted",
     "DependentsChecked",
     "DependentsStopped",
     "NodeActivity",
@@ -27,6 +29,7 @@ __all__ = [
     "NodeSupervised",
     "NodeVersion",
     "NodeWiped",
+    "ReturnAwaited",
     "SupervisorKilled",
     "UpgradeBegan",
     "UpgradeEnded",
@@ -250,3 +253,21 @@ class NodeActivity(Event, frozen=True, kw_only=True, tag="node.activity"):
     activity: str
     begins: bool
     at: Interval
+
+
+class ReturnAwaited(Event, frozen=True, kw_only=True, tag="node.return_awaited"):
+    """raftfleet has waited up to ``timeout`` seconds for nodes to return, without assisting them.
+
+    ``incident`` is "crash", "reboot" or "reset". raftfleet caused it after the time ``since``.
+    """
+
+    incident: str
+    since: float
+    timeout: float
+    nodes: tuple[NodeReturn, ...]
+
+
+class Assisted(Event, frozen=True, kw_only=True, tag="node.assisted"):
+    """raftfleet repaired something that has no event of its own, such as "mounted /data on n1"."""
+
+    action: str

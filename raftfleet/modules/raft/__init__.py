@@ -1,4 +1,4 @@
-"""The `raft_*` task modules, which act on the cluster. Each module has its own file."""
+"""The `raft_*` task modules, which act on the cluster."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ _MODULES: Final[Mapping[str, str]] = {
     "raft_clock_jump": "raft.clock_jump:RaftClockJump",
     "raft_config": "raft.config:RaftConfig",
     "raft_cpu_load": "raft.cpu_load:RaftCpuLoad",
+    "raft_crash": "raft.unassisted:RaftCrash",
     "raft_disk": "raft.disk:RaftDisk",
     "raft_fill_disk": "raft.fill_disk:RaftFillDisk",
     "raft_gather": "raft.gather:RaftGather",
@@ -33,7 +34,8 @@ _MODULES: Final[Mapping[str, str]] = {
     "raft_pause": "raft.pause:RaftPause",
     "raft_power_off": "raft.power_off:RaftPowerOff",
     "raft_read_back": "raft.read_back:RaftReadBack",
-    "raft_reset_host": "raft.reset_host:RaftResetHost",
+    "raft_reboot": "raft.unassisted:RaftReboot",
+    "raft_reset_host": "raft.unassisted:RaftResetHost",
     "raft_slow_link": "raft.slow_link:RaftSlowLink",
     "raft_start": "raft.start:RaftStart",
     "raft_status": "raft.status:RaftStatus",

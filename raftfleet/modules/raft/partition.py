@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.cluster import select
+from raftfleet.cluster.related.topology import stays_in_cluster
 from raftfleet.errors import TaskError
 from raftfleet.faults import Partition
 from raftfleet.playbook.module import Argument
@@ -37,6 +38,8 @@ class RaftPartition(HostWideModule):
         node: The target nodes (required).
         others: The nodes on the other side of the partition (default: all other nodes).
         direction: The target nodes' traffic to drop: ``both`` (the default), ``in`` or ``out``.
+        silent: Whether the hosts also drop the traffic of clients, as a lost host does. Only
+            raftfleet's SSH gets through. It needs whole hosts in `node`, such as ``host of leader``.
         seconds: How long the fault lasts (default: until `raft_heal` or the end of the drill).
 
     The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
@@ -49,15 +52,25 @@ class RaftPartition(HostWideModule):
     arguments = fault_arguments(
         others=Argument("raw"),
         direction=Argument(default="both", choices=("both", "in", "out")),
+        silent=Argument("bool", default=False),
         seconds=SECONDS,
     )
+
+    def check(self, arguments: Mapping[str, Any]) -> None:
+        """Reject `silent` unless whole hosts are partitioned in both directions."""
+        is_partial = stays_in_cluster(self.control.view, arguments["node"])
+        if arguments["silent"] and (is_partial or arguments["direction"] != "both"):
+            raise TaskError(
+                f"{self.name}: `silent` applies to whole hosts, and to both directions",
+                hint="select hosts, as in `node: host of leader`, and omit `direction`",
+            )
 
     def inject_across_clusters(self, fault: AcrossClusters, arguments: Mapping[str, Any]) -> bool:
         """Partition whole hosts from all other hosts, as for `node: zone NAME`.
 
         This affects every cluster with a node on those hosts. Return whether it took effect.
         """
-        return fault.partition(arguments["direction"])
+        return fault.partition(arguments["direction"], silent=arguments["silent"])
 
     def inject_into_cluster(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext

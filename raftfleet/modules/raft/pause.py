@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from raftfleet.cluster import select
 from raftfleet.faults import Pause
+from raftfleet.playbook.module import Argument
 
 from .fault_module import FaultModule, fault_arguments
 from .for_a_while import SECONDS, inject_temporarily
@@ -28,6 +29,8 @@ class RaftPause(FaultModule):
 
     Arguments:
         node: The target nodes (required).
+        main_only: Whether to pause only the main process, such as Patroni, and not those that it
+            supervises.
         seconds: How long the fault lasts (default: until `raft_heal` or the end of the drill).
 
     The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
@@ -36,11 +39,12 @@ class RaftPause(FaultModule):
     """
 
     name = "raft_pause"
-    arguments = fault_arguments(seconds=SECONDS)
+    arguments = fault_arguments(main_only=Argument("bool", default=False), seconds=SECONDS)
 
     def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         """Pause the selected nodes that are up."""
         nodes = self.within_limit(n for n in select(view, arguments["node"]) if n in view.up)
-        return inject_temporarily(self.control, nodes, Pause(nodes), arguments["seconds"], context)
+        fault = Pause(nodes, main_only=arguments["main_only"])
+        return inject_temporarily(self.control, nodes, fault, arguments["seconds"], context)

@@ -62,6 +62,19 @@ def test_a_verdict_without_endpoints_states_its_scope() -> None:
     assert judgement_json(judge(journal))["scope"] == "nodes"
 
 
+def test_operations_that_hang_throughout_the_wait_fail_the_drill(ask: Ask) -> None:
+    endpoint = started()
+    since = endpoint.story.now
+    endpoint.story.let(3)
+    endpoint.record(ev.EndpointAwaited, since=since, timeout=3.0, without="n1").story.let(0.1)
+    for connection in BOTH:
+        hung = {"connection": connection, "key": f"p-{connection}-hung", "sent": since}
+        endpoint.record(ev.EndpointWrite, intended=since, outcome="ok", **hung)
+    (finding,) = ask("endpoints", endpoint.wait().end())
+    assert finding.severity is Severity.VIOLATION
+    assert "2 operations got neither a response nor an error" in finding.message
+
+
 def test_a_stuck_long_lived_connection_fails_the_drill_in_every_output(ask: Ask) -> None:
     journal = started().wait("pooled").end()
     (finding,) = ask("endpoints", journal)

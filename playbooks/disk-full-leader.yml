@@ -1,0 +1,61 @@
+# Disk full on the leader: fill the leader's data disk. The leader must keep accepting writes, or another node must take over.
+#
+# The disk stays full until a failover, or for longer than an outage is allowed to last. `disk-full` describes the prerequisites.
+#
+#   -e seconds=300          longest duration of the fault in seconds (default: 120)
+#   -e free_mb=10           megabytes to leave free (default: 0)
+#   -e root_disk=true       fill the disk even if it holds the host's root file system
+#   -e catch_up=20          seconds that the node has to catch up after the fault before it is restarted (default: 20)
+- name: "Disk full on the leader: fill its disk until another node takes over"
+  hosts: "{{ raft_group | default('raft') }}"
+  gather_facts: false
+  vars:
+    seconds: 120
+    free_mb: 0
+    root_disk: false
+    catch_up: 20
+  drill:
+    id: disk-full-leader
+    suite: {level: thorough, opt_in: [damage-data]}
+    requires: [data-disk]
+    expects:
+      - starts
+      - converges
+      - membership-agrees
+      - membership-unchanged
+      - one-leader-per-term
+      - terms-monotonic
+      - applied-monotonic
+      - applied-within-log
+      - bystanders-alive
+      - progress
+      - stores-equal
+      - writes-survive
+      - cache-agrees
+      - node-list-complete
+    evidence:
+      full_disks: 1
+      acknowledged_writes: 10
+      acknowledged_before: 5
+      acknowledged_after: 5
+      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
+      groups_seen: 1
+      watched_percent: 90
+  tasks:
+    - name: Fill the disk of the leader
+      raft_fill_disk:
+        node: leader
+        free_mb: "{{ free_mb }}"
+        root_disk: "{{ root_disk }}"
+      register: stopped
+
+    - name: Wait for a failover, which is not needed if the leader keeps accepting writes
+      raft_wait:
+        for: failover
+        node: "{{ stopped.node }}"
+        timeout: "{{ seconds }}"
+
+    - name: Free the space
+      raft_heal:
+
+    - import_tasks: steps/recover.yml

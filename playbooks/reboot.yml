@@ -1,0 +1,54 @@
+# Reboot: reboot a node's host in the ordinary way. All nodes on that host must return by themselves, with their data.
+#
+# The host uses its real shutdown order and stop timeouts. This also stops everything else on it.
+#
+#   -e victim=follower        target node: leader, follower, "leader of GROUP", any or a node name (default: leader)
+#   -e return_timeout=120     seconds to wait for a node's return (default: `raft_start_timeout` plus the restart delay)
+#   -e allow_data_loss=true   run even if the audit predicts that a leader's quick return destroys data (default: false)
+- name: "Reboot: reboot the host of {{ victim }}, and only watch"
+  hosts: "{{ raft_group | default('raft') }}"
+  gather_facts: false
+  vars:
+    victim: leader
+    return_timeout: "{{ omit }}"
+    allow_data_loss: false
+  drill:
+    id: reboot
+    suite:
+      level: standard
+      opt_in: [reset-hosts]
+      exclusive: true
+      vars_if_allowed: {damage-data: {allow_data_loss: true}}
+    requires: [supervised]
+    expects:
+      - returns-unassisted
+      - starts
+      - rejoins
+      - converges
+      - membership-agrees
+      - membership-unchanged
+      - one-leader-per-term
+      - terms-monotonic
+      - applied-within-log
+      - bystanders-alive
+      - progress
+      - stores-equal
+      - writes-survive
+      - cache-agrees
+      - node-list-complete
+    evidence:
+      reboots: 1
+      acknowledged_writes: 10
+      acknowledged_before: 5
+      acknowledged_after: 5
+      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
+      groups_seen: 1
+      watched_percent: 50
+  tasks:
+    - name: "Reboot the host of {{ victim }}, and wait for its nodes to return by themselves"
+      raft_reboot:
+        node: "{{ victim }}"
+        timeout: "{{ return_timeout }}"
+        allow_data_loss: "{{ allow_data_loss }}"
+
+    - import_tasks: steps/settle.yml

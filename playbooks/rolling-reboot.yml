@@ -1,0 +1,47 @@
+# Rolling reboot: reboot every node's host in turn, as on a patch day. Each reboot waits until the cluster has recovered.
+#
+#   -e return_timeout=120     seconds to wait for a node's return (default: `raft_start_timeout` plus the restart delay)
+#   -e allow_data_loss=true   run even if the audit predicts that a leader's quick return destroys data (default: false)
+- name: "Rolling reboot: reboot every host in turn, and only watch"
+  hosts: "{{ raft_group | default('raft') }}"
+  gather_facts: false
+  vars:
+    return_timeout: "{{ omit }}"
+    allow_data_loss: false
+  drill:
+    id: rolling-reboot
+    suite:
+      level: thorough
+      opt_in: [reset-hosts]
+      exclusive: true
+      vars_if_allowed: {damage-data: {allow_data_loss: true}}
+    requires: [supervised]
+    expects:
+      - returns-unassisted
+      - starts
+      - rejoins
+      - converges
+      - membership-agrees
+      - membership-unchanged
+      - one-leader-per-term
+      - terms-monotonic
+      - applied-within-log
+      - bystanders-alive
+      - progress
+      - stores-equal
+      - writes-survive
+      - cache-agrees
+      - node-list-complete
+    evidence:
+      reboots: "{{ groups[raft_group | default('raft')] | length }}"
+      acknowledged_writes: 10
+      acknowledged_before: 5
+      acknowledged_after: 5
+      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
+      groups_seen: 1
+      watched_percent: 50
+  tasks:
+    - name: Reboot a host
+      include_tasks: steps/reboot-node.yml
+      loop: "{{ raft.nodes }}"
+      loop_control: {loop_var: node_to_reboot}

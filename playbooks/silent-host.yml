@@ -1,0 +1,54 @@
+# Silent host: a node's host drops all packets, also those of clients. Only raftfleet's SSH gets through.
+#
+# A lost host neither refuses nor resets connections, so clients and proxies notice it only through their timeouts.
+#
+#   -e victim=follower          target the host of this node (default: leader)
+#   -e allow_quorum_loss=true   inject the fault even if a cluster would lose its quorum (default: false)
+- name: "Silent host: {{ target }} drops all packets"
+  hosts: "{{ raft_group | default('raft') }}"
+  gather_facts: false
+  vars:
+    victim: leader
+    target: "host of {{ victim }}"
+    allow_quorum_loss: false
+  drill:
+    id: silent-host
+    suite: {level: standard, exclusive: true}
+    requires: [own-hosts]
+    expects:
+      - leader-moves
+      - failover-in-interval
+      - converges
+      - membership-agrees
+      - membership-unchanged
+      - one-leader-per-term
+      - terms-monotonic
+      - applied-monotonic
+      - applied-within-log
+      - bystanders-alive
+      - progress
+      - stores-equal
+      - writes-survive
+      - cache-agrees
+      - node-list-complete
+      - logs-clean
+    evidence:
+      partitions: 1
+      failovers: "{{ 1 if victim == 'leader' else 0 }}"
+      acknowledged_during: 5
+      acknowledged_writes: 10
+      acknowledged_before: 5
+      acknowledged_after: 5
+      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
+      groups_seen: 1
+      watched_percent: 90
+      log_lines: 10
+    allow_quorum_loss: "{{ allow_quorum_loss }}"
+  tasks:
+    - name: "Drop all packets of the {{ target }}"
+      raft_partition:
+        node: "{{ target }}"
+        silent: true
+      register: lost
+
+    - import_tasks: steps/survive-and-heal.yml

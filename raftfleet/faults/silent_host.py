@@ -1,0 +1,63 @@
+"""The fault that makes hosts drop all packets, as if they were lost."""
+
+from __future__ import annotations
+
+import ipaddress
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from raftfleet.journal.cluster_state import SILENT_HOST
+from raftfleet.transport import Command
+
+from .host_fault import functions_of
+from .host_partition import HostPartition
+
+if TYPE_CHECKING:
+    from raftfleet.cluster import TaskControl
+    from raftfleet.cluster.hosts.host_faults import FaultPlan
+
+__all__ = ["SilentHost"]
+
+_TIMEOUT: Final = 10.0
+
+
+class SilentHost(HostPartition):
+    """A partition that also drops the traffic of clients. Only the controller's SSH gets through."""
+
+    _logins: dict[str, tuple[str, str]] | None = None
+
+    def missing(self, control: TaskControl) -> str:
+        """Return why the hosts cannot be silenced without losing contact with them or with others."""
+        if not control.other_clusters.is_real:
+            return super().missing(control)
+        self._logins = logins = {node.name: _login(control, node.name) for node in control.nodes}
+        for target in self.targets:
+            client = logins[target][0]
+            if not client or ipaddress.ip_address(client).is_loopback:
+                return f"{target} is not reached directly over SSH, so the fault would also end raftfleet's own connection"
+            addresses = control.host_faults.network_of(target).addresses
+            for node, (its_client, _) in logins.items():
+                if node not in self.targets and its_client in addresses:
+                    return f"{target} is the jump host of {node}, so the fault would also end the connection to {node}"
+        return super().missing(control)
+
+    def plan(self, control: TaskControl) -> FaultPlan:
+        """Return the firewall script, with the address and port of each host's SSH connection."""
+        logins = self._logins or dict.fromkeys(self.targets, ("", ""))
+        return replace(
+            super().plan(control),
+            shown=SILENT_HOST,
+            functions=functions_of("link", "silent_host"),
+            variables={n: {"client": logins[n][0], "ssh_port": logins[n][1]} for n in self.targets},
+            does=dict.fromkeys(
+                self.targets, "drop all packets of its host, except raftfleet's SSH"
+            ),
+        )
+
+
+def _login(control: TaskControl, node: str) -> tuple[str, str]:
+    """Return the controller's address as a node's host sees it, and the port of its sshd."""
+    outcome = control.transport(node).run(Command('echo "$SSH_CONNECTION"'), timeout=_TIMEOUT)
+    words = outcome.out.split()
+    return (words[0].partition("%")[0], words[3]) if len(words) == 4 else ("", "")

@@ -1,0 +1,106 @@
+"""The recovery times and raftfleet's assistance, in the verdict and in `summary.json`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, TypedDict
+
+from raftfleet.analysis.spans import longest_of
+from raftfleet.checks import Verdict
+from raftfleet.report.feature_report import FeatureReport
+from raftfleet.report.json_values import Seconds, json_interval
+from raftfleet.report.rows import ResultRow
+from raftfleet.report.text import duration_range, one_line
+
+from .checks import RETURNS_UNASSISTED
+from .result import Recovery
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from raftfleet.checks import DrillJudgement
+    from raftfleet.report.rows import Rows
+    from raftfleet.report.verdict_summary import DrillSummary
+
+    from .result import Incident
+
+__all__ = ["RecoveryReport"]
+
+
+class UnassistedIncident(TypedDict):
+    """A crash, reboot or reset after which raftfleet only watched.
+
+    ``time_to_return`` ends when all ``nodes`` are ready, and ``time_to_redundancy`` when they have
+    also caught up. ``not_returned`` lists those that needed a repair.
+    """
+
+    incident: str
+    nodes: list[str]
+    not_returned: list[str]
+    time_to_return: Seconds | None
+    time_to_redundancy: Seconds | None
+
+
+class _Keys(TypedDict):
+    """``assistance`` lists raftfleet's repairs, which a real incident would not get."""
+
+    unassisted_incidents: list[UnassistedIncident]
+    assistance: list[str]
+
+
+class RecoveryReport(FeatureReport):
+    """Shows how long the nodes took to return, and how raftfleet assisted them."""
+
+    json_type = _Keys
+
+    def rows(self, drill: DrillSummary, rows: Rows) -> None:
+        """Add the lines `recovery` and `assisted`."""
+        result = drill.features[Recovery]
+        if result.incidents:
+            verdict = Verdict.of(f for f in drill.look_at if f.check == RETURNS_UNASSISTED.name)
+            rows.add(
+                [ResultRow("recovery", _describe(result.incidents), verdict)],
+                before=("load", "lost"),
+            )
+            if not drill.exits:
+                rows.replace("exits", "not measured in a reboot", Verdict.PASS)
+        if result.assistance:
+            rows.append(ResultRow("assisted", _sentence(result.assistance)))
+
+    def details(self, drill: DrillJudgement) -> list[str]:
+        """Return a line for each incident, and one for the assistance."""
+        result = drill.features[Recovery]
+        lines = [f"{incident.name}: {_describe([incident])}" for incident in result.incidents]
+        return [*lines, _sentence(result.assistance)] if result.assistance else lines
+
+    def json(self, drill: DrillJudgement) -> _Keys:
+        """Return the keys `unassisted_incidents` and `assistance`."""
+        result = drill.features[Recovery]
+        return {
+            "unassisted_incidents": list(map(_json, result.incidents)),
+            "assistance": list(result.assistance),
+        }
+
+
+def _describe(incidents: Sequence[Incident]) -> str:
+    if failed := [each.node for incident in incidents for each in incident.failed]:
+        return f"{', '.join(dict.fromkeys(failed))} did not recover without assistance"
+    back = longest_of(incident.back for incident in incidents)
+    redundant = longest_of(incident.redundant for incident in incidents)
+    assert back and redundant  # noqa: S101, PT018 - there is an incident
+    text = f"back after {duration_range(back)}, full redundancy after {duration_range(redundant)}"
+    return f"{text} (the slowest of {len(incidents)})" if incidents[1:] else text
+
+
+def _sentence(actions: Sequence[str]) -> str:
+    *first, last = dict.fromkeys(actions)
+    return one_line(f"raftfleet {'; '.join(first)} and {last}" if first else f"raftfleet {last}")
+
+
+def _json(incident: Incident) -> UnassistedIncident:
+    return {
+        "incident": incident.awaited.incident,
+        "nodes": [each.node for each in incident.awaited.nodes],
+        "not_returned": [each.node for each in incident.failed],
+        "time_to_return": json_interval(incident.back),
+        "time_to_redundancy": json_interval(incident.redundant),
+    }

@@ -1,0 +1,79 @@
+"""Predicts in a dry run that crashed and rebooted nodes return by themselves."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any, Final, Protocol
+
+from raftfleet.cluster import start_timeout
+from raftfleet.cluster.process.reboots import LONGEST_BOOT
+from raftfleet.journal.audit import Hazard
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from raftfleet.cluster import RaftView
+    from raftfleet.cluster.related.other_clusters import OtherClusters
+
+    from .hazards import DryRunHazards
+
+__all__ = ["DryRunUnassisted"]
+
+_USUAL_RESTART: Final = 3.0
+_USUAL_BOOT: Final = 60.0
+
+
+class _Cluster(Protocol):
+    """The attributes of `DryRunCluster` that `DryRunUnassisted` needs."""
+
+    view: RaftView
+    hazards: DryRunHazards
+    other_clusters: OtherClusters[Any]
+
+
+class DryRunUnassisted:
+    """Has the same interface as `raftfleet.cluster.process.unassisted.Unassisted`."""
+
+    def __init__(self, cluster: _Cluster) -> None:
+        self._cluster = cluster
+        self.is_active = False
+
+    @contextmanager
+    def incident(
+        self,
+        kind: str,
+        nodes: Mapping[str, Sequence[str]],
+        timeout: float | None,
+        *,
+        allow_data_loss: bool = False,
+    ) -> Iterator[list[str]]:
+        """Add the wait for ``nodes``, if the `with` block has stopped them.
+
+        A leader can return before it is replaced. With ``allow_data_loss``, that is no hazard.
+        """
+        main, self.is_active = self._cluster, True
+        try:
+            yield []
+        finally:
+            self.is_active = False
+        if set(main.view.down).isdisjoint(nodes.get(main.other_clusters.name, ())):
+            return
+        for name, its_nodes in nodes.items():
+            cluster = main.other_clusters.control(name)
+            default = start_timeout(cluster.system, cluster.nodes) or cluster.wait_timeout
+            worst = (default if timeout is None else timeout) + LONGEST_BOOT * (kind != "crash")
+            for node in its_nodes if cluster is not main else ():
+                cluster.hazards.add(Hazard.REBOOT, node)
+                cluster.end_process(node)
+            for node in its_nodes:
+                cluster.bring_up(node)
+            cluster.note(
+                ", ".join(its_nodes),
+                "wait for the return without assistance, and only then repair what is missing",
+                worst,
+                usual=_USUAL_RESTART if kind == "crash" else _USUAL_BOOT * (cluster is main),
+                restores=True,
+            )
+        if allow_data_loss:
+            events = main.hazards.events
+            events[:] = [hazard for hazard in events if hazard.event is not Hazard.QUICK_RESTART]
