@@ -87,7 +87,7 @@ soak: packages-soak $(VENV)/.dev
 	@RAFTFLEET_SOAK=1 $(BIN)/python -m pytest $(shell grep -rlE "only_in_soak|SOAK" tests --include="test_*.py")
 	@$(BIN)/python -m tests.soak --minutes $(or $(MINUTES),60)
 
-# Takes an hour. RECORD=1 stores the runs with correct verdicts as test data and updates docs/products.md.
+# Takes an hour. RECORD=1 stores the runs with correct verdicts as test data and updates docs/products/robustmq.md.
 real-broker: packages $(VENV)/.dev
 	@$(BIN)/python -m tests.real_broker $(DRILLS) $(if $(TIMES),--times $(TIMES)) \
 		$(if $(CLUSTERS),--clusters $(CLUSTERS)) $(if $(BROKER),--broker $(BROKER)) $(if $(RECORD),--record)

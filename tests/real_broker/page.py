@@ -1,4 +1,4 @@
-"""Generate the table in docs/products.md from the recorded runs.
+"""Generate the table in docs/products/robustmq.md from the recorded runs.
 
 `python -m tests.real_broker --judge` updates the page.
 """
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 __all__ = ["PAGE", "page"]
 
-PAGE = Path(__file__).parents[2] / "docs" / "products.md"
+PAGE = Path(__file__).parents[2] / "docs" / "products" / "robustmq.md"
 _FIGURES = ("failover", "outage", "lost")
 _NUMBER = re.compile(r"[\d.]+")
 _TABLE = re.compile(r"(?<=<!-- make real-broker RECORD=1 -->\n).*?(?=\n\n)", re.DOTALL)
