@@ -49,7 +49,7 @@ nav:
           - guides/sandbox.md
           - guides/audit.md
           - guides/attach.md
-          - guides/containers.md
+          - guides/supervisors.md
           - guides/kubernetes.md
           - guides/robustmq.md
           - guides/hosts.md
@@ -72,7 +72,6 @@ nav:
           - guides/production.md
           - guides/probes.md
           - guides/alerts.md
-          - guides/supervisors.md
           - guides/clean-up.md
           - guides/troubleshooting.md
       - Automate:

@@ -39,10 +39,10 @@ LOGS: Final = {
 
 SUPERVISION: Final = {
     "raft_service": ("", "The systemd unit of an externally managed node. Enable the unit, because systemd discards the exit status of a disabled unit."),
-    "raft_container": ("", "The node's podman, Docker or Compose container. If a unit runs the container, set `raft_service` too. See docs/guides/containers.md."),
+    "raft_container": ("", "The node's podman, Docker or Compose container. If a unit runs the container, set `raft_service` too. See docs/guides/supervisors.md."),
     "raft_container_engine": ("detected", "`podman` or `docker`."),
     "raft_static_pod": ("", "The path of the manifest, if the node is a static pod of Kubernetes."),
-    "raft_commands": ("", "The commands that control a node under any other supervisor: `{start: COMMAND, stop: COMMAND, pid: COMMAND}`. See docs/guides/attach.md."),
+    "raft_commands": ("", "The commands that control a node under any other supervisor: `{start: COMMAND, stop: COMMAND, pid: COMMAND}`. See docs/guides/supervisors.md."),
     "raft_process": ("all of the node's processes", "For a unit with several processes: the name of the main process, to inject faults only into that process."),
     "raft_output_file": ("detected", "The node's log file. It is not needed if the node logs to systemd's journal or to a container's log."),
     "raft_service_manager": ("", "`systemd` makes `raftfleet up` deploy the nodes as systemd units. By default, raftfleet supervises the nodes that it deploys."),

@@ -163,7 +163,7 @@ def stop(
         raise TaskError(
             f"{shell.node.name} did not stay down: something on its host has started it again "
             f"(pid {reply.last('again')})",
-            hint="docs/guides/attach.md explains how to keep externally managed nodes from being restarted",
+            hint="docs/guides/supervisors.md explains how to keep externally managed nodes from being restarted",
         )
     return replace(stopped, dependents=dependents)
 
