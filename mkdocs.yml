@@ -65,7 +65,6 @@ nav:
           - guides/load.md
           - guides/clusters.md
           - guides/planned-operations.md
-          - guides/upgrade.md
           - guides/explore.md
           - guides/recommendations.md
       - Stay safe:
@@ -78,7 +77,6 @@ nav:
           - guides/validate.md
           - guides/ci.md
           - guides/prometheus.md
-          - guides/serve.md
       - Extend:
           - guides/write-a-drill.md
           - guides/write-a-workload.md

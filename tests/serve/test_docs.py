@@ -1,4 +1,4 @@
-"""docs/guides/serve.md names only metrics that exist, and its example files are valid."""
+"""The guide to `raftfleet serve` names every reason for a skip, and its example files are valid."""
 
 from __future__ import annotations
 
@@ -13,16 +13,15 @@ import pytest
 
 from raftfleet.cli import root
 from raftfleet.clock import FakeClock
-from raftfleet.metrics import METRICS, TABLE
+from raftfleet.metrics import TABLE
 from raftfleet.serve.self_metrics import RESULTS, SKIPS, SelfMetrics
-from tests.metrics.test_prometheus_files import unknown
 
 if TYPE_CHECKING:
     from raftfleet.serve.watch import ClusterMonitor
     from raftfleet.serve.web_server import WebServer
 
 REPOSITORY = Path(__file__).parents[2]
-PAGE = (REPOSITORY / "docs/guides/serve.md").read_text()
+PAGE = (REPOSITORY / "docs/guides/prometheus.md").read_text()
 
 
 @pytest.mark.skipif(not shutil.which("promtool"), reason="run: apt-get install prometheus")
@@ -47,8 +46,7 @@ def test_the_unit_runs_an_existing_command() -> None:
         command.make_parser(click.Context(command)).parse_args(words)
 
 
-def test_the_page_names_only_metrics_that_exist_and_every_reason() -> None:
-    assert unknown(PAGE) <= METRICS.keys()
+def test_the_page_names_every_reason_for_a_skip() -> None:
     assert {word for word in SKIPS if f"* `{word}`: " in PAGE} == set(SKIPS)
 
 
