@@ -109,3 +109,9 @@ def test_a_failed_listing_is_reported() -> None:
     story.record(TopicsListed(node="n2", problem="no response in time"))
     assert [finding.severity for finding in findings(story.judged())] == [Severity.WARNING]
     assert "incomplete" in row(story)
+
+
+def test_a_limit_is_not_met_if_the_topics_could_not_be_listed() -> None:
+    story = BrokerStory().drill(**limit(10))
+    story.record(TopicsListed(node="n2", problem="no response in time"))
+    assert [finding.severity for finding in findings(story.judged())] == [Severity.GAP]

@@ -3,7 +3,7 @@
 A partition or queue is unavailable while it has no leader, or fewer replicas than its quorum or
 `min.insync.replicas`. That time counts against `max_outage`, except while the drill leaves the whole
 cluster without a quorum. Without such a limit, it is a warning if too few replicas were running, or
-if the outage lasted longer than an election should.
+if the outage lasted longer than an election should. With the limit, a drill is inconclusive if the topics and queues could not be listed.
 """
 
 from __future__ import annotations
@@ -36,7 +36,8 @@ def _judge(drill: DrillFacts) -> Iterator[Finding]:
     topics, limit = drill.result(Topics), drill.drill.budget.get("outage")
     if topics.problems:
         text = f"the application's topics and queues could not be listed on {topics.problems[0]}"
-        yield Finding(_NAME, Severity.WARNING, text, hint="run the drill again")
+        unknown = Severity.WARNING if limit is None else Severity.GAP
+        yield Finding(_NAME, unknown, text, stated=limit is not None, hint="run the drill again")
     if not topics.outages:
         return
     budget, source = outage_budget(drill), drill.drill.stated.get("outage", f"budget {limit} s")
