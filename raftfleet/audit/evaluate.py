@@ -68,6 +68,12 @@ class _Check:
         self._rule, self._rules, self._shared, self._nodes = rule, rules, shared, nodes
         self._unknown: dict[Unknown, list[str]] = {}
         self.applies = False
+        # Each use of `nodes` is searched for secrets, so it holds only the facts that the rule reads.
+        used = {"node", "address", *rules.through_nodes(*rule.texts)}
+        self._listed = {
+            node: {name: value for name, value in facts.values.items() if name in used}
+            for node, facts in nodes.items()
+        }
 
     @property
     def unchecked(self) -> list[Unchecked]:
@@ -80,7 +86,7 @@ class _Check:
     def run(self) -> AuditFinding | None:
         """Evaluate the rule, and return its finding if there is one."""
         rule, matches = self._rule, []
-        names = self._rules.direct(f"{rule.applies} {rule.conditions} {rule.evidence}")
+        names = self._rules.direct(rule.applies, *rule.conditions, rule.evidence)
         for node in self._nodes if any(map(self._is_of_node, names)) else [""]:
             try:
                 if match := self._match(node):
@@ -101,21 +107,21 @@ class _Check:
         nodes = self._unknown.setdefault(why, [])
         nodes += [node] if node and node not in nodes else []
 
-    def _scope(self, node: str, template: str) -> Scope:
-        """Return the variables for a template. Raise `UnknownFactError` if it needs an unknown fact.
+    def _scope(self, node: str, *templates: str) -> Scope:
+        """Return the variables for templates. Raise `UnknownFactError` if they need an unknown fact.
 
-        `nodes` omits the nodes for which a fact that the template mentions is unknown.
+        `nodes` omits the nodes for which a fact that the templates mention is unknown.
         """
         own = self._nodes[node] if node else Facts()
-        for name in sorted(self._rules.direct(template)):
+        for name in sorted(self._rules.direct(*templates)):
             self._require(node, own if self._is_of_node(name) else self._shared, name)
-        indirect = sorted(filter(self._is_of_node, self._rules.through_nodes(template)))
+        indirect = sorted(filter(self._is_of_node, self._rules.through_nodes(*templates)))
         complete = []
         for other, facts in self._nodes.items():
             try:
                 for name in indirect:
                     self._require(other, facts, name)
-                complete.append(facts.values)
+                complete.append(self._listed[other])
             except UnknownFactError as error:
                 self._skip(other, error)
         return Scope((own.values, self._shared.values, {"nodes": complete}))
@@ -133,7 +139,7 @@ class _Check:
         if rule.applies and not _value(self._scope(node, rule.applies), rule.applies):
             return None
         self.applies = True
-        scope = self._scope(node, rule.conditions)
+        scope = self._scope(node, *rule.conditions)
         if not rule.for_each:
             return _Match(node, scope, []) if _value(scope, rule.when) else None
         items = list(_value(scope, rule.for_each) or ())

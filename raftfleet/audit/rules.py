@@ -70,7 +70,7 @@ class Fact(Record, frozen=True, kw_only=True):
     def uses(self) -> frozenset[str]:
         """The names that reading the fact requires, apart from those in ``applies``."""
         request = self.query.text if self.query else self.request
-        return names_in(f"{request} {self.value}") - {*ANSWER}
+        return _names_in(request, self.value) - {*ANSWER}
 
 
 class Rule(Record, frozen=True, kw_only=True):
@@ -92,15 +92,15 @@ class Rule(Record, frozen=True, kw_only=True):
     after_drill: bool
 
     @property
-    def conditions(self) -> str:
-        """The expressions that decide whether there is a finding, as one template."""
-        return f"{self.for_each} {self.when}"
+    def conditions(self) -> tuple[str, ...]:
+        """The expressions that decide whether there is a finding."""
+        return self.for_each, self.when
 
     @property
-    def texts(self) -> str:
-        """All expressions and templates of the rule, as one template."""
-        parts = (self.applies, self.conditions, self.item, self.nodes, self.critical)
-        return " ".join((*parts, self.evidence, self.consequence, self.fix))
+    def texts(self) -> tuple[str, ...]:
+        """All expressions and templates of the rule."""
+        parts = (self.applies, *self.conditions, self.item, self.nodes, self.critical)
+        return (*parts, self.evidence, self.consequence, self.fix)
 
 
 class RuleSet(Record, frozen=True):
@@ -124,24 +124,24 @@ class RuleSet(Record, frozen=True):
         rules = {name: rule for name, rule in self.rules.items() if wanted(rule)}
         return RuleSet(self.facts, rules, self.variables, self.format, defects=self.defects)
 
-    def direct(self, template: str) -> frozenset[str]:
-        """Return the facts that a template of a rule uses as variables."""
-        return self._facts_among(names_in(template))
+    def direct(self, *templates: str) -> frozenset[str]:
+        """Return the facts that templates of a rule use as variables."""
+        return self._facts_among(_names_in(*templates))
 
-    def used_by(self, template: str) -> frozenset[str]:
-        """Return the facts that a template of a rule uses, directly or through `nodes`."""
-        return self.direct(template) | self.through_nodes(template)
+    def used_by(self, *templates: str) -> frozenset[str]:
+        """Return the facts that templates of a rule use, directly or through `nodes`."""
+        return self.direct(*templates) | self.through_nodes(*templates)
 
-    def through_nodes(self, template: str) -> frozenset[str]:
-        """Return the facts that a template reads from `nodes`, as attributes or in strings."""
-        if "nodes" not in names_in(template):
+    def through_nodes(self, *templates: str) -> frozenset[str]:
+        """Return the facts that templates read from `nodes`, as attributes or in strings."""
+        if "nodes" not in _names_in(*templates):
             return frozenset()
-        return self._facts_among(re.findall(r"""[.'"](\w+)""", template))
+        return self._facts_among(re.findall(r"""[.'"](\w+)""", " ".join(templates)))
 
     def _facts_among(self, names: Iterable[str]) -> frozenset[str]:
         known = (self.facts, self.variables, keys.NODE_FACTS, keys.CLUSTER_FACTS, _DERIVED_FROM)
-        secrets = {name for name, fact in self.facts.items() if fact.secret}
-        return frozenset(name for name in names if any(name in table for table in known)) - secrets
+        facts = (name for name in names if any(name in table for table in known))
+        return frozenset(n for n in facts if not (n in self.facts and self.facts[n].secret))
 
     def with_dependencies(self, names: Iterable[str]) -> set[str]:
         """Return these facts and all facts that reading them can require."""
@@ -156,11 +156,15 @@ class RuleSet(Record, frozen=True):
     @property
     def needed(self) -> frozenset[str]:
         """The facts that the rules use. Only these are stored."""
-        names = {name for rule in self.rules.values() for name in self.used_by(rule.texts)}
+        names = {name for rule in self.rules.values() for name in self.used_by(*rule.texts)}
         names.update(*(sources for name, sources in _DERIVED_FROM.items() if name in names))
-        if any("keeps_quorum" in rule.texts for rule in self.rules.values()):
+        if any("keeps_quorum" in _names_in(*rule.texts) for rule in self.rules.values()):
             names.add("serves_clients")
         return frozenset(names - _DERIVED_FROM.keys())
+
+
+def _names_in(*templates: str) -> frozenset[str]:
+    return frozenset().union(*map(names_in, templates))
 
 
 def load_rules(system: System, folders: Iterable[Path] = ()) -> RuleSet:

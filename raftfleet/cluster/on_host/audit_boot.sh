@@ -5,7 +5,7 @@ lasting_units='/etc/systemd/system /lib/systemd/system /usr/lib/systemd/system /
 
 # load_unit UNIT: sets a variable u_PROPERTY for each property that the audit uses. Values that repeat are joined by newlines.
 load_unit() {
-  set -- "$1" Id Names LoadState FragmentPath SourcePath Transient NeedDaemonReload Restart RestartPreventExitStatus \
+  set -- "$1" Id Names LoadState FragmentPath SourcePath Transient NeedDaemonReload Restart RestartUSec RestartPreventExitStatus \
     SuccessExitStatus ExecStartPre ExecStart EnvironmentFiles WorkingDirectory RootDirectory RootImage Requires After \
     TriggeredBy WantedBy RequiredBy BoundBy UpheldBy InactiveExitTimestampMonotonic ActiveEnterTimestampMonotonic
   loaded=$1 wanted=
@@ -30,7 +30,7 @@ starts_at_boot() (
   case $1 in default.target | multi-user.target | basic.target | sysinit.target | local-fs.target) exit 0 ;; esac
   depth=$((${2:-0} + 1))
   [ "$depth" -le 6 ] || exit 1
-  load_unit "$1"
+  [ "$1" = "$u_Id" ] || load_unit "$1"
   [ -e "$u_FragmentPath" ] && ! is_masked || exit 1
   case $u_FragmentPath in /run/systemd/generator*) [ -e "${u_SourcePath:-/}" ] || exit 1 ;; /run/*) exit 1 ;; esac
   for name in $u_Names; do

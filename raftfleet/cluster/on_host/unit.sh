@@ -4,8 +4,9 @@
 unit_property() { systemctl show --property="$1" --value -- "$2" 2>/dev/null; }
 
 # unit_seconds PROPERTY UNIT: prints a duration such as "1min 30s" in seconds, or "inf".
-unit_seconds() {
-  unit_property "$1" "$2" | awk '
+unit_seconds() { unit_property "$1" "$2" | in_seconds; }
+in_seconds() {
+  awk '
     BEGIN { split("us 0.000001 ms 0.001 s 1 min 60 h 3600 d 86400 w 604800 month 2629800 y 31557600", words)
             for (i = 1; i < 18; i += 2) factor[words[i]] = words[i + 1] }
     /infinity/ { print "inf"; next }

@@ -1,6 +1,6 @@
 # Controls the externally managed systemd unit $unit.
 read_unit_state() {
-  main=0 began=0 main_ended=0 code=0 status=0 active= job= last=0
+  main=0 began=0 main_ended=0 code=0 status=0 active= job= last=0 load_state=
   while IFS='=' read -r key unit_text; do
     case $key in
       MainPID) main=$unit_text ;;
@@ -11,9 +11,10 @@ read_unit_state() {
       ExecMainStatus) status=$unit_text ;;
       ActiveState) active=$unit_text ;;
       Job) job=$unit_text ;;
+      LoadState) load_state=$unit_text ;;
     esac
   done <<END
-$(systemctl show --property=MainPID,ExecMainPID,ExecMainStartTimestampMonotonic,ExecMainExitTimestampMonotonic,ExecMainCode,ExecMainStatus,ActiveState,Job -- "$unit")
+$(systemctl show --property=MainPID,ExecMainPID,ExecMainStartTimestampMonotonic,ExecMainExitTimestampMonotonic,ExecMainCode,ExecMainStatus,ActiveState,Job,LoadState -- "$unit")
 END
 }
 
@@ -43,8 +44,8 @@ update_record() {
 
 can_start() { can_start_unit; }
 can_start_unit() {
-  [ "$(systemctl show --property=LoadState --value -- "$unit")" = loaded ] ||
-    { echo "refused there is no unit $unit on its host"; return 1; }
+  [ -n "$load_state" ] || read_unit_state
+  [ "$load_state" = loaded ] || { echo "refused there is no unit $unit on its host"; return 1; }
 }
 
 known_names() {
@@ -98,17 +99,24 @@ held_down() {
 
 # planned_setup: prints the unit's configured command and environment, in case they cannot be read from /proc.
 planned_setup() {
-  echo "planned.command $(systemctl show --property=ExecStart --value -- "$unit" | encoded)"
-  environment=$(systemctl show --property=Environment --value -- "$unit")
-  while read -r file _; do
-    [ -f "$file" ] || continue
-    unit_text=$(read_file "$file" 2>/dev/null) || echo "unreadable $file"
-    environment="$environment
-$unit_text"
+  commands= environment= from_files=
+  while IFS='=' read -r key unit_text; do
+    case $key in
+      ExecStart) commands="$commands$unit_text
+" ;;
+      Environment) environment=$unit_text ;;
+      EnvironmentFiles)
+        file=${unit_text%% *}
+        [ -f "$file" ] || continue
+        unit_text=$(read_file "$file" 2>/dev/null </dev/null) || echo "unreadable $file"
+        from_files="$from_files
+$unit_text" ;;
+    esac
   done <<END
-$(systemctl show --property=EnvironmentFiles --value -- "$unit")
+$(systemctl show --property=ExecStart,Environment,EnvironmentFiles -- "$unit")
 END
-  echo "planned.environment $(printf '%s' "$environment" | encoded)"
+  echo "planned.command $(printf '%s' "$commands" | encoded)"
+  echo "planned.environment $(printf '%s' "$environment$from_files" | encoded)"
 }
 
 can_read_output() { journalctl --unit="$unit" --lines=0 --quiet >/dev/null 2>&1; }

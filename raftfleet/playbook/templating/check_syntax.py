@@ -131,7 +131,15 @@ def check_names(text: MarkedStr, known: Collection[str], *, expression: bool = F
 @functools.lru_cache(maxsize=_CACHED)
 def names_in(template: str) -> frozenset[str]:
     """Return the names of the variables that a template uses."""
+    names = [*_parsed(template).find_all(nodes.Name)]
+    if all(name.ctx == "load" for name in names):  # Jinja's analysis compiles the template
+        return frozenset({name.name for name in names} - _environment().globals.keys())
     return frozenset(meta.find_undeclared_variables(_environment().parse(template)))
+
+
+@functools.lru_cache(maxsize=16)  # the checks of one template follow each other
+def _parsed(template: str) -> nodes.Template:
+    return _environment().parse(template)
 
 
 def _raise(problem: _Problem | None, text: MarkedStr, before: int) -> None:
@@ -155,7 +163,7 @@ def _first_problem(text: str, *, names: bool) -> _Problem | None:
     if _SIMPLE.fullmatch(text):
         return None
     try:
-        parsed = _environment().parse(text)
+        parsed = _parsed(text)
         return _unknown_name(parsed, text) if names else None
     except TemplateSyntaxError as error:
         return f"{_SYNTAX}: {_plain_message(str(error.message))}", error.lineno, None, False
