@@ -365,10 +365,17 @@ class _Endpoint:
         return EndpointOutage(connection, start, end, ended, bounds, counted, error)
 
     def _failed_recovery(self, wait: ev.EndpointAwaited) -> FailedRecovery | None:
+        # A wait that ended early did not give the operations in flight time to end.
+        halfway, expired = wait.since + wait.timeout / 2, wait.t > wait.since + wait.timeout - _LATE
+        operations: list[ev.EndpointWrite | ev.EndpointRead] = [*self._writes, *self._reads]
+        hanging = [
+            e.connection for e in operations if expired and e.sent <= halfway and e.t > wait.t
+        ]
         failing = tuple(
             connection
             for connection in self._connections
-            if not works_since(
+            if connection in hanging
+            or not works_since(
                 (
                     read
                     for read in self._reads
@@ -384,11 +391,6 @@ class _Endpoint:
             return event.connection in failing and wait.since <= event.sent <= wait.t
 
         failures = list(filter(is_counted, self._failures))
-
-        def hangs(event: ev.EndpointWrite | ev.EndpointRead) -> bool:
-            is_early = event.sent <= (wait.since + wait.t) / 2
-            return event.connection in failing and is_early and event.t > wait.t
-
         unobserved = total(within(self._unobserved, wait.since, wait.t))
         still_failing = any(self._still_failing(connection, wait) for connection in failing)
         return FailedRecovery(
@@ -399,7 +401,7 @@ class _Endpoint:
             failed=len(failures),
             sent=sum(map(is_counted, self._writes)),
             error=failures[-1].reason if failures else "",
-            hanging=sum(map(hangs, self._writes)) + sum(map(hangs, self._reads)),
+            hanging=len(hanging),
             observed=(unobserved < wait.timeout / 2 or still_failing) and not self._window.holes,
         )
 

@@ -78,7 +78,7 @@ def _recovery(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]
         if not failure.observed:
             text = f"{_not_recovered(failure)}, but much of that time was not observed"
             yield _finding(endpoint, Severity.GAP, text, _hint_via(endpoint) or _HINT_AGAIN)
-        elif failure.hanging and not failure.failed:
+        elif failure.hanging > failure.failed:
             text = f"{_not_recovered(failure)}: {failure.hanging} operations got neither a response nor an error"
             yield _finding(endpoint, Severity.VIOLATION, text, _HINT_TIMEOUTS)
         elif not failure.failed:

@@ -62,10 +62,13 @@ def test_a_verdict_without_endpoints_states_its_scope() -> None:
     assert judgement_json(judge(journal))["scope"] == "nodes"
 
 
-def test_operations_that_hang_throughout_the_wait_fail_the_drill(ask: Ask) -> None:
+@pytest.mark.parametrize("others_succeed", [False, True])
+def test_operations_that_hang_throughout_the_wait_fail_the_drill(
+    ask: Ask, *, others_succeed: bool
+) -> None:
     endpoint = started()
     since = endpoint.story.now
-    endpoint.story.let(3)
+    endpoint.run(3) if others_succeed else endpoint.story.let(3)
     endpoint.record(ev.EndpointAwaited, since=since, timeout=3.0, without="n1").story.let(0.1)
     for connection in BOTH:
         hung = {"connection": connection, "key": f"p-{connection}-hung", "sent": since}

@@ -166,6 +166,7 @@ class EndpointTraffic:
         what = f"endpoint {name} to work {f'without {without}' if without else 'again'}"
         with self._recorder.waiting(what, self._timeout) as wait:
             problem = self._until(lambda: self._running and self._not_working(since), deadline)
+            problem = problem or self._await_operations_in_flight(deadline)
             wait.met, wait.last_seen = not problem, problem or ""
         if self._running and not (self._stop.is_set() or self._connector.bug):
             self._recorder.record(
@@ -173,6 +174,18 @@ class EndpointTraffic:
                     endpoint=name, since=since, timeout=self._timeout, without=without
                 )
             )
+
+    def _await_operations_in_flight(self, deadline: Deadline) -> str | None:
+        """Wait for operations that can hang on old connections while new connections work."""
+        if self._target.timeout < self._timeout:
+            return None  # the client's timeout ends them
+        pending = [(writer, writer.in_flight.copy()) for writer in self._writers]
+
+        def hanging() -> str | None:
+            count = sum(len(slots & writer.in_flight) for writer, slots in pending)
+            return f"{count} operations have neither a response nor an error" if count else None
+
+        return self._until(hanging, deadline)
 
     def _not_working(self, since: float) -> str | None:
         for writer in self._writers:

@@ -40,7 +40,8 @@ class EndpointWriter(Writer[Connection]):
     """Writes new keys through a client endpoint, and reads each acknowledged key on the same connection.
 
     ``connection`` is "pooled" or "new". The attributes ``acknowledged`` and ``uncertain`` list the
-    keys that were or may have been written, and ``reads`` holds the recorded reads.
+    keys that were or may have been written, and ``reads`` holds the recorded reads. ``in_flight``
+    has the scheduled times of the operations that have not ended.
     """
 
     def __init__(
@@ -56,6 +57,7 @@ class EndpointWriter(Writer[Connection]):
         self.acknowledged: list[str] = []
         self.uncertain: list[str] = []
         self.reads: list[ev.EndpointRead] = []
+        self.in_flight: set[float] = set()
         self.last_error = ""
         self._connection = connection
         self._target = target
@@ -69,6 +71,13 @@ class EndpointWriter(Writer[Connection]):
 
     def _new_client(self) -> Connection:
         return Connection(self._target, self._connector)
+
+    def _write(self, slot: float) -> WriteOutcome | None:
+        self.in_flight.add(slot)
+        try:
+            return super()._write(slot)
+        finally:
+            self.in_flight.discard(slot)
 
     def _started(self, period: float) -> None:
         self._recorder.record(
