@@ -3,8 +3,9 @@
 hertz=$(getconf CLK_TCK 2>/dev/null) || hertz=100
 echo "hertz $hertz"
 while :; do
-  count
-  if is_alive "$state/life-$counter"; then
+  { read -r counter <"$state/counter"; } 2>/dev/null
+  # Querying the supervisor every second would overload a slow host.
+  if is_alive "$state/life-$counter" || { count; is_alive "$state/life-$counter"; }; then
     if { read -r stat <"/proc/$life_pid/stat"; } 2>/dev/null; then
       set -- ${stat##*) }
       waited=0
