@@ -72,5 +72,5 @@ class Stop:
 
     @classmethod
     def undo(cls, control: TaskControl, nodes: Sequence[str]) -> None:
-        """Start the nodes."""
-        control.cluster.start(nodes)
+        """Start the nodes. A plan counts isolated nodes as stopped until their fault is undone."""
+        control.cluster.start([name for name in nodes if name in control.stopped])

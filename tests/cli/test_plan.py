@@ -160,10 +160,14 @@ def test_each_step_tells_host_command_undo_worst_case_and_quorum_margin(
             assert stays in undo
         if "at the end, or by " in undo or undo == "none: its host boots again":
             acts += 1
-        if does.startswith(("pause", "partition", "block all", "simulate a power loss", "reset")):
+        if does.startswith(
+            ("pause", "partition", "block all", "drop all", "simulate a power loss")
+        ):
             down.add(host)
-        if does.startswith("undo the "):
-            down.discard(host)
+        if undo == "none: its host boots again":
+            down.add(host)
+        if does.startswith(("undo the ", "wait for the return without assistance")):
+            down -= {*host.split(", ")}
         if does.startswith("cd /opt/robustmq && exec ./bin/broker-server"):
             down.discard(host)
         if does.startswith("write "):
@@ -173,6 +177,14 @@ def test_each_step_tells_host_command_undo_worst_case_and_quorum_margin(
         assert margin == f"{1 - len(down):+d}"
     assert acts
     assert down == ({"n1", "n2", "n3"} if name == "c-shutdown" else set())
+
+
+def test_a_partitioned_node_is_not_started_again(
+    hosts: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    actions = [step[2] for step in planned(hosts, capsys, "silent-host")]
+    assert "undo the partition" in actions
+    assert not [action for action in actions if "broker-server" in action]
 
 
 def test_a_plan_queries_the_election_timing_if_the_inventory_omits_it(
