@@ -110,14 +110,14 @@ def kills() -> list[list[str]]:
 
 
 def test_every_kind_of_fault_is_covered() -> None:
-    """Four kinds are exempt.
+    """Five kinds are exempt.
 
     A removed member is restored by `raftfleet heal`, and a killed subprocess by its own node. The
     simulated nodes have no DCS to lose, and that fault uses the partition mechanism anyway. A
-    sandbox host cannot be reset.
+    host that is reset or rebooted needs no undo.
     """
     kinds = {make("n1", "n2").kind for make in FAULTS.values()}
-    others = {"remove-member", "kill-process", "lose-store", "reset-host"}
+    others = {"remove-member", "kill-process", "lose-store", "reset-host", "reboot"}
     assert kinds == {kind.kind for kind in fault_module._KINDS} - others
 
 

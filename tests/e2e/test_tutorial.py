@@ -32,6 +32,10 @@ NOT_IN_A_DEMO = {
     "Writes: Outage through client endpoints: A",  # the demo has no endpoint
     "Writes: Stalls of producers and consumers: A",  # and sends no messages
     "Writes: Lost, duplicated and reordered messages: A",
+    "Drills: Time to detection: A",  # and names no alerts
+    "Drills: Time to detection: B",
+    "Drills: Time to full redundancy: A",  # its nodes have no supervisor
+    "Drills: Time to full redundancy: B",
     "annotation Faults",  # the demo pauses and partitions nothing
     "annotation Simulated",
 }

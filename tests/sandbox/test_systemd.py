@@ -124,6 +124,7 @@ def test_what_is_enabled_starts_again_and_nothing_else_is_enabled(
     assert set(enabled.split()) == {
         "ssh.service",
         "sshd.service",
+        "systemd-reboot.service",
         "multi-user.target.wants/ssh.service",
         "sysinit.target.wants/systemd-journald.service",
         "sysinit.target.wants/systemd-tmpfiles-setup.service",

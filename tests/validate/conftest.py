@@ -149,6 +149,8 @@ class ScriptedWorkers:
             problem="the cluster is not healthy: n3 not running" * (name in self.unhealthy),
         )
         for drill in job.drills:
+            if drill.name == "crash-restart":  # three drills are enough for these tests
+                continue
             reason = "nft is not installed" * (f"{name} {drill.name}" in self.inapplicable)
             plan.drills.append(PlannedDrill(name=drill.name, inapplicable=reason, seconds=10))
         self.change_plan(plan)

@@ -1,6 +1,6 @@
 """The outcomes, retries, objectives and exit code of a validation.
 
-The suite is that of the level `quick`: a-remove, crash and isolate-leader.
+The scripted workers plan three drills of the level `quick`: a-remove, crash and isolate-leader.
 """
 
 from __future__ import annotations
