@@ -177,7 +177,7 @@ def test_the_hosts_recover_if_the_controller_is_killed(
     controller = fleet.start("drill", drill, "-i", fleet.inventory)
     until_event(new_run(fleet, earlier), event, controller)
     controller.kill()
-    controller.wait()
+    controller.communicate()
     boots(hosts)
     for host in hosts:
         hosts.until(

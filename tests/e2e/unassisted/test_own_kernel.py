@@ -30,7 +30,7 @@ TIMING = "ETCD_HEARTBEAT_INTERVAL=300\nETCD_ELECTION_TIMEOUT=3000\nETCD_PRE_VOTE
 STATE = """
 nft list ruleset; tc qdisc; ip -brief address; ip route; findmnt -rn -t ext4
 systemctl list-units --type=service --state=running,failed --plain --no-legend | cut -d ' ' -f 1 | grep -v '^user@\\|logind\\|dbus'
-systemctl list-unit-files --state=enabled,transient --type=service,timer --no-legend | tr -s ' '
+find /etc/systemd/system /run/systemd/system /run/systemd/transient ! -type d ! -name 'session-*' | sort
 find /etc /usr/local /opt /home /var/lib/etcd -newer /etc/default/etcd -type f ! -path '*/member/*'
 ls /run/raftfleet/clusters/*/*/armed 2>/dev/null || true
 pgrep -fa '[d]eadman' || true
