@@ -58,6 +58,7 @@ nav:
       - Run drills:
           - guides/run-drills.md
           - guides/unassisted.md
+          - guides/observe.md
           - guides/limits.md
           - guides/repeat.md
           - guides/endpoints.md

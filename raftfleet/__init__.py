@@ -6,10 +6,11 @@ import logging
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from raftfleet.api.observation import observe
     from raftfleet.api.one_drill import drill
     from raftfleet.session.host_connection import fabric_connection
 
-__all__ = ["__version__", "drill", "fabric_connection"]
+__all__ = ["__version__", "drill", "fabric_connection", "observe"]
 __version__ = "1.0.0"
 
 logging.getLogger(__name__).addHandler(logging.NullHandler())
@@ -21,6 +22,10 @@ def __getattr__(name: str) -> Any:
         from raftfleet.api.one_drill import drill  # noqa: PLC0415 - see above
 
         return drill
+    if name == "observe":
+        from raftfleet.api.observation import observe  # noqa: PLC0415 - see above
+
+        return observe
     if name == "fabric_connection":
         from raftfleet.session.host_connection import fabric_connection  # noqa: PLC0415 - see above
 

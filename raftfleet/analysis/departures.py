@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING
 
 from msgspec import field
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from .absences import FaultSpan
+    from .observed_absences import ObservedAbsence
     from .processes import NodeProcess
     from .window import Window
 
@@ -50,6 +52,8 @@ class Departure(Record):
     """Whether the node was removed from the cluster while its process kept running."""
     host_time: Interval | None = None
     """When the node exited or lost contact, on the clock of its host. None if that is unknown."""
+    by_last_contact: bool = False
+    """Whether ``gone`` is the node's last response during an observed procedure."""
 
     @property
     def counts_from(self) -> str:
@@ -58,7 +62,7 @@ class Departure(Record):
             return "switchover request"
         if self.stays_up:
             return "removal"
-        return "last contact" if self.isolated or self.unseen else "exit"
+        return "last contact" if self.isolated or self.unseen or self.by_last_contact else "exit"
 
     def is_back(self, event: ev.StatusSeen) -> bool:
         """Return whether a status response arrived after this node was restarted or reconnected."""
@@ -69,6 +73,9 @@ class Departure(Record):
 
 def departures(window: Window) -> Iterator[Departure]:
     """Yield every exit, pause and partition of a node during a drill, in chronological order."""
+    if window.drill.observes:
+        yield from (_observed(absence) for absence in window.observed_absences if absence.known)
+        return
     departed = [
         _ended(process, _following(window, process))
         for process in window.present
@@ -87,6 +94,22 @@ def departures(window: Window) -> Iterator[Departure]:
     ]
     departed += _removed_while_running(window)
     yield from sorted(departed, key=lambda departure: departure.opens)
+
+
+def _observed(absence: ObservedAbsence) -> Departure:
+    exited = absence.process.exited if absence.process else None
+    if exited and exited.at.lo > absence.gone.hi:  # it stopped serving long before it exited
+        exited = None
+    return Departure(
+        absence.node,
+        absence.lo,
+        exited.at if exited else absence.gone,
+        absence.kind,
+        absence.hi if math.isfinite(absence.hi) else None,
+        isolated=absence.isolated,
+        host_time=exited.host_time if exited else None,
+        by_last_contact=exited is None,
+    )
 
 
 def _removed_while_running(window: Window) -> Iterator[Departure]:

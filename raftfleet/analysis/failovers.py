@@ -22,10 +22,13 @@ from raftfleet.record import Record
 
 from .departures import Departure, departures
 from .host_timing import failover_seconds
+from .observed_absences import UNAVAILABILITY
 from .operations import SWITCHOVER
 from .spans import overlapping, within
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
+
     from raftfleet.journal.cluster_state import ClusterState
     from raftfleet.journal.values import GroupStatus, Timing
 
@@ -63,6 +66,7 @@ CAUSES = (
     "crash",
     "gone",
     "host loss",
+    UNAVAILABILITY,
     LOST,
     *sorted(ISOLATING),
 )
@@ -301,6 +305,8 @@ class _Tracker:
             while self._coming and self._coming[0].opens <= event.t:
                 self._leave(self._coming.pop(0), before)
             if isinstance(event, ev.StatusSeen):
+                if after.generation != before.generation:
+                    self._rebuilt(event)
                 self._seen(event, before)
                 self._agree(event, after)
                 for group in sorted(before.dynamic.keys() - after.dynamic.keys()):
@@ -311,8 +317,18 @@ class _Tracker:
             end = self._last_seen_leaderless(pending.departure)
             if not self._retained(pending, end):
                 self._close(pending, end)
+        if self._window.drill.observes:  # the prediction depends on how the leader was stopped
+            self._changes.failovers = [replace(f, predicted=None) for f in self._changes.failovers]
         self._changes.failovers.sort(key=lambda f: (f.counted_from.lo, f.t or 0.0, f.group))
         return self._changes
+
+    def _rebuilt(self, event: ev.StatusSeen) -> None:
+        """Start over with the Raft groups that an observed procedure has rebuilt with lower terms."""
+        for pending in [other for other in self._pending if other.group in event.groups]:
+            self._pending.remove(pending)
+            self._changes.failovers.append(self._record(pending, Outcome.NO_QUORUM))
+        for group in event.groups:
+            self._leaders.pop(group, None)
 
     def _deleted(self, group: str, t: float) -> None:
         """Stop tracking the leader of a Raft group that was deleted at time ``t``.
@@ -357,6 +373,9 @@ class _Tracker:
             self._pending.append(pending)
             self._leaders[group] = (node, term)
             self._left.add((node, group))
+        if self._window.drill.observes:  # the cluster state does not show why a node is silent
+            away = {n for n in cluster_state.nodes if self._window.away(n, departure.opens)}
+            self._count_voters(cluster_state, away)
 
     def _seen(self, event: ev.StatusSeen, before: ClusterState) -> None:
         for group, status in event.groups.items():
@@ -652,9 +671,9 @@ class _Tracker:
                 self._changes.failovers[position] = replace(failover, agreed=agreed)
             self._agreeing.remove(position)
 
-    def _count_voters(self, after: ClusterState) -> None:
+    def _count_voters(self, after: ClusterState, away: Collection[str] = ()) -> None:
         for pending in self._pending:
-            pending.out_of_quorum = pending.out_of_quorum or not _can_elect(after, pending)
+            pending.out_of_quorum = pending.out_of_quorum or not _can_elect(after, pending, away)
 
     def _last_seen_leaderless(self, departure: Departure) -> float:
         node, unseen = departure.node, self._observation_gaps
@@ -729,12 +748,14 @@ def _moves_freely(before: ClusterState, event: ev.StatusSeen, group: str, old: s
     return is_routine or is_changing(before, group, event.t) or has_no_successor(before, group)
 
 
-def _can_elect(cluster_state: ClusterState, pending: _PendingFailover) -> bool:
+def _can_elect(
+    cluster_state: ClusterState, pending: _PendingFailover, away: Collection[str]
+) -> bool:
     """Return whether enough voters are running, and not paused or partitioned, to elect a leader."""
     up = {
         name for name, node in cluster_state.nodes.items() if node.process is not ProcessState.DOWN
     }
-    up -= {*cluster_state.isolated, pending.departure.node}
+    up -= {*cluster_state.isolated, *away, pending.departure.node}
     groups: tuple[str, ...] = (pending.group,)
     if pending.group in cluster_state.dynamic:
         if not can_elect(cluster_state, pending.group, up):

@@ -36,12 +36,15 @@ def fault_periods(window: Window) -> list[FaultPeriod]:
     faults += [
         (absence.lo, absence.hi, _kind(window, absence), (absence.node,))
         for absence in window.absences
-        if not absence.isolated and window.start <= absence.lo <= window.end
+        if (window.drill.observes or not absence.isolated)
+        and window.start <= absence.lo <= window.end
     ]
     faults += [
         (op.lo, op.hi, op.kind if op.kind == SWITCHOVER else op.name, (op.node,))
         for op in window.operations
     ]
+    if window.procedure and not faults:
+        return [FaultPeriod("the procedure", *window.procedure)]
     periods: list[FaultPeriod] = []
     targets: dict[str, set[str]] = {}
     for start, end, kind, nodes in sorted(faults):

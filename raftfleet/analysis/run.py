@@ -36,7 +36,10 @@ class Run:
         self.holes = holes_of(journal)
         self.logs = LogEvidence(journal)
         self.processes = processes_of(journal.notable)
-        self.exits = exits_of(self.logs, described[-1] if described else None, self.processes)
+        # The exits in an observed procedure cannot be classified, because its signals are unknown.
+        observes = any(drill.observes for drill in journal.of(ev.DrillStarted))
+        cluster = described[-1] if described else None
+        self.exits = [] if observes else exits_of(self.logs, cluster, self.processes)
         self.downtimes = downtimes(self.processes)
         self.beginnings = {
             node: sorted(process.began for process in processes)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from raftfleet.journal.cluster_state import FREEZING
-from raftfleet.journal.values import Chooser, Interval, Role
+from raftfleet.journal.values import Chooser, Interval, Role, reaction_of
 from raftfleet.record import Record
 
 from .failovers import Outcome
@@ -107,6 +107,14 @@ def _alone(window: Window, takeover: Takeover) -> float:
     for switchover in window.operations_of(SWITCHOVER):
         if switchover.lo == takeover.lost.lo:
             noticed = _followed_until(window, takeover, switchover.hi)
+    if window.drill.observes:  # the procedure may have requested a switchover
+        reaction = reaction_of(window.cluster.timing if window.cluster else None)
+        paused = (
+            absence.hi
+            for absence in window.absences
+            if absence.isolated and absence.node == takeover.old and absence.lo <= takeover.t
+        )
+        noticed = max(noticed, _followed_until(window, takeover, takeover.t + reaction), *paused)
     still_receives = window.after.votes.chosen_by is not Chooser.STORE
     for fault in window.faults:
         if (

@@ -18,6 +18,7 @@ from raftfleet.journal.fold import advance
 from raftfleet.record import Record
 
 from .absences import Absence, FaultSpan, absences, fault_spans
+from .observed_absences import ObservedAbsence, observed_absences
 from .operations import Operation, operations_in
 
 if TYPE_CHECKING:
@@ -403,7 +404,20 @@ class Window(Record, frozen=True, eq=False, dict=True):
     @cached_property
     def absences(self) -> Sequence[Absence]:
         """The periods in which nodes were down, paused or partitioned, not only in this drill."""
+        if self.drill.observes:
+            return self.observed_absences
         return absences(self.run.downtimes, self._all_faults)
+
+    @cached_property
+    def observed_absences(self) -> Sequence[ObservedAbsence]:
+        """The absences during an observed procedure, with their evidence. A drill has none."""
+        return observed_absences(self) if self.drill.observes else ()
+
+    @cached_property
+    def procedure(self) -> TimeSpan | None:
+        """When the observed procedure ran, or None if this is a drill or it did not start."""
+        ended = min((event.t for event in self.of(ev.ProcedureEnded)), default=self.end)
+        return next(((started.t, ended) for started in self.of(ev.ProcedureStarted)), None)
 
     @cached_property
     def degrading_faults(self) -> tuple[FaultSpan, ...]:
@@ -446,6 +460,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
         spans = [(each.lo, each.hi) for each in self.absences]
         spans += [(each.lo, each.hi) for each in self.degrading_faults]
         spans += [(each.lo, each.hi) for each in self.operations]
+        spans += [self.procedure] if self.procedure else []
         return [(lo, hi) for lo, hi in spans if lo <= self.end and hi >= self.start]
 
     @cached_property
@@ -464,7 +479,10 @@ class Window(Record, frozen=True, eq=False, dict=True):
         """Return the seconds from ``lo`` to ``hi`` in which the drill's faults left no quorum.
 
         Faults in ``tolerated`` are ignored, because the cluster is configured to survive them.
+        An observed procedure is answerable for its own loss of the quorum, so its result is 0.
         """
+        if self.drill.observes:
+            return 0.0
         ignored = {(fault.kind, fault.lo) for fault in tolerated}
         caused_by_drill = [
             absence

@@ -6,16 +6,18 @@ import io
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from raftfleet.drills.time_limits import limit
+from raftfleet.drills.time_limits import named_limit
 from raftfleet.report.verdict_summary import DrillSummary, VerdictSummary, summarize_verdict
 from raftfleet.session import RunOptions, Session
 from raftfleet.session.ansible_cfg import ansible_settings
 from raftfleet.session.passwords import read_passwords
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
-__all__ = ["Drilled", "drill"]
+    from raftfleet.session import RunResult
+
+__all__ = ["Drilled", "drill", "result_of", "run_options"]
 
 
 class Drilled(DrillSummary, frozen=True):
@@ -63,25 +65,44 @@ def drill(
     Raises `RaftfleetError` if the drill cannot start. Failures during the drill are reported in the
     result.
     """
-    named = [inventory] if isinstance(inventory, str | Path) else inventory
     limits = {"max_failover": max_failover, "max_outage": max_outage, "max_latency": max_latency}
+    options = run_options(
+        Path(name).stem, inventory, cluster, runs, limits, vault_password_file, variables
+    )
+    with Session(options) as session:
+        return result_of(session.drill(str(name)))
+
+
+def run_options(
+    name: str,
+    inventory: str | Path | Sequence[str | Path],
+    cluster: str | None,
+    runs: str | Path,
+    limits: Mapping[str, float | str | None],
+    vault_password_file: str | Path | None,
+    variables: Mapping[str, Any],
+) -> RunOptions:
+    """Convert the arguments of `drill` or `observe` to the options of a stored run."""
+    named = [inventory] if isinstance(inventory, str | Path) else inventory
     vault_files = [str(vault_password_file)] if vault_password_file else []
-    options = RunOptions(
-        name=Path(name).stem,
+    return RunOptions(
+        name=name,
         inventories=[Path(path) for path in named],
         cluster=cluster,
         runs=Path(runs),
         extra_vars=variables,
         limits={
-            key: limit(value, f"{key}={value}")
+            key: named_limit(key, value, f"{key}={value}")
             for key, value in limits.items()
             if value is not None
         },
         passwords=read_passwords(ansible_settings(), vault_password_files=vault_files),
         keep=True,
     )
-    with Session(options) as session:
-        result = session.drill(str(name))
+
+
+def result_of(result: RunResult) -> Drilled:
+    """Return the summary of a stored run."""
     assert result.judgement is not None  # noqa: S101 - a kept run is judged
     assert result.folder is not None  # noqa: S101 - it is kept
     glance = summarize_verdict(result.judgement, result.journal)

@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
 
-__all__ = ["ALIASES", "CHECKS", "canonical_names", "halting_checks"]
+__all__ = ["ALIASES", "CHECKS", "OF_OWN_ACTIONS", "canonical_names", "halting_checks"]
 
 
 def _of_features(topic: Topic) -> list[Check]:
@@ -89,6 +89,24 @@ def _all_checks() -> dict[str, Check]:
 
 CHECKS: Mapping[str, Check] = LazyMapping(_all_checks)
 """All checks by name, in the order in which their findings are shown."""
+
+OF_OWN_ACTIONS = frozenset(
+    check.name
+    for check in (
+        APPLIED_MONOTONIC,
+        BYSTANDERS_ALIVE,
+        EXITS_GRACEFUL,
+        LEADER_MOVES,
+        LEADER_UNDISTURBED,
+        MEMBERSHIP_AGREES,
+        MEMBERSHIP_UNCHANGED,
+        NODE_LIST_COMPLETE,
+        REJOINS,
+        STARTS,
+        TERMS_MONOTONIC,
+    )
+)
+"""The checks that assume that raftfleet causes every change. `raftfleet observe` skips them."""
 
 ALIASES: Mapping[str, str] = {
     "election-safety": ONE_LEADER_PER_TERM.name,

@@ -58,6 +58,7 @@ __all__ = [
 
 _NAME = "evidence"
 _HINT_CUT = "run `raftfleet up` to start the nodes that are still down, then run the drill again"
+_HINT_CUT_OBSERVATION = "the procedure may still be running. When it has ended, delete the test data with `raftfleet heal`"
 _LOCK_SILENCE = 15.0
 """A host undoes its faults if the controller has not renewed its run lock for this many seconds."""
 _MOVED = frozenset(Outcome) - {Outcome.NOT_EXERCISED}
@@ -412,9 +413,14 @@ def _no_expected_range(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(_NAME, Severity.NOTE, f"{text}: {why}" if why else text)
 
 
+def _hint_cut(journal: Journal) -> str:
+    return _HINT_CUT_OBSERVATION if journal.of(ev.ProcedureStarted) else _HINT_CUT
+
+
 def _cut(window: DrillFacts) -> Iterator[Finding]:
     if window.ended is None:
-        yield _gap("run cut short: the journal ends in the middle of this drill", _HINT_CUT)
+        text = "run cut short: the journal ends in the middle of this drill"
+        yield _gap(text, _hint_cut(window.run.journal))
     elif window.ended.aborted:
         why = window.ended.aborted
         yield _gap(f"the drill did not run to its end: {why}", _hint_aborted(why))
@@ -439,12 +445,16 @@ def why_not_started(window: DrillFacts) -> list[Finding]:
         ev.MemberChanged,
         ev.OperationBegan,
         ev.UpgradeBegan,
+        ev.ProcedureStarted,
     )
     changed = any(result.status == "changed" for result in window.of(ev.TaskResult))
     if window.ended is None or window.holes or changed or any(window.of(kind) for kind in actions):
         return []
     if reason := window.ended.aborted:
-        return [_gap(f"the drill did not start: {reason}", _hint_aborted(reason))]
+        what = (
+            "the procedure was not started" if window.drill.observes else "the drill did not start"
+        )
+        return [_gap(f"{what}: {reason}", _hint_aborted(reason))]
     return list(_failed_tasks(window))[:1]  # a task that runs once fails for every host
 
 
@@ -460,6 +470,7 @@ _ABORT_HINTS = {
     phrases.SKIPPED: "provide the missing tools or privileges on the hosts, and run the drill again",
     phrases.EFFECT_NOT_SEEN: "find out on the host why the fault has no effect, and run the drill again",
     phrases.CONDITION_NOT_SEEN: "find out why the condition did not occur, or raise the task's `within:` timeout",
+    phrases.COMMAND_LEFT_RUNNING: "wait for the command to end, and check the cluster with `raftfleet status`",
     phrases.LOCK_LOST: "check the connection to the hosts, then run `raftfleet heal`",
 }
 """The next action after an aborted drill, by a phrase that occurs in the reason for the abort."""
@@ -567,7 +578,7 @@ def coverage_gaps(window: DrillFacts) -> Iterator[Finding]:
         name: [process for process in processes if process.index <= window.last]
         for name, processes in window.processes.items()
     }
-    pauses = [absence for absence in window.absences if absence.kind in FREEZING]
+    pauses = [a for a in window.absences if a.kind in FREEZING or window.drill.observes]
     for event, _, after, _ in window.notable_steps:
         if not isinstance(event, ev.CoverageSampled):
             continue
@@ -670,7 +681,7 @@ def damage(journal: Journal) -> Iterator[Finding]:
     elif journal.cut_short:
         yield _gap(
             f"run cut short: the journal ends {_end(journal)}. Missing: {_what_is_missing(journal)}",
-            _HINT_CUT,
+            _hint_cut(journal),
         )
     for number in journal.unreadable:
         yield _gap(f"line {number} of the journal cannot be read", HINT_COPY)

@@ -7,16 +7,19 @@ The system's configuration can allow such writes for some seconds, and then only
 violations. If the configuration allows them without a time limit, the check only reports a note.
 
 The check applies to every drill, whether or not the drill lists it under `expects:`.
+Under `raftfleet observe`, it also reports two nodes that acknowledge writes as leaders at the same time.
 """
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_right
+from itertools import combinations
 from typing import TYPE_CHECKING
 
 from raftfleet.analysis.failovers import Outcome
 from raftfleet.journal import events as ev
-from raftfleet.journal.values import describe_group
+from raftfleet.journal.values import Role, describe_group
 
 from .finding import Check, Finding, Severity
 
@@ -28,9 +31,78 @@ if TYPE_CHECKING:
 __all__ = ["SPLIT_BRAIN"]
 
 _NAME = "split-brain"
+_SIMULTANEOUS = 1.0
+"""Two leaders must overlap for this many seconds, because a status can be slightly outdated."""
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
+    findings = list(_after_replacement(window))
+    yield from findings
+    if window.drill.observes:
+        reported = {finding.node for finding in findings}
+        yield from (f for f in _simultaneous_leaders(window) if f.node not in reported)
+
+
+def _simultaneous_leaders(window: DrillFacts) -> Iterator[Finding]:
+    """Yield a finding for each node that acknowledged writes as leader while another did too.
+
+    This needs no knowledge of the fault, so it also finds a partition that a procedure made.
+    """
+    group, *others = window.after.fixed_groups or ("",)
+    if others:  # writes do not record their Raft group
+        return
+    may_lose = window.cluster.may_lose if window.cluster else None
+    acknowledged: Mapping[str, list[tuple[float, float]]] = {}
+    for (old, began, ended), (new, lo, until) in combinations(_leaderships(window, group), 2):
+        hi = min(ended, until)
+        if old == new or hi - lo < _SIMULTANEOUS:
+            continue
+        acknowledged = acknowledged or _acknowledged(window)
+        by_old, by_new = (
+            [
+                answered
+                for sent, answered in acknowledged.get(node, ())
+                if lo < sent <= answered < hi
+            ]
+            for node in (old, new)
+        )
+        if not (by_old and by_new and min(by_new) < max(by_old)):
+            continue
+        text = (
+            f"{describe_group(group)}: {old} and {new} were both leader for {hi - lo:.1f} s, and"
+            f" acknowledged {len(by_old)} and {len(by_new)} writes in that time"
+        )
+        losses = window.allowed_losses
+        takeovers = [each for each in losses.takeovers if each.old == old and began < each.t <= hi]
+        if may_lose and max(by_old) <= max(map(losses.until, takeovers), default=-math.inf):
+            text += f", as the configuration allows: {may_lose.why}"
+            yield Finding(_NAME, Severity.WARNING, text, old, group, lo)
+        else:
+            yield Finding(_NAME, Severity.VIOLATION, text, old, group, lo, stated=True)
+
+
+def _leaderships(window: DrillFacts, group: str) -> list[tuple[str, float, float]]:
+    """Return (node, start, end) for each period in which a node reported itself as leader."""
+    since = {
+        view.node: view.t
+        for view in window.opening
+        if view.group == group and view.status.role is Role.LEADER
+    }
+    periods = []
+    for event in window.events:
+        if isinstance(event, ev.StatusSeen) and group in event.groups:
+            if event.groups[group].role is Role.LEADER:
+                since.setdefault(event.node, event.t)
+                continue
+        elif not isinstance(event, ev.StatusMissed):
+            continue
+        if event.node in since:
+            periods.append((event.node, since.pop(event.node), event.since))
+    periods += [(node, start, window.end) for node, start in since.items()]
+    return sorted(periods, key=lambda period: period[1])
+
+
+def _after_replacement(window: DrillFacts) -> Iterator[Finding]:
     failovers = window.leadership_changes.of(Outcome.ELECTED)
     acknowledged = _acknowledged(window) if failovers else {}
     may_lose = window.cluster.may_lose if window.cluster else None

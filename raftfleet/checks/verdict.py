@@ -28,7 +28,7 @@ from raftfleet.errors import ExitCode
 from raftfleet.journal.events import ClusterDescribed
 from raftfleet.record import Record
 
-from .all_checks import CHECKS
+from .all_checks import CHECKS, OF_OWN_ACTIONS
 from .damaged_journal import discounted_for_damage
 from .early_end import ended_by_probe, without_gaps_of_early_end
 from .evidence import (
@@ -337,7 +337,9 @@ def _checked(window: DrillFacts) -> Iterator[Finding]:
             text = f"this version of raftfleet has no check {name}, which the drill lists under `expects:`"
             yield Finding(name, Severity.GAP, text, hint=HINT_VERSION)
     for check in CHECKS.values():
-        if inapplicable(check.name, window.cluster):
+        if inapplicable(check.name, window.cluster) or (
+            drill.observes and check.name in OF_OWN_ACTIONS
+        ):
             continue
         for finding in check.judge(window):
             yield from _weighed(window.drill, check, finding)

@@ -42,6 +42,7 @@ COMMANDS = {
     "demo": ("demo", "Run sample drills on a product or a simulator in a local sandbox."),
     "play": ("play", "Run a playbook, as ansible-playbook would."),
     "drill": ("drill", "Run drills by name against a running cluster."),
+    "observe": ("observe", "Judge a procedure of your own, such as a restart or a restore."),
     "validate": ("validate", "Run a suite of drills on every cluster of an inventory."),
     "explore": ("explore", "Inject random sequences of faults until a check fails."),
     "up": ("up", "Deploy any changes and start every node that is down."),
@@ -62,7 +63,9 @@ COMMANDS = {
     "completion": ("completion", "Print the tab completion script for a shell."),
 }
 
-_WITH_EVENTS = frozenset({"demo", "play", "drill", "validate", "explore", "up", "down", "report"})
+_WITH_EVENTS = frozenset(
+    {"demo", "play", "drill", "observe", "validate", "explore", "up", "down", "report"}
+)
 """The commands for which `--output jsonl` prints all events of a run."""
 
 _EPILOG = """\

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from .output import OutputOptions
 
-__all__ = ["run_and_show", "run_live", "show_notices"]
+__all__ = ["run_and_show", "run_live", "show_notices", "subscribe_lines"]
 
 
 def run_and_show(
@@ -58,14 +58,19 @@ def run_live(
 ) -> RunResult:
     """Run playbooks as a single run, and display events as they occur."""
     with Session(options) as session:
-        if output.lines is not None:
-            for event in session.recorder.journal().events:
-                output.lines(event)
-            session.recorder.subscribe(output.lines)
+        subscribe_lines(session, output)
         wanted = steps(session) if callable(steps) else steps
         prepared = session.prepare(wanted, installs=installs)
         with _live_console(session, output):
             return session.run(prepared, remember=remember)
+
+
+def subscribe_lines(session: Session, output: OutputOptions) -> None:
+    """With `--output jsonl`, print the run's events so far and all later ones."""
+    if output.lines is not None:
+        for event in session.recorder.journal().events:
+            output.lines(event)
+        session.recorder.subscribe(output.lines)
 
 
 @contextmanager

@@ -90,6 +90,8 @@ class Declaration(Record, frozen=True):
     requires: tuple[str, ...] = ()
     """The conditions that a cluster must meet for the drill to apply, such as ``frequent-syncs``."""
     suite: Suite = field(default_factory=Suite)
+    observes: bool = False
+    """Whether raftfleet only observes a procedure of the user. A playbook cannot set this."""
 
     def watch_seconds(self, reaction: float) -> float:
         """Return the observation period, given how long the cluster can take to react to a fault."""

@@ -99,6 +99,7 @@ class LiveSteps:
             allow_quorum_loss=drill.allow_quorum_loss,
             keep_data=drill.keep_data,
             stated=dict(drill.stated),
+            observes=drill.observes,
         )
 
     def join(self) -> Participants:

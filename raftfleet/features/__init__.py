@@ -33,6 +33,8 @@ FEATURES: Final = (
     "upgrades",
     "dcs",
     "recovery",
+    "procedure",
+    "restore",
     "endpoints",
     "messaging",
     "topics",

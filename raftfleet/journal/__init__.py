@@ -12,6 +12,7 @@ from .fold import advance, fold
 from .reader import Journal, Span, read_journal
 from .run_folder import (
     find_run,
+    finished_runs,
     has_drill,
     is_series,
     list_runs,
@@ -41,6 +42,7 @@ __all__ = [
     "disagreement",
     "failover_obstacles",
     "find_run",
+    "finished_runs",
     "fold",
     "has_drill",
     "is_series",

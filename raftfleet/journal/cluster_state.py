@@ -213,6 +213,13 @@ class ClusterState(Record, frozen=True):
     """The existing Raft groups of the kind that can be created and deleted, such as queues."""
     own_partitions: tuple[str, ...] = ()
     """The names of the partitions and queues that the current drill created for its messages."""
+    excluded: frozenset[str] = frozenset()
+    """The nodes that an observed procedure left outside the cluster. They count as down."""
+
+    @property
+    def observes(self) -> bool:
+        """Whether raftfleet is observing a procedure of the user, and so causes no change itself."""
+        return self.drill is not None and self.drill.observes
 
     @property
     def voting(self) -> frozenset[str]:

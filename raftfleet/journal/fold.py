@@ -147,7 +147,7 @@ def _partitions_created(cluster_state: ClusterState, event: PartitionsCreated) -
 
 def _found(cluster_state: ClusterState, event: ev.NodeFound) -> ClusterState:
     node = cluster_state.node(event.node)
-    if event.incarnation is None:
+    if event.incarnation is None or event.node in cluster_state.excluded:
         return _with(cluster_state, _gone(node, event.t))
     same = same_process(node.incarnation, event.incarnation)
     stopping = same and node.process is ProcessState.STOPPING and not node.resisted
@@ -278,6 +278,12 @@ def _not_removed(cluster_state: ClusterState, event: ev.MemberChangeFailed) -> C
     return _member_again(cluster_state, event.node) if refused else cluster_state
 
 
+def _recovery_awaited(cluster_state: ClusterState, event: ev.RecoveryAwaited) -> ClusterState:
+    for name in event.excluded:
+        cluster_state = _with(cluster_state, _gone(cluster_state.node(name), event.t))
+    return replace(cluster_state, excluded=frozenset(event.excluded))
+
+
 def _member_again(cluster_state: ClusterState, node: str) -> ClusterState:
     return replace(
         cluster_state, removed=tuple(name for name in cluster_state.removed if name != node)
@@ -313,6 +319,8 @@ def _fault_over(
 def _seen(cluster_state: ClusterState, event: ev.StatusSeen) -> ClusterState:
     node = cluster_state.node(event.node)
     if node.process is ProcessState.DOWN:
+        if event.node in cluster_state.excluded:
+            return cluster_state
         if node.gone is not None and event.since < node.gone:
             return cluster_state  # The response was in flight when the process exited.
         node = replace(node, process=ProcessState.UNKNOWN, incarnation=None, gone=None)
@@ -331,7 +339,39 @@ def _seen(cluster_state: ClusterState, event: ev.StatusSeen) -> ClusterState:
         if has_kinds and not cluster_state.is_dynamic(name):
             cluster_state = _with_member_kinds(cluster_state, event.node, status)
     after = replace(cluster_state, nodes=nodes, claims=claims, terms=terms, marks=marks, t=now)
+    if after.observes:
+        after = _after_rebuild(after, event)
     return with_dynamic_groups(after, before, event) if dynamic else after
+
+
+def _after_rebuild(cluster_state: ClusterState, event: ev.StatusSeen) -> ClusterState:
+    """Forget the terms and indexes of a Raft group that an observed procedure has rebuilt.
+
+    The sign of a rebuild, such as a restore, is an undisputed leader whose term or log is not newer
+    than that of an earlier leader. Unlike `ClusterGeneration`, it excuses no lost write.
+    """
+    for group, status in event.groups.items():
+        if status.role is not Role.LEADER or status.term is None:
+            continue
+        claims, marks = cluster_state.claims[group], cluster_state.marks.get(group, ())
+        is_reused = max(claims) > status.term or len(claims[status.term]) > 1
+        if not (is_reused or (marks and marks[-1].index > (status.last_applied or 0))):
+            continue
+        views = cluster_state.views(group)
+        others = [view for name, view in views.items() if name != event.node]
+        if any(view.role is Role.LEADER or (view.term or 0) > status.term for view in others):
+            continue
+        reached = max((view.last_applied or 0 for view in views.values()), default=0)
+        kept = tuple(mark for mark in marks if mark.index <= reached)
+        cluster_state = replace(cluster_state, marks={**cluster_state.marks, group: kept})
+        if is_reused:
+            cluster_state = replace(
+                cluster_state,
+                generation=cluster_state.generation + 1,
+                claims={**cluster_state.claims, group: {status.term: (event.node,)}},
+                terms={**cluster_state.terms, group: status.term},
+            )
+    return cluster_state
 
 
 def _with_member_kinds(cluster_state: ClusterState, node: str, status: GroupStatus) -> ClusterState:
@@ -465,6 +505,7 @@ _STEPS: dict[type[ev.Event], Callable[[ClusterState, Any], ClusterState]] = {
     ev.MemberChangeIntent: _removing,
     ev.MemberChanged: _member_changed,
     ev.MemberChangeFailed: _not_removed,
+    ev.RecoveryAwaited: _recovery_awaited,
     ev.StatusSeen: _seen,
     ev.StatusMissed: _missed,
     ev.CoverageSampled: _covered,

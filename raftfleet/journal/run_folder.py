@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fcntl
 import os
 import re
 import secrets
@@ -29,6 +30,7 @@ __all__ = [
     "SUMMARY",
     "VALIDATION",
     "find_run",
+    "finished_runs",
     "has_drill",
     "is_series",
     "is_validation",
@@ -157,6 +159,20 @@ def runs_of(folder: Path) -> list[Path]:
     For any other directory, return ``[folder]``.
     """
     return list_runs(folder) if _holds_runs(folder) else [folder]
+
+
+def _is_in_progress(folder: Path) -> bool:
+    try:
+        with (folder / JOURNAL).open("rb") as journal:
+            fcntl.flock(journal, fcntl.LOCK_SH | fcntl.LOCK_NB)
+    except OSError as error:
+        return isinstance(error, BlockingIOError)
+    return False
+
+
+def finished_runs(runs: Path) -> list[Path]:
+    """Return the directories of all runs, except those with `Recorder.mark_in_progress`."""
+    return [run for entry in list_runs(runs) for run in runs_of(entry) if not _is_in_progress(run)]
 
 
 def write_summary(folder: Path, summary: Mapping[str, object]) -> Path:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fcntl
 import logging
 import os
 import threading
@@ -134,6 +135,15 @@ class Recorder:
                 file = self.folder / JOURNAL
                 return parse_journal(file.read_bytes() + unwritten, file, live=True)
         return read_journal(self.folder, live=True)
+
+    def mark_in_progress(self) -> None:
+        """Keep other runs from deleting this run's test data, until the journal is closed.
+
+        Only a run that does not hold the cluster lock needs this.
+        """
+        if self._file is not None:
+            with suppress(OSError):  # not every file system has locks
+                fcntl.flock(self._file, fcntl.LOCK_EX)
 
     def subscribe(self, listener: Callable[[Event], None]) -> None:
         """Call ``listener`` with every event from now on, in order.

@@ -13,6 +13,7 @@ from raftfleet.journal.events import (
     FaultUndone,
     NodeExited,
     NodeSignalled,
+    ProcedureStarted,
     StatusSeen,
 )
 from raftfleet.journal.values import Role
@@ -46,7 +47,8 @@ def marks(judgement: Judgement, journal: Journal) -> tuple[Annotation, ...]:
         return ()
     # Use a single clock offset for the whole run, as the backfilled metrics do.
     offset = events[0].wall - events[0].t
-    annotations = [*_drills(judgement), *_faults(events), *_elections(judgement, events)]
+    remark = "" if journal.of(ProcedureStarted) else " unexpectedly"
+    annotations = [*_drills(judgement), *_faults(events, remark), *_elections(judgement, events)]
     described = journal.of(ClusterDescribed)
     cluster = cluster_name(described[-1]) if described else ""
     common = ("raftfleet", *((cluster,) if cluster else ()))
@@ -67,11 +69,11 @@ def _drills(judgement: Judgement) -> Iterator[Annotation]:
         yield Annotation(drill.start, text, ("drill", drill.drill), drill.end)
 
 
-def _faults(events: Sequence[Event]) -> Iterator[Annotation]:
+def _faults(events: Sequence[Event], remark: str) -> Iterator[Annotation]:
     """Yield a Grafana annotation for each stop signal, crash and injected fault.
 
     The annotation of a signal ends when the process exited. The annotation of a fault ends when the
-    fault was undone.
+    fault was undone. ``remark`` follows "exited" for an exit that raftfleet did not cause.
     """
     signals: dict[str, NodeSignalled] = {}
     faults: dict[str, tuple[FaultIntent, float | None]] = {}
@@ -81,7 +83,7 @@ def _faults(events: Sequence[Event]) -> Iterator[Annotation]:
         elif isinstance(event, NodeExited):
             gone, signalled = event.at.middle, signals.pop(event.node, None)
             if signalled is None:
-                yield Annotation(gone, f"{event.node} exited unexpectedly", ("fault", "exit"))
+                yield Annotation(gone, f"{event.node} exited{remark}", ("fault", "exit"))
             else:
                 text = f"{signalled.signal} to {event.node}, until it exited"
                 yield Annotation(signalled.at.middle, text, ("fault", "signal"), gone)

@@ -13,6 +13,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.analysis.failovers import LOST, PROCESS_KILL
+from raftfleet.analysis.observed_absences import UNAVAILABILITY
 from raftfleet.analysis.operations import SWITCHOVER
 from raftfleet.checks import CAUSES, CHECKS, EVIDENCE, ExitClass, Verdict, adds_up
 from raftfleet.errors import ExitCode
@@ -33,7 +34,7 @@ if TYPE_CHECKING:
 
 __all__ = ["group_labels", "zeros"]
 
-_SURVIVED = {*ISOLATING, LOST, PROCESS_KILL, SWITCHOVER}
+_SURVIVED = {*ISOLATING, LOST, PROCESS_KILL, SWITCHOVER, UNAVAILABILITY}
 """The faults that a process survives, and that are therefore not followed by a rejoin."""
 _POLLS = ("polls", "missed_polls")
 _STATUSES = ("ok", "changed", "failed", "skipped", "unreachable", "ignored", "rescued")

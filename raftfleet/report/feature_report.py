@@ -38,6 +38,11 @@ class FeatureReport:
     def rows(self, drill: DrillSummary, rows: Rows) -> None:
         """Add to or change the lines below `verdict:` on the terminal, in Markdown and in HTML."""
 
+    def preface(self, drill: DrillJudgement) -> Iterable[str]:
+        """Return the lines that the terminal shows above `verdict:`."""
+        del drill
+        return ()
+
     def cells(self, drill: DrillSummary) -> Mapping[str, str]:
         """Return the cells to replace in the drill's row of the table of drills, by column."""
         del drill

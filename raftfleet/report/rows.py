@@ -32,12 +32,12 @@ class ResultRow(NamedTuple):
 
 
 class Rows(list[ResultRow]):
-    """The lines of a verdict. Those labelled `failover`, `outage`, `lost` and `exits` always exist."""
+    """The lines of a verdict. Those labelled `failover`, `outage` and `lost` always exist."""
 
     def add(self, rows: Iterable[ResultRow], *, before: str | tuple[str, ...] = "exits") -> None:
-        """Insert lines above the first line that has the label, or one of the labels, ``before``."""
+        """Insert lines above the first line with one of the labels ``before``, or else at the end."""
         labels = (before,) if isinstance(before, str) else before
-        index = next(index for index, row in enumerate(self) if row.about in labels)
+        index = next((index for index, row in enumerate(self) if row.about in labels), len(self))
         self[index:index] = rows
 
     def replace(self, about: str, text: str, verdict: Verdict) -> None:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.checks import Severity, Verdict
 
+from .feature_report import feature_reports
 from .finding_labels import FINDING_LABELS, check_tag
 from .rows import ResultRow
 from .summary import show_judgement
@@ -62,6 +63,9 @@ def show_end(
         show_judgement(judgement, journal, folder, terminal)
     if not judgement.drills:
         return
+    for drill in () if verbose else judgement.drills:
+        for line in (line for report in feature_reports() for line in report.preface(drill)):
+            (terminal or Terminal()).line(line)
     summary = summarize_verdict(judgement, journal)
     if judgement.findings or any(drill.started for drill in judgement.drills):
         show_verdict_screen(terminal or Terminal(), summary, folder)

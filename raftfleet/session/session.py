@@ -93,12 +93,12 @@ class Session:
         self.clock = SystemClock()
         self.exports = Exports(options.exports, PROJECT)
         self._access = ClusterAccess(self)
-        self.fleet = Fleet(options, self._access.find_setups)
+        self.fleet: Fleet = Fleet(options, self._access.find_setups)
         if selection := self.fleet.selection_variables:
             given = {**selection, **options.extra_vars}
             self.options = options = replace(options, extra_vars=given)
         self.inventory = self.fleet.inventory
-        self.related = RelatedClusters(self.fleet, self._access.connect_related)
+        self.related: RelatedClusters = RelatedClusters(self.fleet, self._access.connect_related)
         keep = bool(self.fleet.hosts) if options.keep is None else options.keep
         self.folder = (
             make_run_folder(options.runs, options.folder_name, self.clock) if keep else None
@@ -244,6 +244,11 @@ class Session:
             code = self._play(playbook, step.extra_vars, first=number == 0, memory=memory)
             if code is not ExitCode.PASSED:
                 break
+        return self.conclude()
+
+    def conclude(self, *codes: ExitCode) -> RunResult:
+        """Judge the run, and write its reports and metrics. ``codes`` count towards its exit code."""
+        self._codes += codes
         interrupted = [ExitCode.INTERRUPTED] if self.signals.interrupted else []
         result = finish(self.recorder, [*self._codes, *interrupted], self.folder, self.options.runs)
         if result.judgement is not None:

@@ -28,9 +28,14 @@ def check_variables(
     features: Callable[[], FeatureRuns],
     given: Mapping[str, Any],
     playbooks: Sequence[Playbook],
+    *,
+    observes: bool = False,
 ) -> None:
-    """Reject or warn about misspelt and misplaced variables, if the playbooks act on the cluster."""
-    if not any(map(acts_on_cluster, playbooks)):
+    """Reject or warn about misspelt and misplaced variables, if the playbooks act on the cluster.
+
+    ``observes`` is true for `raftfleet observe`, which reads a drill's variables but has no playbook.
+    """
+    if not (observes or any(map(acts_on_cluster, playbooks))):
         return
     from raftfleet.drills import misspelt_variables  # noqa: PLC0415 - only for clusters
 
@@ -43,7 +48,7 @@ def check_variables(
     for warning in misspelt_variables.check_settings(given, inventory, playbooks, folders):
         warn(warning)
     drills = list(filter(is_drill, playbooks))
-    if not (drills and fleet.hosts):
+    if not ((drills or observes) and fleet.hosts):
         return
     for feature in features():
         feature.check()

@@ -8,9 +8,10 @@ from zlib import crc32
 
 from msgspec import field
 
+from raftfleet.errors import RaftfleetError
 from raftfleet.journal.values import WriteRequest
 from raftfleet.record import Record
-from raftfleet.systems.protocol import Ack, CasMismatch, Refused, needed
+from raftfleet.systems.protocol import Ack, CasMismatch, Refused, Unknown, needed
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -49,7 +50,8 @@ class WriteClient:
     """Sends writes to any node, and retries at the leader if the node redirects them.
 
     Each ``timeout`` is in seconds and includes all redirects. Nothing is sent to a node for which
-    ``is_silent`` is true: no client could reach it, although raftfleet can through SSH.
+    ``is_silent`` is true: no client could reach it, although raftfleet can through SSH. If
+    ``tolerant`` is true, a rejected login or certificate fails the write instead of raising an error.
     """
 
     def __init__(
@@ -58,7 +60,10 @@ class WriteClient:
         accesses: Mapping[str, Access],
         clock: Clock,
         is_silent: Callable[[str], bool] = lambda _: False,
+        *,
+        tolerant: bool = False,
     ) -> None:
+        self._tolerant = tolerant
         self._is_silent = is_silent
         self._writes = needed(system.writes, "writes", system)
         self._system, self._swaps = system, system.swaps
@@ -143,11 +148,16 @@ class WriteClient:
         until, node = first + timeout, via
         while True:
             sent = self._clock.monotonic()
-            response = (
-                Refused("its host is silent")
-                if self._is_silent(node)
-                else send(self._accesses[node], max(0.001, until - sent))
-            )
+            try:
+                response = (
+                    Refused("its host is silent")
+                    if self._is_silent(node)
+                    else send(self._accesses[node], max(0.001, until - sent))
+                )
+            except RaftfleetError as error:
+                if not self._tolerant:
+                    raise
+                response = Unknown(error.message)
             legs.append(_leg(node, sent, self._clock.monotonic(), response))
             leader = self._nodes.get(response.leader) if isinstance(response, Refused) else None
             tried = {leg.via for leg in legs}

@@ -34,6 +34,8 @@ class Rates(Record, frozen=True):
 
     ``recorded`` is how many overwrites per second are still recorded individually if the load
     generator is used. They measure outages, and compete with observation for the controller's CPU.
+
+    With ``only_creates``, every recorded write creates a new key, so that each can be looked up later.
     """
 
     total: float = 10.0
@@ -42,6 +44,7 @@ class Rates(Record, frozen=True):
     value_size: int = 0
     key_count: int = 0
     recorded: int = 8
+    only_creates: bool = False
 
     def of(self, kind: str, kinds: Sequence[str]) -> float:
         """Return the writes per second for one kind of write.

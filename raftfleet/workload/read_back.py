@@ -91,7 +91,7 @@ class ReadBack:
         # Lost writes are close together in time, so an incomplete read finds them best in a sample
         # from the whole drill. The order is the same on all nodes, so that their samples overlap.
         creates = sorted([*wanted, *uncertain], key=lambda key: zlib.crc32(key.encode()))
-        values, stored, problem = self._values(self._accesses[name], registers, creates)
+        values, stored, problem = self.values(self._accesses[name], registers, creates)
         held = {key: key for key in stored}
         held |= {key: value for key, value in values.items() if value is not None}
         missing = sorted(wanted - held.keys())
@@ -127,7 +127,7 @@ class ReadBack:
             keys.count_lost_writes(key, values[key]) for key in registers if key in values
         )
 
-    def _values(
+    def values(
         self, access: Access, registers: Sequence[str], creates: Sequence[str]
     ) -> tuple[dict[str, str | None], Collection[str], str]:
         """Read a drill's overwritten keys (``registers``) and write-once keys from one node.

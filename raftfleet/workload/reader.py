@@ -12,6 +12,7 @@ from collections import Counter, deque
 from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
+from raftfleet.errors import RaftfleetError
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.systems.protocol import AccessError, needed
@@ -103,9 +104,11 @@ class Reader:
         except AccessError as error:
             reason = str(error)
         except Exception as error:  # noqa: BLE001 - kept, and raised by `end`
-            _log.exception("a reader failed")
-            self.defect = self.defect or error
-            return
+            if not (isinstance(error, RaftfleetError) and self._recorder.cluster_state.observes):
+                _log.exception("a reader failed")
+                self.defect = self.defect or error
+                return
+            reason = error.message  # the procedure may be replacing logins or certificates
         finally:
             with self._lock:
                 self._under_way[via] -= 1

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import JournalError
 from raftfleet.journal import events as ev
-from raftfleet.journal import list_runs, runs_of
+from raftfleet.journal import finished_runs
 from raftfleet.journal.load_events import LoadSampled, LoadStarted
 from raftfleet.journal.reader import journal_of, parse_journal, unpacked
 from raftfleet.journal.values import MissingKeys
@@ -70,11 +70,11 @@ def find_residual_keys(
 
     ``runs`` is the directory that contains the run directories. If ``nodes`` is given, only runs
     against these nodes are considered. Keys that a run kept on purpose or that a later run deleted
-    are omitted. The caller must hold the cluster lock, because a run in progress would be mistaken
-    for an interrupted run.
+    are omitted. The caller must hold the cluster lock, because a drill in progress would be
+    mistaken for an interrupted run.
     """
     journals: dict[str, Journal] = {}
-    for directory in (run for entry in list_runs(runs) for run in runs_of(entry)):
+    for directory in finished_runs(runs):
         with suppress(JournalError, OSError):  # a corrupt journal cannot identify its keys
             file = journal_of(directory)
             raw = unpacked(file.read_bytes(), file)

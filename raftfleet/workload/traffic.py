@@ -100,7 +100,10 @@ class Traffic:
         """Each is called for every acknowledged write, except those of the load generator."""
         most = rates.entries
         self._kinds = (writes := needed(system.writes, "writes", system)).kinds
-        if most is None and writes.log_keeps is not None:
+        if rates.only_creates and "create" in self._kinds:
+            self._kinds = ("create",)
+        # A procedure can keep a node down for any time, and must not throttle the writers.
+        if most is None and writes.log_keeps is not None and not recorder.cluster_state.observes:
             most = writes.log_keeps // 2
         self.budget = EntryBudget(most)
         state = recorder.cluster_state
@@ -121,7 +124,11 @@ class Traffic:
         )
         self.system = system = self._load.system
         self.client = WriteClient(
-            system, accesses, clock, lambda node: node in recorder.cluster_state.silent_hosts
+            system,
+            accesses,
+            clock,
+            lambda node: node in recorder.cluster_state.silent_hosts,
+            tolerant=state.observes,
         )
         self._reading = ReadBack(
             system,

@@ -6,7 +6,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Protocol, TypeVar, cast
 
 from raftfleet.errors import JournalError
-from raftfleet.journal import list_runs, runs_of
+from raftfleet.journal import finished_runs
 from raftfleet.journal.events import DrillStarted
 from raftfleet.journal.reader import journal_of, parse_journal, unpacked
 
@@ -72,7 +72,7 @@ def _journals(
     ``created`` and ``removed`` are the byte strings that mark creation and deletion events. To save
     time, a journal is parsed only if its creations and successful deletions differ in number.
     """
-    for directory in (run for entry in list_runs(runs) for run in runs_of(entry)):
+    for directory in finished_runs(runs):
         with suppress(JournalError, OSError):  # a corrupt journal cannot identify its data
             file = journal_of(directory)
             raw = unpacked(file.read_bytes(), file)

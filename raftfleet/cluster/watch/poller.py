@@ -167,7 +167,8 @@ class Poller:
         except AccessError as error:
             self._record_miss(began, str(error))
         except RaftfleetError as error:
-            self.defect = self.defect or error
+            if not self._recorder.cluster_state.observes:  # a procedure can replace certificates
+                self.defect = self.defect or error
             self._password_rejected = isinstance(error, AuthenticationError)
             self._record_miss(began, error.message)
         except Exception as error:  # noqa: BLE001 - kept, and raised by `Observer.check`

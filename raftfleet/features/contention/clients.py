@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import logging
 import threading
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.errors import UnreachableError
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.workload.shared_key import SharedKey
 
@@ -101,6 +103,8 @@ class Clients:
             raise self._error
 
     def _work(self, via: str) -> None:
+        # An observed procedure can replace logins and certificates.
+        tolerated = [UnreachableError] if self._recorder.cluster_state.observes else []
         try:
             while not self._ending:
                 now = self._clock.monotonic()
@@ -111,7 +115,8 @@ class Clients:
                 down = self._recorder.cluster_state.node(via).process is ProcessState.DOWN
                 if not (down or self._ending):
                     job = self._jobs[turn % len(self._jobs)]
-                    job.act(via, self._accesses[via], turn // len(self._jobs))
+                    with suppress(*tolerated):
+                        job.act(via, self._accesses[via], turn // len(self._jobs))
         except Exception as error:  # noqa: BLE001 - kept, and raised by `end`
             _log.exception("a client failed")
             self._error = self._error or error

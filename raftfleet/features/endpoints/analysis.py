@@ -8,6 +8,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from raftfleet.analysis.fault_periods import fault_periods
+from raftfleet.analysis.observed_absences import HOST_LOSS
 from raftfleet.analysis.spans import TimeSpan, joined, longest_of, total, within, without
 from raftfleet.journal.events import ClusterGeneration, FaultAcrossClusters
 from raftfleet.journal.values import Interval
@@ -196,6 +197,11 @@ def via_host_down(window: Window, endpoint: str) -> list[TimeSpan]:
         (fault.intended, min(fault.hi, window.end))
         for fault in window.faults
         if fault.kind.startswith(_HOST_FAULTS) and not fault.failed and hosts & {*fault.targets}
+    ]
+    periods += [
+        (absence.lo, min(absence.hi, window.end))
+        for absence in window.observed_absences
+        if absence.kind == HOST_LOSS and absence.node in hosts
     ]
     for loss in window.of(FaultAcrossClusters):
         if any(hosts.intersection(names) for names in loss.nodes.values()):

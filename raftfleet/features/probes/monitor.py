@@ -327,7 +327,7 @@ class Monitor:
             probe=probe.name, since=progress.since, reason=health.reason, unknown=not failed
         )
         self._recorder.record(tripped)
-        if self.reason:
+        if self.reason or self._recorder.cluster_state.observes:  # its procedure keeps running
             return
         self.reason = (
             f"{phrases.PROBE_TRIPPED}: {probe.name} {'failed' if failed else 'could not run'} "

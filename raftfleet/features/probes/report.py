@@ -99,7 +99,7 @@ class ProbesReport(FeatureReport):
                 Mark(
                     "found violation",
                     Interval(trip.t, trip.t),
-                    text=f"the probe {name} exceeded its limit, which ended the drill: {trip.reason}",
+                    text=f"the probe {name} exceeded its limit: {trip.reason}",
                     label="limit exceeded",
                 )
                 for trip in journal.of(ProbeTripped)

@@ -35,7 +35,11 @@ def downtimes(drill: DrillFacts) -> dict[str, Periods]:
     A restarted node is down until it listens on its ports.
     """
     down = {name: Periods([], []) for name in drill.after.nodes}
-    for absence in drill.absences:
+    for observed in drill.observed_absences:
+        down[observed.node].possible.append((observed.lo, observed.hi))
+        if observed.gone.hi < observed.back:
+            down[observed.node].certain.append((observed.gone.hi, observed.back))
+    for absence in () if drill.drill.observes else drill.absences:
         if not absence.isolated and absence.hi > drill.start and absence.lo < drill.end:
             certain, possible = _process_down(drill, absence)
             down[absence.node].certain.extend(certain)

@@ -68,6 +68,15 @@ from .nodes import (
     UpgradeBegan,
     UpgradeEnded,
 )
+from .procedures import (
+    HostRebooted,
+    ProcedureEnded,
+    ProcedureOutput,
+    ProcedureStarted,
+    RecoveryAwaited,
+    RestoreAwaited,
+    RestoreRead,
+)
 from .run import HostClockRead, HostConnected, HostLost, RunEnded, RunError, RunStarted
 from .status import CoverageSampled, StatusMissed, StatusSeen, StoreLed
 from .tasks import PlayEnded, PlayStarted, TaskCommand, TaskProgress, TaskResult, TaskStarted
@@ -112,6 +121,7 @@ __all__ = [
     "HostClockRead",
     "HostConnected",
     "HostLost",
+    "HostRebooted",
     "LeftoverHealed",
     "ListingRead",
     "LockAcquired",
@@ -145,8 +155,14 @@ __all__ = [
     "PeersRead",
     "PlayEnded",
     "PlayStarted",
+    "ProcedureEnded",
+    "ProcedureOutput",
+    "ProcedureStarted",
     "ReadEnded",
     "ReadMissed",
+    "RecoveryAwaited",
+    "RestoreAwaited",
+    "RestoreRead",
     "ReturnAwaited",
     "RunEnded",
     "RunError",

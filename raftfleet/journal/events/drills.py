@@ -24,6 +24,8 @@ class DrillStarted(Event, frozen=True, kw_only=True, tag="drill.started"):
             it.
         stated: For each limit that the user set explicitly, how it was set. Such a limit is
             enforced regardless of ``expects``.
+        observes: Whether raftfleet only observes a procedure of the user. Stops and membership
+            changes are then expected, and are inferred from the observations.
     """
 
     drill: str
@@ -36,6 +38,7 @@ class DrillStarted(Event, frozen=True, kw_only=True, tag="drill.started"):
     allow_quorum_loss: bool = False
     keep_data: bool | None = None
     stated: dict[str, str] = {}
+    observes: bool = False
 
 
 class DrillEnded(Event, frozen=True, kw_only=True, tag="drill.ended"):

@@ -107,6 +107,8 @@ def _life(process: NodeProcess, following: NodeProcess | None, over: Interval) -
     if (sent := process.ending_signal) is not None:
         yield Mark("stopping", sent.at, gone, f"{node} is shutting down after {sent.signal}")
     back = following.started.at if following and following.started else over
+    if following and following.found and not following.started:  # raftfleet did not start it
+        back = Interval(following.found[0].t, following.found[0].t)
     status = process.exited.status if process.exited else None
     how = "" if status is None else f", exit status {status}"
     yield Mark("down", gone, back, f"{node} is down{how}", "down")

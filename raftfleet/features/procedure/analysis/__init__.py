@@ -1,0 +1,1 @@
+"""The changes that an observed procedure made, and its safety margin."""

@@ -1,0 +1,56 @@
+"""The metrics of an observed procedure."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.metrics.definition import FeatureMetrics, Kind, Metric, Sample
+
+from .result import Procedures
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.checks import DrillJudgement
+    from raftfleet.metrics.definition import Labels
+
+__all__ = ["METRICS"]
+
+_DRILL = ("cluster", "drill")
+
+
+def _samples(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
+    for procedure in drill.features[Procedures].observed:
+        if procedure.seconds is not None:
+            yield Sample("raftfleet_procedure_last_duration_seconds", labels, procedure.seconds)
+        if margin := procedure.margin:
+            yield Sample("raftfleet_procedure_spare_nodes", labels, margin.spare)
+            yield Sample("raftfleet_procedure_smallest_margin_seconds", labels, margin.seconds)
+
+
+METRICS = FeatureMetrics(
+    topic="Observed procedures",
+    samples=_samples,
+    metrics=(
+        Metric(
+            "raftfleet_procedure_last_duration_seconds",
+            Kind.GAUGE,
+            _DRILL,
+            help="Duration of the procedure in its latest observation. The label `drill` is the "
+            "value of `--name`.",
+        ),
+        Metric(
+            "raftfleet_procedure_spare_nodes",
+            Kind.GAUGE,
+            _DRILL,
+            help="Smallest number of further nodes that could have failed during the procedure. "
+            "Negative if the quorum was lost.",
+        ),
+        Metric(
+            "raftfleet_procedure_smallest_margin_seconds",
+            Kind.GAUGE,
+            _DRILL,
+            help="Total time in which the number of spare nodes was at its smallest.",
+        ),
+    ),
+)

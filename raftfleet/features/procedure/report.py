@@ -1,0 +1,245 @@
+"""An observed procedure in the verdict, in `summary.json` and in the HTML report."""
+
+from __future__ import annotations
+
+import math
+import shlex
+from typing import TYPE_CHECKING, Final, TypedDict
+
+from raftfleet.checks import Verdict
+from raftfleet.journal.dynamic_groups import some_of
+from raftfleet.journal.values import Interval
+from raftfleet.report.feature_report import FeatureReport
+from raftfleet.report.json_values import Seconds, json_interval, json_number
+from raftfleet.report.marks import Lane, Mark, in_rows
+from raftfleet.report.rows import ResultRow
+from raftfleet.report.text import one_line
+
+from .result import Procedures
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from raftfleet.checks import DrillJudgement, Judgement
+    from raftfleet.journal import Journal
+    from raftfleet.report.rows import Rows
+    from raftfleet.report.verdict_summary import DrillSummary
+
+    from .analysis.changes import Change
+    from .result import ObservedProcedure
+
+__all__ = ["ProcedureReport"]
+
+_SHOWN: Final = 40
+"""The number of changes that the terminal lists above the verdict."""
+_WORDS: Final = {
+    "version": "changed version",
+    "rebuilt": "led a rebuilt cluster",
+    **{
+        kind: f"was {kind}"
+        for kind in ("paused", "unreachable", "unavailable", "promoted", "demoted")
+    },
+}
+
+
+class NodeChange(TypedDict):
+    """One effect of an observed procedure on a node.
+
+    ``kind`` is restarted, rebooted, stopped, paused, unreachable, unavailable, started, joined,
+    promoted, demoted, left, version, elected or rebuilt. ``at`` counts from the start of the
+    procedure. ``seconds`` is for how long the node did not serve, if it returned.
+    """
+
+    node: str
+    kind: str
+    at: Seconds | None
+    seconds: float | None
+    text: str
+
+
+class SafetyMargin(TypedDict):
+    """The smallest number of further nodes that could have failed, and for how many seconds.
+
+    ``spare_nodes`` is negative if the quorum was lost. ``overlaps`` describes each stop that did not
+    wait for another node.
+    """
+
+    spare_nodes: int
+    seconds: float | None
+    overlaps: list[str]
+
+
+class Procedure(TypedDict):
+    """A procedure that `raftfleet observe` watched. A negative ``exit_status`` is a signal."""
+
+    command: list[str]
+    exit_status: int | None
+    seconds: float | None
+    changes: list[NodeChange]
+    margin: SafetyMargin | None
+    members: list[str] | None
+    not_observed: list[str]
+
+
+class _Keys(TypedDict):
+    """``procedure`` is null for a drill."""
+
+    procedure: Procedure | None
+
+
+class ProcedureReport(FeatureReport):
+    """Shows how an observed procedure ended, what it changed, and its smallest margin."""
+
+    json_type = _Keys
+    section_before = "failovers"
+
+    def preface(self, drill: DrillJudgement) -> Iterator[str]:
+        """Yield the first changes, with their times."""
+        for procedure in drill.features[Procedures].observed:
+            if lines := _change_lines(procedure):
+                yield from (
+                    "",
+                    "changes, in seconds from the start of the procedure:",
+                    *lines[:_SHOWN],
+                )
+            if lines[_SHOWN:]:
+                yield f"  and {len(lines) - _SHOWN} more: raftfleet analyze"
+
+    def rows(self, drill: DrillSummary, rows: Rows) -> None:
+        """Add the lines `procedure`, `changes` and `margin`, in place of `exits`."""
+        for procedure in drill.features[Procedures].observed:
+            added = [_outcome(procedure), ResultRow("changes", _summary(procedure.changes))]
+            if (margin := procedure.margin) and not procedure.started.read_from:
+                is_risky = margin.spare < 0 or margin.overlaps
+                colour = Verdict.INCONCLUSIVE if is_risky else Verdict.PASS
+                added.append(ResultRow("margin", str(margin), colour))
+            rows[:] = [*added, *(row for row in rows if row.about != "exits")]
+
+    def details(self, drill: DrillJudgement) -> Iterator[str]:
+        """Yield the outcome, every change and the margin."""
+        for procedure in drill.features[Procedures].observed:
+            yield f"procedure: {_outcome(procedure).text}"
+            yield from _change_lines(procedure)
+            if procedure.margin:
+                yield f"margin: {procedure.margin}"
+
+    def json(self, drill: DrillJudgement) -> _Keys:
+        """Return the key `procedure`."""
+        return {"procedure": next(map(_json, drill.features[Procedures].observed), None)}
+
+    def lanes(self, judgement: Judgement, journal: Journal) -> Iterator[Lane]:
+        """Yield lanes for the procedure, its output, its changes and its smallest margin."""
+        del journal
+        for procedure in judgement.features[Procedures].observed:
+            over = Interval(judgement.drills[-1].end, math.inf)
+
+            def end(t: float | None, over: Interval = over) -> Interval | None:
+                return None if t is None else Interval(t, t) if math.isfinite(t) else over
+
+            start, ended = Interval(procedure.started.t, procedure.started.t), procedure.ended
+            text, label = _outcome(procedure).text, _command(procedure)
+            run = Mark("fault", start, end(ended.t if ended else math.inf), text, label)
+            yield Lane("Procedure", "command", [run])
+            printed = [
+                Mark("line", Interval(each.t, each.t), text=each.text) for each in procedure.output
+            ]
+            yield Lane("Procedure", "output", printed)
+            changes = [
+                Mark(
+                    "fault",
+                    each.at,
+                    end(each.until),
+                    f"{each.node} {each.text}",
+                    f"{each.node} {each.kind}",
+                )
+                for each in procedure.changes
+            ]
+            yield Lane("Procedure", "changes", in_rows(changes), steps=True)
+            if (margin := procedure.margin) and margin.spare <= 0:
+                kind = "outage" if margin.spare else "strained"
+                marks = [
+                    Mark(kind, Interval(lo, lo), end(hi), str(margin)) for lo, hi in margin.periods
+                ]
+                yield Lane("Procedure", "no margin", marks)
+
+    def section(self, judgement: Judgement, moment: Callable[[float, float], str]) -> str:
+        """Return a table of the procedure's output and changes, in chronological order."""
+        from raftfleet.report.page.render import render_section  # noqa: PLC0415 - only for a page
+
+        for procedure in judgement.features[Procedures].observed:
+            entries = [(each.at.hi, True, f"{each.node} {each.text}") for each in procedure.changes]
+            for line in procedure.output:
+                omitted = f"[{line.omitted} lines omitted] " if line.omitted else ""
+                entries.append((line.t, False, omitted + line.text))
+            return render_section(
+                __package__,
+                command=_command(procedure),
+                entries=sorted(entries, key=lambda entry: entry[0]),
+                zero=procedure.started.t,
+                moment=moment,
+            )
+        return ""
+
+
+def _command(procedure: ObservedProcedure) -> str:
+    names = {"manual": "manual procedure", "python": "Python block"}
+    return one_line(shlex.join(procedure.started.argv)) or names.get(procedure.started.kind, "")
+
+
+def _outcome(procedure: ObservedProcedure) -> ResultRow:
+    ended, command = procedure.ended, _command(procedure)
+    if ended is None:
+        return ResultRow("procedure", f"its end was not observed: {command}", Verdict.INCONCLUSIVE)
+    how = ended.problem or ("ended" if ended.status is None else "exited with status 0")
+    text = f"{how} after {procedure.seconds:.1f} s: {command}"
+    return ResultRow("procedure", text, Verdict.FAIL if ended.problem else Verdict.PASS)
+
+
+def _summary(changes: tuple[Change, ...]) -> str:
+    nodes: dict[str, dict[str, None]] = {}
+    for change in changes:
+        if change.kind != "elected":
+            nodes.setdefault(change.kind, {})[change.node] = None
+    parts = []
+    for kind, names in nodes.items():
+        words = _WORDS.get(kind, kind)
+        parts.append(
+            f"{some_of(names)} {words.replace('was ', 'were ') if len(names) > 1 else words}"
+        )
+    return "; ".join(parts) or "none: no node stopped, joined or left"
+
+
+def _change_lines(procedure: ObservedProcedure) -> list[str]:
+    return [
+        f"  {change.at.hi - procedure.started.t:7.1f}  {one_line(f'{change.node} {change.text}')}"
+        for change in procedure.changes
+    ]
+
+
+def _json(procedure: ObservedProcedure) -> Procedure:
+    margin, recovery = procedure.margin, procedure.recovery
+    start = Interval(procedure.started.t, procedure.started.t)
+    return {
+        "command": list(procedure.started.argv),
+        "exit_status": procedure.ended.status if procedure.ended else None,
+        "seconds": None if procedure.seconds is None else json_number(procedure.seconds),
+        "changes": [
+            {
+                "node": change.node,
+                "kind": change.kind,
+                "at": json_interval(change.at.minus(start)),
+                "seconds": json_number((change.until or math.inf) - change.at.lo),
+                "text": f"{change.node} {change.text}",
+            }
+            for change in procedure.changes
+        ],
+        "margin": {
+            "spare_nodes": margin.spare,
+            "seconds": json_number(margin.seconds),
+            "overlaps": list(map(str, margin.overlaps)),
+        }
+        if margin
+        else None,
+        "members": list(recovery.members) if recovery else None,
+        "not_observed": list(recovery.unobserved) if recovery else [],
+    }

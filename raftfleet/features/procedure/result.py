@@ -1,0 +1,56 @@
+"""The outcome of an observed procedure, its changes to the nodes and its smallest margin."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Self
+
+from raftfleet.analysis.feature_results import FeatureResult
+from raftfleet.journal import events as ev
+from raftfleet.record import Record
+
+from .analysis.changes import Change, changes_of
+from .analysis.margin import Margin, margin_of
+
+if TYPE_CHECKING:
+    from raftfleet.analysis.drill import DrillFacts
+
+__all__ = ["ObservedProcedure", "Procedures"]
+
+
+class ObservedProcedure(Record, frozen=True):
+    """One procedure. ``ended`` and ``recovery`` are None if the observation ended before them."""
+
+    started: ev.ProcedureStarted
+    ended: ev.ProcedureEnded | None
+    recovery: ev.RecoveryAwaited | None
+    changes: tuple[Change, ...]
+    margin: Margin | None
+    output: tuple[ev.ProcedureOutput, ...]
+
+    @property
+    def seconds(self) -> float | None:
+        """The duration of the procedure, or None if its end was not observed."""
+        return max(0.0, self.ended.t - self.started.t) if self.ended else None
+
+
+class Procedures(FeatureResult, frozen=True):
+    """The procedure that `raftfleet observe` watched. A drill has none."""
+
+    observed: tuple[ObservedProcedure, ...] = ()
+
+    @classmethod
+    def of(cls, drill: DrillFacts) -> Self:
+        """Derive the result from the events of one observation."""
+        return cls(
+            tuple(
+                ObservedProcedure(
+                    started,
+                    next(iter(drill.of(ev.ProcedureEnded)), None),
+                    next(iter(drill.of(ev.RecoveryAwaited)), None),
+                    changes_of(drill),
+                    margin_of(drill),
+                    tuple(drill.of(ev.ProcedureOutput)),
+                )
+                for started in drill.of(ev.ProcedureStarted)
+            )
+        )

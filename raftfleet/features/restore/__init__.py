@@ -1,0 +1,1 @@
+"""Restores: the RTO, the RPO and the holes of a backup, measured by `raftfleet observe --read-from`."""

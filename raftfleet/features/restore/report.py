@@ -1,0 +1,100 @@
+"""A measured restore in the verdict and in `summary.json`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, TypedDict
+
+from raftfleet.checks import Verdict
+from raftfleet.report.feature_report import FeatureReport
+from raftfleet.report.json_values import Seconds, json_interval
+from raftfleet.report.rows import ResultRow
+from raftfleet.report.text import duration_range
+
+from .result import Restores
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.checks import DrillJudgement
+    from raftfleet.report.rows import Rows
+    from raftfleet.report.verdict_summary import DrillSummary
+
+    from .result import Restore
+
+__all__ = ["RestoreReport"]
+
+
+class MeasuredRestore(TypedDict):
+    """A restore into the cluster of `--read-from`. The counts are those of its worst node.
+
+    ``recovery_time`` is the RTO, and ``recovery_point`` is the age of the newest restored write
+    (RPO). ``holes`` counts the missing writes that are older than that write. A value is null if it
+    could not be measured.
+    """
+
+    cluster: str
+    recovery_time: Seconds | None
+    recovery_point: Seconds | None
+    acknowledged_writes: int | None
+    missing_writes: int | None
+    holes: int | None
+
+
+class _Keys(TypedDict):
+    """``restore`` is null unless the run is `raftfleet observe --read-from`."""
+
+    restore: MeasuredRestore | None
+
+
+class RestoreReport(FeatureReport):
+    """Shows the recovery time, the recovery point and the holes of a restore."""
+
+    json_type = _Keys
+
+    def rows(self, drill: DrillSummary, rows: Rows) -> None:
+        """Add the lines `RTO`, `RPO` and `holes`, and state that `lost` concerns the source."""
+        for restore in drill.features[Restores].measured:
+            lost = next(row for row in rows if row.about == "lost")
+            rows.replace("lost", f"on the source: {lost.text}", lost.verdict)
+            rows.add(_rows(restore), before="failover")
+
+    def details(self, drill: DrillJudgement) -> list[str]:
+        """Return the lines of the verdict."""
+        restores = drill.features[Restores].measured
+        return [f"{row.about}: {row.text}" for restore in restores for row in _rows(restore)]
+
+    def json(self, drill: DrillJudgement) -> _Keys:
+        """Return the key `restore`."""
+        return {"restore": next(map(_json, drill.features[Restores].measured), None)}
+
+
+def _rows(restore: Restore) -> Iterator[ResultRow]:
+    cluster, data = restore.awaited.cluster, restore.worst
+    if restore.recovery_time is None:
+        yield ResultRow("RTO", f"not known: {cluster} was not seen healthy", Verdict.INCONCLUSIVE)
+    else:
+        yield ResultRow(
+            "RTO", f"{duration_range(restore.recovery_time)} until {cluster} was healthy"
+        )
+    if data is None:
+        yield ResultRow("RPO", f"not known: no node of {cluster} was read", Verdict.INCONCLUSIVE)
+        return
+    missing = f"{data.missing} of {data.acknowledged} acknowledged writes are missing in {cluster}"
+    yield ResultRow("RPO", f"{duration_range(data.age)}; {missing}")
+    if data.holes:
+        text = f"YES: {len(data.holes)} of them are older than the newest restored write"
+        yield ResultRow("holes", text, Verdict.FAIL)
+    elif data.missing < data.acknowledged:
+        yield ResultRow("holes", "none before the newest restored write")
+
+
+def _json(restore: Restore) -> MeasuredRestore:
+    data = restore.worst
+    return {
+        "cluster": restore.awaited.cluster,
+        "recovery_time": json_interval(restore.recovery_time),
+        "recovery_point": json_interval(data.age if data else None),
+        "acknowledged_writes": data.acknowledged if data else None,
+        "missing_writes": data.missing if data else None,
+        "holes": len(data.holes) if data else None,
+    }

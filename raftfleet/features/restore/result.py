@@ -1,0 +1,116 @@
+"""Compare the writes that a source acknowledged with the data of a restored cluster."""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING, Self
+
+from raftfleet.analysis.feature_results import FeatureResult
+from raftfleet.journal import events as ev
+from raftfleet.journal.events.procedures import INCIDENT_MARK
+from raftfleet.journal.values import Interval
+from raftfleet.record import Record
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from raftfleet.analysis.drill import DrillFacts
+
+__all__ = ["Restore", "RestoredData", "Restores"]
+
+
+class RestoredData(Record, frozen=True):
+    """The acknowledged writes on one node of a restored cluster.
+
+    Attributes:
+        missing: The number of acknowledged writes that the node does not have.
+        holes: The keys of those that were acknowledged before the newest restored write was sent.
+        age: The age of the newest restored write at the time of the incident (RPO). If no write was
+            restored, the lower bound is the age of the first write, and the upper bound is infinite.
+    """
+
+    node: str
+    acknowledged: int
+    missing: int
+    holes: tuple[str, ...]
+    age: Interval
+
+
+class Restore(Record, frozen=True):
+    """A restore into another cluster.
+
+    Attributes:
+        recovery_time: The time from the incident until the procedure had ended and the restored
+            cluster was healthy (RTO), or None if it never was.
+        unread: The error of each node that could not be read.
+    """
+
+    awaited: ev.RestoreAwaited
+    recovery_time: Interval | None
+    nodes: tuple[RestoredData, ...]
+    unread: dict[str, str]
+
+    @property
+    def worst(self) -> RestoredData | None:
+        """The data of the node with the most holes or missing writes, or None if none was read."""
+        return max(self.nodes, key=lambda data: (len(data.holes), data.missing), default=None)
+
+
+class Restores(FeatureResult, frozen=True):
+    """The restore that `raftfleet observe --read-from` measured. Other runs have none."""
+
+    measured: tuple[Restore, ...] = ()
+
+    @classmethod
+    def of(cls, drill: DrillFacts) -> Self:
+        """Derive the result from the events of one observation."""
+        return cls(tuple(_restore(drill, awaited) for awaited in drill.of(ev.RestoreAwaited)))
+
+
+def _restore(drill: DrillFacts, awaited: ev.RestoreAwaited) -> Restore:
+    marks = (line.t for line in drill.of(ev.ProcedureOutput) if line.text.strip() == INCIDENT_MARK)
+    incident = next(marks, None)
+    began = incident or (drill.procedure or (drill.start,))[0]
+    reads = drill.of(ev.RestoreRead)
+    return Restore(
+        awaited,
+        awaited.healthy.minus(Interval(began, began)) if awaited.healthy else None,
+        tuple(_data(drill, read, incident) for read in reads if not read.problem),
+        {read.node: read.problem for read in reads if read.problem},
+    )
+
+
+def _data(drill: DrillFacts, read: ev.RestoreRead, incident: float | None) -> RestoredData:
+    created = set(read.created)
+
+    def is_restored(write: ev.WriteEnded) -> bool:
+        # The values of an overwritten key are increasing numbers.
+        value = read.values.get(write.key, "")
+        return write.key in created or (value.isdecimal() and int(value) >= int(write.value))
+
+    acknowledged = [write for write in drill.of(ev.WriteEnded) if write.outcome == "ok"]
+    restored = [write for write in acknowledged if is_restored(write)]
+    missing = [write for write in acknowledged if not is_restored(write)]
+    newest_sent = max((write.sent for write in restored), default=-math.inf)
+    holes = (
+        write.key
+        for write in missing
+        if write.t < newest_sent and not drill.allowed_losses.lost_with(write)
+    )
+    age = _age(acknowledged, restored, incident)
+    return RestoredData(read.node, len(acknowledged), len(missing), tuple(holes), age)
+
+
+def _age(
+    acknowledged: Sequence[ev.WriteEnded], restored: Sequence[ev.WriteEnded], incident: float | None
+) -> Interval:
+    """Return by how many seconds the restored data ends before the last write that counts.
+
+    That is the last acknowledged write, or the last one before a marked ``incident``.
+    """
+    times = [write.t for write in acknowledged if incident is None or write.t <= incident]
+    last = max(times, default=0.0)
+    if not restored:
+        return Interval(last - min(times, default=0.0), math.inf)
+    age = max(0.0, last - max(write.t for write in restored))
+    return Interval(age, age)

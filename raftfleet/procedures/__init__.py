@@ -1,0 +1,1 @@
+"""`raftfleet observe`: runs the sequence of a drill around a procedure of the user."""
