@@ -1,10 +1,10 @@
-# Freeze leader: pause the leader with SIGSTOP until another node is elected. It must resume as a follower.
+# Pause leader: pause the leader with SIGSTOP until another node is elected. It must resume as a follower.
 #
 # The leader's connections stay open, as they do when a virtual machine is suspended or a disk hangs.
 #
 #   -e victim="leader of offset_0"   target the leader of this Raft group (default: leader)
 #   -e seconds=40                    duration of the fault in seconds (default: until another leader is elected)
-- name: "Freeze leader: pause {{ victim }} until another node is elected"
+- name: "Pause leader: pause {{ victim }} until another node is elected"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
@@ -25,7 +25,7 @@
       - applied-within-log
       - bystanders-alive
       - progress
-      - stores-equal
+      - replicas-equal
       - writes-survive
       - reads-current
       - cache-agrees
@@ -43,19 +43,19 @@
       watched_percent: 90
       log_lines: 10
   tasks:
-    - name: "Freeze {{ victim }}"
+    - name: "Pause {{ victim }}"
       raft_pause:
         node: "{{ victim }}"
         seconds: "{{ seconds | default(omit, true) }}"
-      register: frozen
+      register: paused
 
     - name: Wait for failover if the node was a leader
       raft_wait:
         for: failover
-        node: "{{ frozen.node }}"
+        node: "{{ paused.node }}"
 
     - name: Write new values through the other nodes
       raft_write:
         kind: register
         count: 10
-        node: "{{ raft.nodes | difference([frozen.node]) }}"
+        node: "{{ raft.nodes | difference([paused.node]) }}"

@@ -24,7 +24,7 @@
       - applied-within-log
       - bystanders-alive
       - progress
-      - stores-equal
+      - replicas-equal
       - writes-survive
       - reads-current
       - cache-agrees

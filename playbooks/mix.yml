@@ -3,9 +3,9 @@
 #   -e minutes=5            duration (default: 1); a fault starts every 10 s, or later if the previous one takes longer
 #   -e seed=1234            repeat an earlier mix; each run prints its seed before the first fault
 #   -e root_disk=true       also fill disks that hold a host's root file system
-#   -e kinds=freeze,kill    inject only these kinds of fault
+#   -e kinds=pause,kill     inject only these kinds of fault
 #
-# The default kinds are `freeze` (SIGSTOP), `cut off` (partition), `deaf` (inbound partition), `mute` (outbound partition)
+# The default kinds are `pause` (SIGSTOP), `partition`, `partition-in` (inbound only), `partition-out` (outbound only)
 # and `kill`. If the hosts support them, `slow link`, `full disk`, `busy host`, `wrong clock`, `hanging disk` and `power`
 # are added.
 - name: "Mix: random faults for {{ minutes }} min"
@@ -18,7 +18,7 @@
     root_disk: false
   drill:
     id: mix
-    suite: {level: thorough, vars: {kinds: [freeze, cut off, deaf, mute, kill]}}
+    suite: {level: thorough, vars: {kinds: [pause, partition, partition-in, partition-out, kill]}}
     expects:                     # starts and rejoins are omitted, because a mix does not always stop a node
       - leader-undisturbed
       - converges
@@ -30,7 +30,7 @@
       - applied-within-log
       - bystanders-alive
       - progress
-      - stores-equal
+      - replicas-equal
       - writes-survive
       - reads-current
       - acknowledged-by-majority
@@ -49,9 +49,12 @@
       log_lines: 10
   tasks:
     - name: Read the kinds of faults
+      vars:
+        given: "{{ kinds.split(',') | map('trim') | list if kinds is string else kinds }}"
+        aliases: {freeze: pause, cut off: partition, deaf: partition-in, mute: partition-out}
       set_fact:
-        wanted_kinds: "{{ kinds.split(',') | map('trim') | list if kinds is string else kinds }}"
-        usual_kinds: [freeze, cut off, deaf, mute, kill]
+        wanted_kinds: "{{ given | map('extract', dict(given | zip(given)) | combine(aliases)) | list }}"
+        usual_kinds: [pause, partition, partition-in, partition-out, kill]
         other_kinds: [slow link, full disk, busy host, wrong clock, hanging disk, power]
       run_once: true
 

@@ -26,7 +26,7 @@
       - applied-within-log
       - bystanders-alive
       - progress
-      - stores-equal
+      - replicas-equal
       - writes-survive
       - reads-current
       - cache-agrees

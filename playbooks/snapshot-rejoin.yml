@@ -34,7 +34,7 @@
       - applied-monotonic
       - applied-within-log
       - bystanders-alive
-      - stores-equal
+      - replicas-equal
       - writes-survive
       - cache-agrees
       - node-list-complete

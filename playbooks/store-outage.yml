@@ -22,7 +22,7 @@
       - applied-within-log
       - bystanders-alive
       - progress
-      - stores-equal
+      - replicas-equal
       - writes-survive
       - reads-current
       - logs-clean

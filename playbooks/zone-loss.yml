@@ -31,7 +31,7 @@
       - applied-within-log
       - bystanders-alive
       - progress
-      - stores-equal
+      - replicas-equal
       - writes-survive
       - cache-agrees
       - node-list-complete

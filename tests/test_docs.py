@@ -9,7 +9,7 @@ from pathlib import Path
 import click
 import pytest
 
-from raftfleet.checks import CHECKS
+from raftfleet.checks import ALIASES, CHECKS
 from raftfleet.cli import root
 
 REPOSITORY = Path(__file__).parents[1]
@@ -112,7 +112,7 @@ def test_the_messages_and_checks_on_the_troubleshooting_page_exist() -> None:
     source = "".join(file.read_text() for file in (REPOSITORY / "raftfleet").rglob("*.py"))
     source = re.sub(r'"\n +f?"', "", source)  # joins strings that continue on the next line
     assert [fragment for fragment in quoted["message"] if fragment not in source] == []
-    assert set(quoted["check"]) <= set(CHECKS)
+    assert set(quoted["check"]) <= {*CHECKS, *ALIASES}
 
 
 def test_the_excerpts_in_the_guide_to_descriptions_match_the_example() -> None:

@@ -154,11 +154,11 @@ rules:
     fix: add the tags to `server_tags`, or change the stream's placement
 
   sync-interval-over-objective:
-    about: JetStream syncs its files less often than the objective for data loss allows.
+    about: JetStream syncs its files less often than `max_data_loss` allows.
     kind: data
     applies: objectives.data_loss is defined
     when: not nats_sync_always and nats_sync_interval > objectives.data_loss
-    evidence: sync_interval is {{ nats_sync_interval | int }} s, and the objective for data loss is {{ objectives.data_loss }} s
+    evidence: sync_interval is {{ nats_sync_interval | int }} s, and max_data_loss is {{ objectives.data_loss }} s
     consequence: if a majority of a stream's servers lose power together, the messages since their last sync are lost
     fix: "set `sync_interval: always` in the `jetstream` block (NATS 2.10 or later), which lowers the throughput"
 

@@ -12,18 +12,18 @@
       seconds: "{{ range(1, 10) | random(seed=mix_seed ~ '-' ~ round) }}"
   run_once: true
 
-- name: "Freeze {{ chosen.node }} for {{ chosen.seconds }} s"
+- name: "Pause {{ chosen.node }} for {{ chosen.seconds }} s"
   raft_pause:
     node: "{{ chosen.node }}"
     seconds: "{{ chosen.seconds }}"
-  when: chosen.kind == 'freeze'
+  when: chosen.kind == 'pause'
 
 - name: "Partition {{ chosen.node }} for {{ chosen.seconds }} s: {{ chosen.kind }}"
   raft_partition:
     node: "{{ chosen.node }}"
-    direction: "{{ {'deaf': 'in', 'mute': 'out'}[chosen.kind] | default('both') }}"
+    direction: "{{ {'partition-in': 'in', 'partition-out': 'out'}[chosen.kind] | default('both') }}"
     seconds: "{{ chosen.seconds }}"
-  when: chosen.kind in ['cut off', 'deaf', 'mute']
+  when: chosen.kind in ['partition', 'partition-in', 'partition-out']
 
 - name: "Kill {{ chosen.node }}"
   raft_kill:

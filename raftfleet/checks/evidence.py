@@ -459,8 +459,8 @@ def why_not_started(window: DrillFacts) -> list[Finding]:
 
 
 _ABORT_HINTS = {
-    phrases.ALERT_UNUSABLE: "make the server reachable, or wait until the alert resolves. `--rehearse` reads the alerts without a fault",
-    phrases.PROBE_FAILING: "fix the application or the probe. `--rehearse` runs the probes without a fault",
+    phrases.ALERT_UNUSABLE: "make the server reachable, or wait until the alert resolves. `--plan --live` reads the alerts without a fault",
+    phrases.PROBE_FAILING: "fix the application or the probe. `--plan --live` runs the probes without a fault",
     phrases.PROBE_TRIPPED: "find out why the probe fails without a fault, and run the drill again",
     phrases.ENDPOINT_UNUSABLE: "fix the endpoint, its settings in `raft_endpoints` or its client, and run the drill again",
     phrases.NO_NODE_UP: "start the cluster with `raftfleet up -i INVENTORY`",

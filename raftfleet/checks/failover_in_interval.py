@@ -1,7 +1,7 @@
 """`failover-in-interval`: each failover must take as long as the election timeouts predict.
 
 If a failover was slow because the hosts were overloaded, the drill is inconclusive instead of
-failed. The user can also set a limit, such as `budget: {failover: 40s}`. That limit applies even if
+failed. The user can also set a limit, such as `limits: {failover: 40s}`. That limit applies even if
 the drill does not list this check under `expects:`.
 """
 

@@ -27,7 +27,7 @@ HINT_GAP: Final = "raftfleet could not observe the nodes for a while: check the 
 HINT_VERSION: Final = "judge the run with the version of raftfleet that recorded it, or a newer one"
 _ALSO_SILENT: Final = 1.0
 """Seconds for which all other nodes must also be silent before general overload is suspected."""
-_HINT_WRITES: Final = "`raftfleet analyze` shows the outages; if there are none, raise `write_rate` or lengthen the drill"
+_HINT_WRITES: Final = "`raftfleet report --details` shows the outages; if there are none, raise `write_rate` or lengthen the drill"
 _HINT_TASKS: Final = "check in the task output why the drill's tasks were skipped or had no effect"
 HINT_STATUS: Final = "`raftfleet status` shows why nodes do not respond"
 HINT_RERUN: Final = (
@@ -57,7 +57,7 @@ _SHORTFALLS: Final = {
     "nodes_seen": ("nodes that responded to status requests", HINT_STATUS),
     "nodes_read": (
         "nodes whose data was read back",
-        "`raftfleet analyze` shows why each node could not be read",
+        "`raftfleet report --details` shows why each node could not be read",
     ),
     "log_lines": (
         "collected log lines",
@@ -91,7 +91,9 @@ def shortfall(window: DrillFacts, name: str, have: int, wanted: int) -> tuple[st
     counted, hint = _SHORTFALLS.get(name, (name.replace("_", " "), _HINT_TASKS))
     if window.has_only_messages and hint == _HINT_WRITES:
         counted = counted.replace("writes", "messages")
-        hint = "`raftfleet analyze` shows the stalls; if there are none, lengthen the drill"
+        hint = (
+            "`raftfleet report --details` shows the stalls; if there are none, lengthen the drill"
+        )
     return f"too few {counted}: {have} (the drill requires {name}: {wanted})", hint
 
 

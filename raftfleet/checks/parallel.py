@@ -70,7 +70,7 @@ def _result(pid: int, reader: int) -> Any:
     if not payload:
         raise ChildProcessError(
             "a raftfleet worker process exited while it computed a drill's verdict. It may have run out of memory: "
-            "free memory on this machine, and get the verdict with `raftfleet analyze`"
+            "free memory on this machine, and get the verdict with `raftfleet report --details`"
         )
     result, error = pickle.loads(payload)  # noqa: S301 - from a copy of this process
     if error is not None:

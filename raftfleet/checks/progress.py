@@ -1,6 +1,6 @@
 """`progress`: writes must not stall for longer than the outage limit during a drill.
 
-The user can set the limit with `budget: {outage: SECONDS}`. It then applies even if the drill does
+The user can set the limit with `max_outage`. It then applies even if the drill does
 not list this check under `expects:`.
 
 By default, the limit is the sum of the longest expected election, the time allowed for a node's
@@ -92,7 +92,7 @@ def _is_too_long(window: DrillFacts, outage: Outage, budget: float) -> bool:
 
 def _finding(window: DrillFacts, outage: Outage, budget: float) -> Finding:
     stated = "outage" in window.drill.stated
-    limit = window.drill.stated.get("outage", f"budget {budget:g} s")
+    limit = window.drill.stated.get("outage", f"limit {budget:g} s")
     if _election_never_completed(window, outage):
         limit = "no leader was elected within the expected range"
     text = _described(outage, limit)
@@ -159,7 +159,7 @@ def _undecided(window: DrillFacts, outage: Outage, budget: float) -> Finding | N
         return None
     if outage.ended and (_may_take_any_time(window, outage) or not _has_limit(window)):
         return None
-    limit = window.drill.stated.get("outage", f"budget {budget:g} s")
+    limit = window.drill.stated.get("outage", f"limit {budget:g} s")
     text = f"{_described(outage, limit)}; it is unknown whether the outage exceeded the limit"
     hint = HINT_COPY if window.holes else HINT_GAP if outage.gaps else HINT_WRITES_PAUSED
     return Finding(
@@ -392,4 +392,6 @@ def _ended_early(window: DrillFacts, last: float) -> Iterator[Finding]:
         yield Finding(_NAME, Severity.GAP, text, hint=HINT_WRITES_PAUSED)
 
 
-PROGRESS = Check(_NAME, _judge, hint="run `raftfleet analyze` to see each outage and its cause")
+PROGRESS = Check(
+    _NAME, _judge, hint="run `raftfleet report --details` to see each outage and its cause"
+)

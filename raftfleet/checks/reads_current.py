@@ -52,7 +52,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             _NAME,
             Severity.GAP,
             text,
-            hint="`raftfleet analyze` shows the outages; if there are none, raise `write_rate` or lengthen the drill",
+            hint="`raftfleet report --details` shows the outages; if there are none, raise `write_rate` or lengthen the drill",
         )
 
 

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from raftfleet.analysis.replica_reads import ReadRound, keys_known_to_exist, last_values
 from raftfleet.analysis.write_rate import generated_writes
 
+from .data_loss_limit import exceeded_loss_limit
 from .finding import Check, Finding, Severity
 from .missing_evidence import HINT_RERUN
 
@@ -49,7 +50,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         text = f"{_how_many([loss], window)}{_lag([loss])}; {most} at most {losses.limit:g} s"
         new, t = loss.takeover.new, loss.takeover.t
         yield Finding(_NAME, Severity.VIOLATION, text, new, t=t, hint=_HINT_LAG)
-    yield from _beyond_objective(window)
+    yield from _beyond_user_limit(window)
     if lost := [loss for loss in stores.allowed if loss.takeover.new]:
         text = f"{_how_many(lost, window)}, as the configuration allows: {losses.why}{_lag(lost)}"
         yield Finding(_NAME, Severity.WARNING, text, hint=_HINT_REPLICAS)
@@ -64,17 +65,16 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(_NAME, Severity.NOTE, text)
     if not stores.looked_for:
         text = "no acknowledged write was verified on any node, so data loss cannot be ruled out"
-        hint = "`raftfleet analyze` shows whether no write was acknowledged or no node could be read. Fix that, and run the drill again"
+        hint = "`raftfleet report --details` shows whether no write was acknowledged or no node could be read. Fix that, and run the drill again"
         yield Finding(_NAME, Severity.GAP, text, hint=hint)
     yield from _followed_up(window.run.writes, window.read_rounds)
 
 
-def _beyond_objective(window: DrillFacts) -> Iterator[Finding]:
+def _beyond_user_limit(window: DrillFacts) -> Iterator[Finding]:
     """Yield a violation for each loss that the configuration allows but `max_data_loss` does not."""
-    limit = window.drill.budget.get("data_loss")
-    for loss in window.stores_checked.allowed:
-        if limit is not None and (limit == 0 or loss.span > limit):
-            source = window.drill.stated.get("data_loss", f"budget {limit:g} s")
+    allowed = window.stores_checked.allowed
+    for loss in allowed:
+        if source := exceeded_loss_limit(window.drill, sum(a.count for a in allowed), loss.span):
             text = f"{_how_many([loss], window)}: {loss.span:.1f} s of data was lost ({source})"
             hint = _HINT_REPLICAS if loss.takeover.new else _HINT_SYNC
             yield Finding(

@@ -21,6 +21,7 @@ from raftfleet.redaction import escape_controls
 
 from .caller import Caller
 from .debug import DEBUG, add_debug_option
+from .option_sections import add_option_sections
 from .output import error_event, wants_lines
 
 if TYPE_CHECKING:
@@ -33,49 +34,65 @@ __all__ = ["main"]
 
 _log = logging.getLogger(__name__)
 
-# Command name -> (module in raftfleet.cli, summary for --help). The summaries are kept here so that
-# --help does not have to import every command.
-COMMANDS = {
-    "audit": ("audit", "Find what would not survive an incident, without any fault."),
-    "init": ("init", "Discover a running cluster and write its inventory."),
-    "sudoers": ("sudoers", "Print the sudoers lines that drills of an existing cluster need."),
-    "demo": ("demo", "Run sample drills on a product or a simulator in a local sandbox."),
-    "play": ("play", "Run a playbook, as ansible-playbook would."),
-    "drill": ("drill", "Run drills by name against a running cluster."),
-    "observe": ("observe", "Judge a procedure of your own, such as a restart or a restore."),
-    "validate": ("validate", "Run a suite of drills on every cluster of an inventory."),
-    "explore": ("explore", "Inject random sequences of faults until a check fails."),
-    "up": ("up", "Deploy any changes and start every node that is down."),
-    "down": ("down", "Stop every node gracefully."),
-    "heal": ("heal", "Undo the faults that a killed run left on the cluster."),
-    "status": ("status", "Show the role, term and leader that each node reports."),
-    "check-system": ("check_system", "Test a system description against a running cluster."),
-    "inventory": ("inventory", "Print hosts, groups and variables, as ansible-inventory would."),
-    "ping": ("ping", "Check each host's connectivity, latency, clock and privileges."),
-    "analyze": ("analyze", "Recompute the verdict of a stored run from its journal."),
-    "report": ("report", "Show a stored run as text, JSON Lines or JUnit XML."),
-    "runs": ("runs", "List stored runs, or delete old runs."),
-    "compare": ("compare", "Show regressions and improvements between two runs."),
-    "export": ("export", "Export the metrics of a finished run."),
-    "import": ("import_", "Convert a recording of a real cluster into a run directory."),
-    "serve": ("serve", "Monitor a cluster, serve Prometheus metrics and run scheduled drills."),
-    "sandbox": ("sandbox", "Manage local test hosts that run in Linux namespaces."),
-    "completion": ("completion", "Print the tab completion script for a shell."),
+# Heading -> command name -> (module in raftfleet.cli, summary for --help). The summaries are kept
+# here so that --help does not have to import every command. Each has to fit on one line.
+_SECTIONS = {
+    "Start here": {
+        "audit": ("audit", "Find risks on the given hosts, without injecting a fault."),
+        "init": ("init", "Discover the clusters on the given hosts, and write hosts.yml."),
+        "validate": ("validate", "Run a suite of drills on every cluster of an inventory."),
+        "observe": ("observe", "Judge a procedure of your own, such as a restart or a restore."),
+    },
+    "Other ways to run drills": {
+        "demo": ("demo", "Run sample drills in a sandbox on this machine."),
+        "drill": ("drill", "Run drills by name against a running cluster."),
+        "explore": ("explore", "Inject random sequences of faults until a check fails."),
+        "serve": ("serve", "Run drills on a schedule, and serve Prometheus metrics."),
+    },
+    "Stored runs": {
+        "report": ("report", "Show a stored run as text, JSON, Markdown or JUnit XML."),
+        "runs": ("runs", "List stored runs, or delete old runs."),
+        "compare": ("compare", "Show regressions and improvements between two runs."),
+        "export": ("export", "Export the metrics of a finished run."),
+        "import": ("import_", "Convert a recording of a real cluster into a run directory."),
+    },
+    "Control a cluster": {
+        "status": ("status", "Show the role, term and leader that each node reports."),
+        "heal": ("heal", "Undo the faults that a killed run left on the cluster."),
+        "up": ("up", "Deploy any changes and start every node that is down."),
+        "down": ("down", "Stop every node gracefully."),
+        "play": ("play", "Run a playbook, as ansible-playbook would."),
+    },
+    "Set up and troubleshoot": {
+        "ping": ("ping", "Check each host's connectivity, latency, clock and privileges."),
+        "inventory": (
+            "inventory",
+            "Print hosts, groups and variables, as ansible-inventory would.",
+        ),
+        "sudoers": ("sudoers", "Print the sudoers lines that drills need."),
+        "sandbox": ("sandbox", "Manage local test hosts that run in Linux namespaces."),
+        "check-system": ("check_system", "Test a system description against a running cluster."),
+        "completion": ("completion", "Print the tab completion script for a shell."),
+    },
 }
+COMMANDS = {name: entry for section in _SECTIONS.values() for name, entry in section.items()}
+_HIDDEN = {"analyze": ("analyze", "")}
+ALIASES = {
+    "analyze": "`report --details`, except that it exits with the code of the verdict. It accepts `--json`, `--markdown` and `--runs`.",
+    "drill --rehearse": "`drill --plan --live`",
+    "explore --kinds": "`freeze` is `pause`, `cut off` is `partition`, `deaf` is `partition-in`, `mute` is `partition-out`, and `lose store` is `lose-store`. The first four also work in `kinds` of the drill `mix`.",
+    "budget:": "`limits:` under `drill:` in a playbook",
+}
+"""The released names that `--help` does not show, with their meanings for the reference."""
 
 _WITH_EVENTS = frozenset(
     {"demo", "play", "drill", "observe", "validate", "explore", "up", "down", "report"}
 )
 """The commands for which `--output jsonl` prints all events of a run."""
 
-_EPILOG = """\
-Ctrl-C restarts the nodes that a drill had stopped before raftfleet exits. If raftfleet itself is
-killed (SIGKILL, power loss), each host undoes the drill's faults after 15 s. To undo them
-immediately, run `raftfleet heal -i INVENTORY`.
-
-\b
-Exit codes: 0 passed, 2 a task failed, 3 a drill failed, 4 a host was unreachable,
-5 invalid usage or file, 6 inconclusive, 130 interrupted, 250 internal error in raftfleet.
+_EXIT_CODES = """
+Exit codes: 0 passed, 2 a task failed, 3 a drill or audit failed, 4 unreachable,
+5 invalid usage or file, 6 inconclusive, 130 interrupted, 250 internal error.
 """
 
 
@@ -83,18 +100,19 @@ class CommandTable(click.Group):
     """A Click group that imports a command's module only when that command is used."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        """Return the command names in the order of `COMMANDS`."""
+        """Return the command names in the order of `--help`, followed by the hidden aliases."""
         del ctx
-        return list(COMMANDS)
+        return [*COMMANDS, *_HIDDEN]
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         """Import and return a command, or return None if the name is unknown."""
         del ctx
-        if cmd_name not in COMMANDS:
+        if (entry := (COMMANDS | _HIDDEN).get(cmd_name)) is None:
             return None
-        module = importlib.import_module(f"raftfleet.cli.{COMMANDS[cmd_name][0]}")
+        module = importlib.import_module(f"raftfleet.cli.{entry[0]}")
         command: click.Command = module.command
         add_debug_option(command)
+        add_option_sections(command)
         return command
 
     def resolve_command(
@@ -102,7 +120,7 @@ class CommandTable(click.Group):
     ) -> tuple[str | None, click.Command | None, list[str]]:
         """Look up a command, and suggest the closest name if it is unknown."""
         word = args[0] if args else ""
-        if word not in COMMANDS and not word.startswith("-"):
+        if word not in COMMANDS | _HIDDEN and not word.startswith("-"):
             close = nearest(word, COMMANDS)
             more = f" Did you mean {close}?" if close else f" Commands: {', '.join(COMMANDS)}."
             raise click.UsageError(f"No such command {word!r}.{more}", ctx)
@@ -117,16 +135,20 @@ class CommandTable(click.Group):
         ]
         return fitting or click.Command.shell_complete(self, ctx, incomplete)
 
-    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the command list for `--help` without importing any command."""
+    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """Write the commands by purpose for `--help`, without importing any of them."""
         del ctx
-        with formatter.section("Commands"):
-            formatter.write_dl([(name, line) for name, (_, line) in COMMANDS.items()])
+        width = max(map(len, COMMANDS))
+        for heading, commands in _SECTIONS.items():
+            with formatter.section(heading):
+                formatter.write_dl([(n.ljust(width), line) for n, (_, line) in commands.items()])
+        formatter.write(_EXIT_CODES)
 
 
 @click.group(
     cls=CommandTable,
-    epilog=_EPILOG,
+    options_metavar="[--version] [--debug]",
+    subcommand_metavar="COMMAND [--help] [ARGS]...",
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
 )
 @click.version_option(__version__, prog_name="raftfleet")
@@ -187,7 +209,7 @@ def _run(argv: list[str], caller: Caller) -> int:
         return ExitCode.INTERRUPTED
     except RaftfleetError as error:
         _log.debug("the command failed", exc_info=True)
-        return _show_error(error, lines)
+        return _show_error(error, lines, argv)
     except BrokenPipeError:
         return ExitCode.PASSED
     except Exception as error:  # noqa: BLE001 - any other exception is reported as an internal error
@@ -199,13 +221,15 @@ def _run(argv: list[str], caller: Caller) -> int:
         stop_debug()
 
 
-def _show_error(error: RaftfleetError, lines: JsonLines | None) -> ExitCode:
+def _show_error(error: RaftfleetError, lines: JsonLines | None, argv: Sequence[str]) -> ExitCode:
     """Print an error, or all errors of a failed validation, and return the exit code."""
+    from raftfleet.report.suggestions import runnable
     from raftfleet.session.errors import all_errors
 
     errors = all_errors(error)
     for problem in errors:
-        click.echo(escape_controls(f"error: {problem}"), err=True)
+        message, label, hint = f"error: {problem}".partition("\nhint")
+        click.echo(escape_controls(message + label + runnable(hint, argv)), err=True)
         _write_error(lines, problem)
     if len(errors) > 1:
         click.echo(f"{len(errors)} errors", err=True)

@@ -1,52 +1,26 @@
-"""`raftfleet analyze`: recomputes the verdict of a stored run."""
+"""`raftfleet analyze`: an alias of `raftfleet report --details` that exits with the verdict's code."""
 
 from __future__ import annotations
 
-import json
 from typing import TYPE_CHECKING
 
 import click
 
 from .completion import run_names
 from .options import RUNS
+from .report import AS_JSON, AS_MARKDOWN, show_details
 
 if TYPE_CHECKING:
     from pathlib import Path
 
 
-@click.command("analyze")
+@click.command("analyze", hidden=True)
 @click.argument("run", default="latest", shell_complete=run_names)
-@click.option(
-    "--json", "as_json", is_flag=True, help="Print the result in the format of summary.json."
-)
-@click.option(
-    "--markdown",
-    "as_markdown",
-    is_flag=True,
-    help="Print the result as Markdown, for a pull request or ticket.",
-)
+@AS_JSON
+@AS_MARKDOWN
 @RUNS
 def command(run: str, runs: Path, *, as_json: bool, as_markdown: bool) -> int:
-    """Recompute the verdict of RUN from its journal, the event log of the run.
+    """Do the same as `raftfleet report --details`, but exit with the code of the verdict."""
+    from raftfleet.journal import find_run
 
-    RUN is the path or name of a run directory, or `latest`. The same journal always gives the same
-    verdict. If the journal is incomplete because raftfleet was killed, the verdict is inconclusive.
-    """
-    from raftfleet.checks import judge
-    from raftfleet.journal import find_run, read_journal
-    from raftfleet.report import show_judgement
-    from raftfleet.report.summary_json import judgement_json
-
-    folder = find_run(run, runs)
-    journal = read_journal(folder)
-    judgement = judge(journal)
-    if as_json:
-        click.echo(json.dumps(judgement_json(judgement), indent=2))
-    elif as_markdown:
-        from raftfleet.report.markdown import markdown
-        from raftfleet.report.verdict_summary import summarize_verdict
-
-        click.echo(markdown(summarize_verdict(judgement, journal)), nl=False)
-    else:
-        show_judgement(judgement, journal, folder)
-    return judgement.exit_code
+    return show_details(find_run(run, runs), as_json=as_json, as_markdown=as_markdown)

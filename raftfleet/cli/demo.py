@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import shlex
-import shutil
-import sys
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
@@ -216,10 +214,9 @@ def _show_next(output: OutputOptions, lines: tuple[str, ...]) -> None:
     """Print a suggestion. ``lines`` holds its text, followed by raftfleet commands' arguments."""
     if output.lines is not None:
         return
-    # `make demo` runs a raftfleet that is not on the PATH.
-    off_path = sys.argv[0].endswith("/raftfleet") and not shutil.which("raftfleet")
-    program = shlex.quote(sys.argv[0]) if off_path else "raftfleet"
+    from raftfleet.report.suggestions import program
+
     terminal = output.terminal()
     terminal.parts((f"{'next':<10}", "dim"), (lines[0], ""))
     for arguments in lines[1:]:
-        terminal.line(f"{'':<10}{program} {arguments}", "bold")
+        terminal.line(f"{'':<10}{program()} {arguments}", "bold")

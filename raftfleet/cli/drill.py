@@ -68,10 +68,11 @@ if TYPE_CHECKING:
     help="Show what the drills would do, without changing anything. Add -v for every step.",
 )
 @click.option(
-    "--rehearse",
+    "--live",
     is_flag=True,
-    help="Like --plan, but first check the current state of every host and node.",
+    help="With --plan, first check that the cluster is healthy now, and run the health probes.",
 )
+@click.option("--rehearse", is_flag=True, hidden=True)
 @output_options
 @export_options
 @partial(limit_options, series=True)
@@ -86,6 +87,7 @@ def command(
     resume: bool,
     clean: bool,
     plan: bool,
+    live: bool,
     rehearse: bool,
     exports: ExportOptions,
     limits: Mapping[str, TimeLimit],
@@ -96,8 +98,8 @@ def command(
     DRILL is the name of a built-in drill (see --list), the path of your own playbook, or `full` for
     the drills A, B, D, E, C and F.
 
-    If raftfleet is killed during a drill, the hosts restart the stopped nodes after 15 s. To
-    restart them immediately, run `raftfleet heal`.
+    Ctrl-C undoes the faults before raftfleet exits. If raftfleet is killed, each host undoes them
+    after 15 s. To undo them immediately, run `raftfleet heal`.
     """
     from raftfleet.session.disk_space import check_free_space
     from raftfleet.session.shipped_drills import steps_of
@@ -110,6 +112,9 @@ def command(
         return list_drills(shared)
     if not names:
         raise click.UsageError("Missing argument 'DRILL...'.", click.get_current_context())
+    if live and not (plan or rehearse):
+        raise UsageError("`--live` is an option of `--plan`", hint="write `--plan --live`")
+    plan, live = plan or rehearse, live or rehearse
     if percentiles and not (repeat or resume):
         raise UsageError(
             f"{percentiles[0].source}: a limit on a percentile requires repeated runs",
@@ -121,13 +126,13 @@ def command(
             hint="leave out either --clean or --limit",
         )
     name = "+".join(Path(name).stem for name in names)
-    if plan or rehearse:
+    if plan:
         options = shared.for_session(name, keep=False, read_only=True, limits=limits)
     else:
         options = shared.for_session(name, junit=output.junit, exports=exports, limits=limits)
     steps = steps_of(names, rounds, clean=clean, given=options.extra_vars)
-    if plan or rehearse:
-        return _show_plan(options, steps, rehearse=rehearse)
+    if plan:
+        return _show_plan(options, steps, rehearse=live)
     check_free_space(options.runs)  # a full disk has no room even for the run directory
     if repeat or resume:
         from raftfleet.session.series import Request
@@ -163,18 +168,15 @@ def series_options(options: RunOptions) -> dict[str, str]:
         **({"--cluster": options.cluster} if options.cluster else {}),
         "-e": " ".join(without_secrets(variables)),
         "--limit": options.limit or "",
-        **{
-            f"--{name.replace('_', '-')}": f"{limit.seconds:g}s"
-            for name, limit in options.limits.items()
-        },
+        **{f"--{name.replace('_', '-')}": limit.argument for name, limit in options.limits.items()},
     }
 
 
-# --- `--plan` and `--rehearse` -----------------------------------------------------------------
+# --- `--plan` ----------------------------------------------------------------------------------
 
 
 def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) -> int:
-    from raftfleet.plan.dry_run import dry_run, inspect_cluster, query_timing
+    from raftfleet.plan.dry_run import dry_run, inspect_cluster
     from raftfleet.session import Session
     from raftfleet.session.privileges import by_reason
 
@@ -200,8 +202,7 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
             if seen and all(session.control().view.leaders.values()):
                 view = session.control().view
             say(_initial_state(session, view))
-            if unknown_timing := query_timing(session):
-                say(f"warning: {unknown_timing}")
+            _report_settings(session, say)
         codes += session.features.describe(say, rehearse=rehearse)
         codes += _report_privileges(session, playbooks, say)
         for refusal in session.refusals() if rehearse or session.fleet.externally_managed else ():
@@ -218,6 +219,17 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
         for line in step_table(plans, nodes) if options.verbose else summary_lines(plans, printed):
             click.echo(line)
         return worst([*codes, *(plan.exit_code for plan in plans)])
+
+
+def _report_settings(session: Session, say: Callable[[str], None]) -> None:
+    """Print the settings that differ from the inventory, and why the timeouts are unknown."""
+    from raftfleet.plan.dry_run import query_timing
+
+    # A plan for nodes that raftfleet deploys also has to work before their hosts exist.
+    is_running = session.fleet.externally_managed
+    differences = session.control().cluster.settings.compare_running() if is_running else ()
+    for warning in filter(None, dict.fromkeys((*differences, query_timing(session)))):
+        say(f"warning: {warning}")
 
 
 def _report_findings(session: Session, steps: Sequence[Step], say: Callable[[str], None]) -> None:
@@ -299,7 +311,7 @@ def _initial_state(session: Session, view: RaftView | None) -> str:
             if "leaders" in system.inapplicable
             else f", and {first} is leader of {', '.join(system.groups)}"
         )
-        return f"assumed: every node is up{leads} (--rehearse checks this)"
+        return f"assumed: every node is up{leads} (--live checks this)"
     led = ", ".join(f"{leader} is leader of {group}" for group, leader in view.leaders.items())
     led += f"; {len(view.dynamic)} dynamic Raft groups" if view.dynamic else ""
     return f"observed: {led}" + (f"; down: {', '.join(view.down)}" if view.down else "")

@@ -14,6 +14,8 @@ from msgspec.structs import replace
 
 from raftfleet.clock import SystemClock
 from raftfleet.errors import ExitCode, JournalError, TaskError, UsageError, nearest
+from raftfleet.report.finding_labels import check_name
+from raftfleet.report.suggestions import program
 
 from .messaging_options import messaging_options
 from .options import shared_options
@@ -47,11 +49,14 @@ def _seconds(_: click.Context, option: click.Parameter, value: str) -> float:
 
 
 def _kinds(_: click.Context, option: click.Parameter, value: str | None) -> tuple[str, ...]:
-    from raftfleet.explore.sequences import DEFAULT_KINDS, KINDS
+    from raftfleet.explore.sequences import DEFAULT_KINDS, KIND_NAMES, KINDS
 
     if value == "all":
         return tuple(KINDS)
-    return _named(value, KINDS, f"{option.opts[0]}: unknown fault kind") or DEFAULT_KINDS
+    stored = {KIND_NAMES.get(kind, kind): kind for kind in KINDS}
+    value = value and ",".join(KIND_NAMES.get(word.strip(), word) for word in value.split(","))
+    names = _named(value, stored, f"{option.opts[0]}: unknown fault kind")
+    return tuple(stored[name] for name in names) or DEFAULT_KINDS
 
 
 def _checks(_: click.Context, option: click.Parameter, value: str | None) -> tuple[str, ...]:
@@ -96,7 +101,7 @@ def _named(text: str | None, known: Collection[str], refusal: str) -> tuple[str,
     "--kinds",
     metavar="KINDS",
     callback=_kinds,
-    help="Comma-separated fault kinds to use, such as stop,kill,freeze. "
+    help="Comma-separated fault kinds to use, such as stop,kill,pause. "
     "'all' includes the kinds that put a node's data at risk, which are left out by default.",
 )
 @click.option(
@@ -296,7 +301,7 @@ class _Progress:
             from raftfleet.explore.sequences import describe
 
             detail = _PERSISTENT if failure.persistent else describe(failure.sequence)
-            self._terminal.line(f"  {failure.check} fails: {detail}", "red")
+            self._terminal.line(f"  {check_name(failure.check)} fails: {detail}", "red")
 
 
 def _show_result(
@@ -329,13 +334,13 @@ def _show_result(
         "bold red" if failures else "bold",
     )
     for failure in failures:
-        terminal.line(f"{failure.check}: {failure.message}", "red")
+        terminal.line(f"{check_name(failure.check)}: {failure.message}", "red")
         terminal.line(
             f"  {describe(failure.sequence)}: failed in {failure.failed} of {failure.runs} runs"
         )
         if failure.persistent:
             terminal.line(f"  {_PERSISTENT}. Reproduce it on a cluster with fresh data.")
-        terminal.line(f"  reproduce: raftfleet drill {failure.file} {drill_args}")
+        terminal.line(f"  reproduce: {program()} drill {failure.file} {drill_args}")
     terminal.line(f"measured  {scope}")
     terminal.line(f"runs      {folder}")
     terminal.line("resume    run the same command with --continue")

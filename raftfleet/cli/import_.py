@@ -18,7 +18,7 @@ def command(recording: Path, runs: Path) -> int:
     """Convert RECORDING, a directory recorded on a real cluster, into a run directory.
 
     Only the recorded actions and observations are imported, not the recording tool's conclusions.
-    Run `raftfleet analyze` on the new directory to get a verdict.
+    Run `raftfleet report --details` on the new directory to get a verdict.
     """
     from raftfleet.clock import SystemClock
     from raftfleet.journal import Recorder, make_run_folder, set_latest

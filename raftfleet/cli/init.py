@@ -149,6 +149,7 @@ def _show_next_steps(
     raftfleet command ``first`` with `--plan`.
     """
     from raftfleet.cluster.inspection.sudoers import sudoers_text
+    from raftfleet.report.suggestions import program
 
     if secrets:
         click.echo(
@@ -164,7 +165,7 @@ def _show_next_steps(
     ):
         click.echo(f"the nodes' logs cannot be read yet: {hint}")
     words = " ".join([attached.options, *map(shlex.quote, password_arguments())])
-    click.echo(f"next: raftfleet {first} --plan {words}")
+    click.echo(f"next: {program()} {first} --plan {words}")
 
 
 def _show_endpoints(cluster: FoundCluster, *, written: bool, indent: str = "") -> None:

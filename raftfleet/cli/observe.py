@@ -76,9 +76,6 @@ def _duration_option(name: str, text: str) -> Callable[[FC], FC]:
 @output_options
 @export_options
 @limit_options
-@_duration_option(
-    "--max-data-loss", "Maximum period whose acknowledged writes are lost (RPO), such as 5s or 0."
-)
 @_duration_option("--max-recovery-time", "Maximum duration of a restore (RTO), such as 15m.")
 def command(
     shared: SharedOptions,
@@ -94,7 +91,6 @@ def command(
     terminate_on_probe: bool,
     exports: ExportOptions,
     limits: Mapping[str, TimeLimit],
-    max_data_loss: TimeLimit | None,
     max_recovery_time: TimeLimit | None,
 ) -> int:
     """Run your own procedure while clients write, and judge what it did to the cluster.
@@ -135,8 +131,6 @@ def command(
         watch=watch.seconds if watch else None,
         max_recovery_time=max_recovery_time,
     )
-    if max_data_loss:
-        limits = {**limits, "max_data_loss": max_data_loss}
     options = shared.for_session(name, junit=output.junit, exports=exports, limits=limits)
     show_notices(options)
     terminal = output.terminal()

@@ -267,7 +267,7 @@ def export_options(function: Callable[..., int]) -> Callable[..., int]:
     return command
 
 
-# --- time limits for drills --------------------------------------------------------------------
+# --- limits for drills -------------------------------------------------------------------------
 
 
 _LIMITED = {
@@ -275,10 +275,15 @@ _LIMITED = {
     "max_outage": "time without a successful write",
     "max_latency": "p99 latency of writes during and after each fault",
 }
+_MAX_DATA_LOSS = click.option(
+    "--max-data-loss",
+    metavar="AMOUNT",
+    help='Maximum loss of acknowledged writes: a period (RPO) such as 2s, a number such as "10 writes", or 0.',
+)
 
 
 def limit_options(function: Callable[..., int], *, series: bool = False) -> Callable[..., int]:
-    """Add `--max-failover`, `--max-outage` and `--max-latency` to a command, as its ``limits``.
+    """Add `--max-failover`, `--max-outage` and the other limits to a command, as its ``limits``.
 
     Set ``series`` for a command that supports `--repeat`. The first two options then also accept a
     limit on a percentile, such as "p95 10s". The command receives such limits in its ``percentiles``
@@ -287,7 +292,7 @@ def limit_options(function: Callable[..., int], *, series: bool = False) -> Call
 
     @functools.wraps(function)
     def command(*arguments: Any, **values: Any) -> int:
-        from raftfleet.drills.time_limits import limit, percentile_limit
+        from raftfleet.drills.time_limits import limit, named_limit, percentile_limit
 
         limits, percentiles = {}, []
         for name in _LIMITED:
@@ -298,13 +303,16 @@ def limit_options(function: Callable[..., int], *, series: bool = False) -> Call
                     percentiles.append(percentile)
                 else:
                     limits[name] = limit(text, source)
+        if (loss := values.pop("max_data_loss")) is not None:
+            limits["max_data_loss"] = named_limit("max_data_loss", loss, f"--max-data-loss {loss}")
         if series:
             values["percentiles"] = tuple(percentiles)
         return function(*arguments, limits=limits, **values)
 
+    command = _MAX_DATA_LOSS(command)
     for name, duration in reversed(_LIMITED.items()):
         example = "200ms" if name == "max_latency" else "40s"
-        text = f"Maximum {duration}, such as {example}. The drill fails if it is exceeded."
+        text = f"Maximum {duration}, such as {example}."
         if series and name != "max_latency":
             text += ' With --repeat, it can apply to a percentile: "p95 10s". Repeatable.'
         option = f"--{name.replace('_', '-')}"

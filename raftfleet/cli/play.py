@@ -35,7 +35,14 @@ _MAX_PROBLEMS = 15
 @click.option("-t", "--tags", multiple=True, help="Run only tasks with these tags. Repeatable.")
 @click.option("--skip-tags", multiple=True, help="Skip tasks with these tags. Repeatable.")
 @click.option("--start-at-task", help="Start at the first task that matches this name or glob.")
-@click.option("-C", "--check", is_flag=True, help="Report what would change, without changing it.")
+@click.option(
+    "--plan",
+    "-C",
+    "--check",
+    "check",
+    is_flag=True,
+    help="Report what would change, without changing it.",
+)
 @click.option("-D", "--diff", is_flag=True, help="Show the differences in changed files.")
 @click.option("-b", "--become", is_flag=True, help="Run tasks as another user with sudo.")
 @click.option("--become-user", help="The user that --become runs tasks as. [default: root]")

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import json
 from typing import TYPE_CHECKING
 
 import click
+
+from raftfleet.errors import ExitCode, UsageError
 
 from .completion import run_names
 from .options import RUNS, VERBOSE
@@ -13,46 +16,85 @@ from .output import output_options
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from raftfleet.report import Terminal
+
     from .output import OutputOptions
+
+AS_JSON = click.option(
+    "--json", "as_json", is_flag=True, help="Print only the result, in the format of summary.json."
+)
+AS_MARKDOWN = click.option(
+    "--markdown",
+    "as_markdown",
+    is_flag=True,
+    help="Print only the result, as Markdown for a pull request or ticket.",
+)
 
 
 @click.command("report")
 @click.argument("run", default="latest", shell_complete=run_names)
+@click.option("--details", is_flag=True, help="Show all findings and measurements, but no tasks.")
+@AS_JSON
+@AS_MARKDOWN
 @VERBOSE
 @RUNS
 @output_options
-def command(run: str, runs: Path, verbose: int, output: OutputOptions) -> int:
+def command(
+    run: str,
+    runs: Path,
+    verbose: int,
+    output: OutputOptions,
+    *,
+    details: bool,
+    as_json: bool,
+    as_markdown: bool,
+) -> int:
     """Show a stored run, series or validation again, and regenerate its report.html.
 
-    RUN is the path or name of a run directory, or `latest`. By default the output is the same as
-    during the run. Use -v for more detail, --junit for a CI server, or --output jsonl for events,
-    where the last line contains the run's exit code. This command itself exits with 0, whatever the
-    verdict.
+    RUN is the path or name of a run directory, or `latest`. The verdict is computed again from the
+    journal, the event log of the run. It is inconclusive if the journal is incomplete because
+    raftfleet was killed.
+
+    By default the output is the same as during the run. With --output jsonl, the last line contains
+    the run's exit code. This command itself exits with 0, whatever the verdict.
     """
-    from raftfleet.checks import judge
-    from raftfleet.errors import ExitCode
     from raftfleet.journal import find_run, is_series, read_journal
-    from raftfleet.journal.events import RunEnded
     from raftfleet.journal.run_folder import is_validation
+    from raftfleet.session.exports import write_junit
+
+    folder = find_run(run, runs)
+    if (details or as_json or as_markdown) and output.lines is not None:
+        raise UsageError(
+            "`--output jsonl` cannot be used with `--details`, `--json` or `--markdown`",
+            hint="leave out one of them",
+        )
+    if (as_json or as_markdown) and (is_validation(folder) or is_series(folder)):
+        raise UsageError(
+            f"`--json` and `--markdown` need a single run, but {folder} holds several",
+            hint="name one of its runs, or read the JSON file in that directory",
+        )
+    if is_validation(folder):
+        folder = folder.resolve() if folder.is_symlink() else folder
+        _report_validation(folder, output, details=details or bool(verbose))
+    elif is_series(folder):
+        _report_series(folder, output)
+    elif details or as_json or as_markdown:
+        if output.junit is not None:
+            write_junit(read_journal(folder), output.junit)
+        show_details(folder, output.terminal(), as_json=as_json, as_markdown=as_markdown)
+    else:
+        _replay(folder, runs, output, verbose)
+    return ExitCode.PASSED
+
+
+def _replay(folder: Path, runs: Path, output: OutputOptions, verbose: int) -> None:
+    """Print a run as it was printed at the time, and write its reports again."""
+    from raftfleet.checks import judge
+    from raftfleet.journal import read_journal
+    from raftfleet.journal.events import RunEnded
     from raftfleet.report import show_end
     from raftfleet.session.exports import write_index, write_junit, write_report
 
-    folder = find_run(run, runs)
-    if is_validation(folder):
-        _report_validation(folder.resolve() if folder.is_symlink() else folder, output)
-        return ExitCode.PASSED
-    if is_series(folder):
-        from raftfleet.session.exports import write_series_page
-        from raftfleet.session.series import read_series
-
-        from .repeat_and_show import show_result
-
-        series = read_series(folder)
-        write_series_page(series, folder)
-        show_result(series, folder, output)
-        if output.lines is not None:
-            output.lines.finish(series.judgement().exit_code)
-        return ExitCode.PASSED
     journal = read_journal(folder)
     judgement = judge(journal)
     if judgement.drills:
@@ -71,16 +113,51 @@ def command(run: str, runs: Path, verbose: int, output: OutputOptions) -> int:
             for event in journal.events:
                 console(event)
         show_end(judgement, journal, folder, output.terminal(), verbose=verbose)
-    return ExitCode.PASSED
 
 
-def _report_validation(folder: Path, output: OutputOptions) -> None:
+def show_details(
+    folder: Path, terminal: Terminal | None = None, *, as_json: bool, as_markdown: bool
+) -> int:
+    """Print all results of a stored run, and return the exit code of its verdict."""
+    from raftfleet.checks import judge
+    from raftfleet.journal import read_journal
+    from raftfleet.report import show_judgement
+    from raftfleet.report.summary_json import judgement_json
+
+    journal = read_journal(folder)
+    judgement = judge(journal)
+    if as_json:
+        click.echo(json.dumps(judgement_json(judgement), indent=2))
+    elif as_markdown:
+        from raftfleet.report.markdown import markdown
+        from raftfleet.report.verdict_summary import summarize_verdict
+
+        click.echo(markdown(summarize_verdict(judgement, journal)), nl=False)
+    else:
+        show_judgement(judgement, journal, folder, terminal)
+    return judgement.exit_code
+
+
+def _report_validation(folder: Path, output: OutputOptions, *, details: bool) -> None:
     from raftfleet.validate.record import read_validation
     from raftfleet.validate.result import Attempts, result_of
 
     from .validate import show_validation
 
     result = result_of(folder.resolve().name, read_validation(folder), Attempts(folder))
-    show_validation(result, folder, output, {})
+    show_validation(result, folder, output, {}, details=details)
     if output.lines is not None:
         output.lines.finish(result.exit_code)
+
+
+def _report_series(folder: Path, output: OutputOptions) -> None:
+    from raftfleet.session.exports import write_series_page
+    from raftfleet.session.series import read_series
+
+    from .repeat_and_show import show_result
+
+    series = read_series(folder)
+    write_series_page(series, folder)
+    show_result(series, folder, output)
+    if output.lines is not None:
+        output.lines.finish(series.judgement().exit_code)

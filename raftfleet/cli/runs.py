@@ -69,7 +69,13 @@ def _age(_: click.Context, option: click.Parameter, value: str | None) -> float 
     callback=_age,
     help="Delete only runs older than AGE, such as 12h, 30d or 8w.",
 )
-@click.option("--dry-run", is_flag=True, help="Only report how many runs would be deleted.")
+@click.option(
+    "--plan",
+    "--dry-run",
+    "dry_run",
+    is_flag=True,
+    help="Only report how many runs would be deleted.",
+)
 @click.pass_obj
 def prune(runs: Path, keep: int | None, older_than: float | None, *, dry_run: bool) -> None:
     """Delete old run directories.

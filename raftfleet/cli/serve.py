@@ -36,7 +36,9 @@ if TYPE_CHECKING:
 @TEXTFILE_DIR
 @PUSH_GATEWAY
 @GRAFANA_URL
-@click.option("--check", is_flag=True, help="Validate the configuration and exit.")
+@click.option(
+    "--plan", "--check", "check", is_flag=True, help="Validate the configuration and exit."
+)
 def command(
     shared: SharedOptions,
     config: Path | None,

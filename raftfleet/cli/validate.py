@@ -195,27 +195,34 @@ def command(
             else ExitCode.INCONCLUSIVE
         )
     folder, result = validator.validate(resume=resume)
-    show_validation(result, folder, output, {"--json": json_file, "--markdown": markdown})
+    copies = {"--json": json_file, "--markdown": markdown}
+    show_validation(result, folder, output, copies, details=bool(options.verbose))
     write_index(options.runs)
     return result.exit_code
 
 
 def show_validation(
-    result: Result, folder: Path, output: OutputOptions, copies: Mapping[str, Path | None]
+    result: Result,
+    folder: Path,
+    output: OutputOptions,
+    copies: Mapping[str, Path | None],
+    *,
+    details: bool,
 ) -> None:
     """Print the result of `raftfleet validate`, and write its report files to ``folder``.
 
     ``copies`` maps options such as `--json` to the files that receive a copy of the result.
+    Without ``details``, a long result is shortened.
     """
     import msgspec
 
     from raftfleet.validate.reports import write_reports
-    from raftfleet.validate.screen import show_result
+    from raftfleet.validate.result_screen import show_result
 
     try:
         write_reports(result, folder, {"--junit": output.junit, **copies})
     finally:
         if output.lines is None:
-            show_result(output.terminal(), result, folder)
+            show_result(output.terminal(), result, folder, details=details)
         else:
             output.lines.more("validation.ended", **msgspec.to_builtins(result))

@@ -39,7 +39,7 @@ _ENVIRONMENT = """\
 all:
   children:
 """
-_STORE = "# The coordinator that elects the leader. Some drills stop it. To drill it directly, pass -e raft_group=store."
+_STORE = "# The coordinator that elects the leader. Some drills stop it. To drill it directly, pass --cluster store."
 _SETUP = "# These values are read from the nodes on every run. Uncomment a line to override it:"
 _ENDPOINTS = "# Drills can also test these addresses of proxies. {}, and add {}:"
 _EXPECTED_RANGE = (

@@ -9,6 +9,7 @@ from msgspec import field
 from msgspec.structs import replace
 
 from raftfleet.checks import ALIASES, CHECKS, EVIDENCE, canonical_names
+from raftfleet.checks.data_loss_limit import LOST_WRITES
 from raftfleet.clock import seconds_in
 from raftfleet.errors import SourceError, UsageError, nearest
 from raftfleet.inventory import mark_of
@@ -19,7 +20,7 @@ from raftfleet.workload.rates import Rates, key_count_of, value_size_of
 from raftfleet.workload.verification import Verification
 
 from .suite import BREAK_QUORUM, LEVELS, OPT_INS, REQUIREMENTS, Suite
-from .time_limits import EXAMPLES, LIMITS, named_limit
+from .time_limits import EXAMPLES, LIMITS, named_limit, writes_in
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping
@@ -35,7 +36,7 @@ _KEYS = (
     "expects",
     "forbids",
     "evidence",
-    "budget",
+    "limits",
     "watch",
     "leaves",
     "allow_quorum_loss",
@@ -114,7 +115,12 @@ def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
             hint="for example `drill: {id: leader-crash, expects: [writes-survive]}`",
         )
     for key in value:
-        _check_word(str(key), _KEYS, "key of `drill`", mark_of(key) or mark_of(value) or mark)
+        _check_word(
+            "limits" if key == "budget" else str(key),
+            _KEYS,
+            "key of `drill`",
+            mark_of(key) or mark_of(value) or mark,
+        )
     name = value.get("id")
     if not isinstance(name, str) or not name:
         raise SourceError(
@@ -235,17 +241,25 @@ def _evidence(value: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _budget(value: Mapping[str, Any]) -> dict[str, float]:
-    budget = value.get("budget") or {}
-    if not isinstance(budget, dict):
+    if "limits" in value and "budget" in value:
         raise SourceError(
-            "`budget` must be a mapping of seconds",
-            mark_of(budget) or mark_of(value),
-            hint="list the time limits of the drill, for example `{failover: 10, outage: 15}`",
+            "`budget` is an alias of `limits`", mark_of(value), hint="merge both under `limits`"
         )
-    for key in budget:
-        _check_word(str(key), LIMITS, "key of `budget`", mark_of(key) or mark_of(budget))
-    limits = {str(key): _seconds(budget, str(key)) for key in budget}
-    return {key: seconds for key, seconds in limits.items() if seconds is not None}
+    given = value.get("limits") or value.get("budget") or {}
+    if not isinstance(given, dict):
+        raise SourceError(
+            "`limits` must be a mapping of seconds",
+            mark_of(given) or mark_of(value),
+            hint="list the limits of the drill, for example `{failover: 10, outage: 15}`",
+        )
+    limits: dict[str, float] = {}
+    for key, amount in given.items():
+        _check_word(str(key), LIMITS, "key of `limits`", mark_of(key) or mark_of(given))
+        if key == "data_loss" and (writes := writes_in(amount)) is not None:
+            limits[LOST_WRITES if writes else "data_loss"] = writes
+        elif (seconds := _seconds(given, str(key))) is not None:
+            limits[str(key)] = seconds
+    return limits
 
 
 def resolved(
@@ -356,19 +370,27 @@ def with_limits(
     """Return the drill's settings with the user's limits filled in.
 
     Each limit is taken from the first of these places that sets it: the command line
-    (``commanded``), the drill's `budget:` section, the inventory (``variables``), and
+    (``commanded``), the drill's `limits:` section, the inventory (``variables``), and
     raftfleet.toml (``project``).
     """
     budget = dict(declaration.budget)
-    stated = {key: f"budget {seconds:g} s" for key, seconds in budget.items()}
+    stated = {
+        key: f"the drill allows {amount:g} {'writes' if key == LOST_WRITES else 's'}"
+        for key, amount in budget.items()
+    }
     for key, name in LIMITS.items():
+        keys = {key, LOST_WRITES} if key == "data_loss" else {key}
         configured = commanded.get(name)
-        if configured is None and key in budget:
+        if configured is None and keys & budget.keys():
             continue
         if configured is None and variables.get(name) not in (None, ""):
             value = variables[name]
             configured = named_limit(name, value, f"{name}: {value} in the inventory")
         configured = configured or project.get(name)
         if configured is not None:
-            budget[key], stated[key] = configured
+            for replaced in keys & budget.keys():
+                del budget[replaced], stated[replaced]
+            chosen = LOST_WRITES if configured.writes else key
+            budget[chosen] = configured.writes or configured.seconds
+            stated[chosen] = configured.source
     return replace(declaration, budget=budget, stated=stated)

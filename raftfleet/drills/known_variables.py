@@ -16,7 +16,7 @@ from raftfleet.systems import DEFAULT
 CLUSTER: Final = {
     "raft_system": (f"`{DEFAULT}`", "The product: the name of a built-in adapter or description, the name of a file `systems/NAME.yml` next to the inventory, or an inline description."),
     "raft_cluster": ("the inventory group's name", "The cluster's name for `--cluster`, reports and metrics. Each cluster needs a unique name. See docs/guides/clusters.md."),
-    "raft_group": ("`raft`", "The inventory group of the nodes. Pass it with `-e`."),
+    "raft_group": ("`raft`", "The inventory group of the selected cluster, for `hosts:` in playbooks. `--cluster` sets it. `-e raft_group=GROUP` selects a cluster by its inventory group instead of its name."),
     "store_group": ("`store`", "The inventory group of the cluster's DCS or Sentinels."),
     "raft_zone": ("", "The host's zone, for `zone-loss` and `zone-partition`."),
     "raft_node_id": ("depends on the product", "The ID or name that the cluster uses for the node. For an externally managed node, it is read from the node's configuration."),
@@ -56,7 +56,7 @@ LIMITS: Final = {
     "max_failover": ("the expected range", "The maximum time until a new leader is elected, such as `40s`. Do not set it for a product without a leader."),
     "max_outage": ("derived from the timeouts", "The maximum time without an acknowledged write (RTO). It must be at least 0.25 s."),
     "max_latency": ("", "The maximum p99 latency of writes during and after each fault, such as `200ms`."),
-    "max_data_loss": ("what the configuration allows", "The maximum period whose acknowledged writes a failover or a power failure loses (RPO). `0` allows no loss."),
+    "max_data_loss": ("what the configuration allows", "The maximum period whose acknowledged writes a failover or a power failure loses (RPO), such as `2s`, or the most writes that a drill loses, such as `10 writes`. `0` allows no loss."),
     "max_time_to_redundancy": ("", "The maximum time from a crash or reboot until every node is back by itself and has caught up."),
     "max_time_to_detection": ("", "The maximum time from a fault until each alert of `raft_alerts` fires."),
     "accepted_findings": ("", "Known findings that do not fail an audit, as a list of `{rule, reason, expires}` with optional `nodes` and `items`. See docs/guides/audit.md."),

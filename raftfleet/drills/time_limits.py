@@ -1,6 +1,6 @@
 """Parse the user's limits, such as those on failover time, write outages and data loss.
 
-In descending precedence, a limit comes from the command line, a drill's `budget:`, an inventory
+In descending precedence, a limit comes from the command line, a drill's `limits:`, an inventory
 variable or the project settings. A limit on a percentile over repeated runs, such as "p95 10s", can
 be set only on the command line.
 """
@@ -17,7 +17,15 @@ from raftfleet.errors import UsageError
 if TYPE_CHECKING:
     from raftfleet.checks.series import PercentileLimit
 
-__all__ = ["EXAMPLES", "LIMITS", "TimeLimit", "limit", "named_limit", "percentile_limit"]
+__all__ = [
+    "EXAMPLES",
+    "LIMITS",
+    "TimeLimit",
+    "limit",
+    "named_limit",
+    "percentile_limit",
+    "writes_in",
+]
 
 LIMITS = {
     "failover": "max_failover",
@@ -27,17 +35,27 @@ LIMITS = {
     "time_to_redundancy": "max_time_to_redundancy",
     "time_to_detection": "max_time_to_detection",
 }
-"""Maps each key of `budget:` to the equivalent inventory variable or project setting."""
+"""Maps each key of `limits:` to the equivalent inventory variable or project setting."""
 _NUMBER = re.compile(r"\d+(\.\d+)?")
+_WRITES = re.compile(r"(\d+) ?writes?")
 _PERCENTILE = re.compile(r"p(\d+(?:\.\d+)?)\s+(\S.*)", re.IGNORECASE)
 EXAMPLES = "for example 40s, 1m30s, or a number of seconds"
 
 
 class TimeLimit(NamedTuple):
-    """A time limit in seconds, with a description of where it was set."""
+    """A time limit in seconds, with a description of where it was set.
+
+    A limit on data loss can be a number of ``writes`` instead. ``seconds`` is then infinite.
+    """
 
     seconds: float
     source: str
+    writes: int = 0
+
+    @property
+    def argument(self) -> str:
+        """The limit as the value of a command-line option."""
+        return f"{self.writes}writes" if self.writes else f"{self.seconds:g}s"
 
 
 def limit(value: Any, source: str) -> TimeLimit:
@@ -59,10 +77,29 @@ def limit(value: Any, source: str) -> TimeLimit:
 
 
 def named_limit(name: str, value: Any, source: str) -> TimeLimit:
-    """Parse the value of a limit such as `max_failover`. Only `max_data_loss` can be 0."""
-    if name == "max_data_loss" and seconds_in(value) == 0:
+    """Parse the value of a limit such as `max_failover`.
+
+    Only `max_data_loss` can be 0, or a number of writes such as "10 writes".
+    """
+    if name != "max_data_loss":
+        return limit(value, source)
+    if (writes := writes_in(value)) is not None:
+        return TimeLimit(math.inf if writes else 0.0, source, writes)
+    if seconds_in(value) == 0 or str(value) == "0":
         return TimeLimit(0.0, source)
-    return limit(value, source)
+    try:
+        return limit(value, source)
+    except UsageError:
+        raise UsageError(
+            f"{source}: the limit must be a duration or a number of writes",
+            hint='for example 2s, "10 writes", or 0 to allow no loss',
+        ) from None
+
+
+def writes_in(value: Any) -> int | None:
+    """Return the number in a text such as "10 writes", or None if ``value`` has another form."""
+    match = _WRITES.fullmatch(str(value).strip())
+    return int(match[1]) if match else None
 
 
 def percentile_limit(what: str, value: str, source: str) -> PercentileLimit | None:

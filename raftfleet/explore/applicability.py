@@ -6,7 +6,7 @@ import math
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import UsageError
-from raftfleet.explore.sequences import KINDS, MAX_NODES, Limits
+from raftfleet.explore.sequences import KIND_NAMES, KINDS, MAX_NODES, Limits
 from raftfleet.redaction import is_secret_name, without_secrets
 from raftfleet.session.applicability import why_fault_inapplicable
 
@@ -81,7 +81,8 @@ def exploration_limits(
     failover = math.ceil(_ELECTIONS * control.reaction)
     limits = Limits(nodes, away, faults, writes if writes <= _MAX_WRITES else 0, failover)
     return limits, [
-        f"skipping the fault kind '{kind}': {reason}" for kind, reason in unsupported.items()
+        f"skipping the fault kind '{KIND_NAMES.get(kind, kind)}': {reason}"
+        for kind, reason in unsupported.items()
     ]
 
 

@@ -23,6 +23,7 @@ __all__ = [
     "DEGRADING",
     "DOWN",
     "KINDS",
+    "KIND_NAMES",
     "LEADER",
     "MAX_NODES",
     "NEEDS_RESTART",
@@ -63,6 +64,14 @@ KINDS: Final[dict[str, tuple[str, dict[str, Any]]]] = {
 A fault lasts until a ``start`` or ``heal`` step, except that ``replace`` and the planned operations
 end by themselves.
 """
+KIND_NAMES: Final = {
+    "freeze": "pause",
+    "cut off": "partition",
+    "deaf": "partition-in",
+    "mute": "partition-out",
+    "lose store": "lose-store",
+}
+"""The names that users see and type for some kinds. Stored explorations use the keys of `KINDS`."""
 DOWN: Final = frozenset({"stop", "kill", "power"})
 DEGRADING: Final = frozenset({"slow link", "slow disk", "busy host", "wrong clock"})
 """Faults that only degrade a node. The quorum guard still counts the node as available."""
@@ -325,6 +334,7 @@ def _describe_step(step: Step) -> str:
         return "wait for failover"
     if step.amount:
         return f"{step.what} {step.amount}{' s' if step.what == 'wait' else ' times'}"
+    what = KIND_NAMES.get(step.what, step.what)
     if step.node == LEADER:
-        return f"{step.what} {'the leader' if step.what in KINDS else 'it'}"
-    return f"{step.what} {step.node}".rstrip()
+        return f"{what} {'the leader' if step.what in KINDS else 'it'}"
+    return f"{what} {step.node}".rstrip()

@@ -151,7 +151,7 @@ class Runs:
                 why = self.series.stopped  # the probe could not run, or failed before any fault
                 raise TaskError(
                     f"the exploration stopped: {why}",
-                    hint="fix the application or its health probe, and resume with --continue. `raftfleet drill crash --rehearse` runs the probes without injecting a fault",
+                    hint="fix the application or its health probe, and resume with --continue. `raftfleet drill crash --plan --live` runs the probes without injecting a fault",
                 )
             if not (why := self.series.stopped or _nodes_missing(latest())):
                 break

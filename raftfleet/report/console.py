@@ -44,7 +44,7 @@ class LiveConsole:
     def __init__(
         self, terminal: Terminal | None = None, *, verbose: int = 0, nodes: bool = False
     ) -> None:
-        from raftfleet.playbook.recap import Recap  # noqa: PLC0415 - `analyze` needs no engine
+        from raftfleet.playbook.recap import Recap  # noqa: PLC0415 - `report` needs no engine
 
         self._terminal = terminal or Terminal()
         self._verbose = verbose

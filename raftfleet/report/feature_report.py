@@ -49,7 +49,7 @@ class FeatureReport:
         return {}
 
     def details(self, drill: DrillJudgement) -> Iterable[str]:
-        """Return the feature's lines in the output of `raftfleet analyze`."""
+        """Return the feature's lines in the output of `raftfleet report --details`."""
         del drill
         return ()
 

@@ -29,7 +29,7 @@ class JsonLines:
     """
 
     def __init__(self, file: IO[str] | None = None) -> None:
-        from raftfleet.playbook.recap import Recap  # noqa: PLC0415 - `analyze` needs no engine
+        from raftfleet.playbook.recap import Recap  # noqa: PLC0415 - `report` needs no engine
 
         self._file = file or sys.stdout
         self._recap: Recap = Recap()

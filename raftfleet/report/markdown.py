@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.checks import Verdict
 
+from .finding_labels import check_name
+from .suggestions import runnable
 from .text import one_line
 from .verdict_lines import headline, result_rows, table_cells
 
@@ -45,8 +47,8 @@ def _lines(summary: VerdictSummary) -> Iterator[str]:
         ["", ""], [[answer.about, answer.text] for answer in answers], [m for m, _ in marked]
     )
     for finding in summary.whole.look_at[:_MOST]:
-        hint = f" Next: {escaped(finding.hint)}" if finding.hint else ""
-        yield f"- {finding.severity}, {finding.check}: {escaped(finding.message)}{hint}"
+        hint = f" Next: {escaped(runnable(finding.hint, summary.argv))}" if finding.hint else ""
+        yield f"- {finding.severity}, {check_name(finding.check)}: {escaped(finding.message)}{hint}"
     if len(summary.whole.look_at) > _MOST:
         yield f"- and {len(summary.whole.look_at) - _MOST} more"
     yield from (f"- {escaped(advice.sentence)}" for advice in summary.recommendations)

@@ -22,13 +22,20 @@ class ResultRow(NamedTuple):
     """One line of the results printed after a run, such as the `failover` line.
 
     ``about`` is the line's label. ``verdict`` determines its colour. The terminal omits a
-    ``minor`` line after a run with several drills, to leave room for the table of drills.
+    ``minor`` line after a run with several drills, to leave room for the table of drills. A
+    ``routine`` line is left to the reports, unless it shows a problem.
     """
 
     about: str
     text: str
     verdict: Verdict = Verdict.PASS
     minor: bool = False
+    routine: bool = False
+
+    @property
+    def is_unremarkable(self) -> bool:
+        """Whether the verdict can be read without this line."""
+        return self.routine and self.verdict is Verdict.PASS
 
 
 class Rows(list[ResultRow]):

@@ -61,7 +61,7 @@ def show_series(series: Series, folder: Path, out: Terminal) -> None:
         rows = [(row.name, row.seconds, row.note) for row in spread(series, what)]
         for number, line in enumerate(aligned(rows) or ["none was measured"]):
             out.parts((f"{'' if number else what:<10}", "dim"), (line, ""))
-    for about, text, verdict, _ in series_rows(series):
+    for about, text, verdict, *_ in (row for row in series_rows(series) if not row.is_unremarkable):
         colour = "" if verdict is Verdict.PASS else _COLOURS[verdict]
         for more, line in enumerate(wrapped(one_line(text), _TEXT, most=4)):
             out.parts((f"{'' if more else about:<10}", "dim"), (line, colour))

@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 
 from raftfleet.checks import Outcome, Severity, Verdict
 from raftfleet.journal import phrases
-from raftfleet.journal.events import RunStarted
 from raftfleet.journal.values import Interval
 
 from .feature_report import feature_reports
 from .finding_labels import check_tag
 from .many_failovers import describe_dynamic, notable
 from .scope_text import scope_text
+from .suggestions import program, runnable
 from .summary_footer import show_closing
 from .terminal import Terminal
 from .text import aligned, duration_range, one_line, seconds
@@ -63,10 +63,10 @@ def show_judgement(
     out = terminal or Terminal()
     summary = summarize_verdict(judgement, journal)
     for drill, answers in zip(judgement.drills, summary.drills, strict=True):
-        _show_drill(out, drill, answers)
+        _show_drill(out, drill, answers, summary.argv)
     out.line()
     if judgement.findings:
-        _show_findings(out, judgement.findings)
+        _show_findings(out, judgement.findings, summary.argv)
     for recommendation in judgement.recommendations:
         out.line(f"recommended: {one_line(recommendation.change)}", "bold")
         for label, text in recommendation.details:
@@ -74,12 +74,14 @@ def show_judgement(
     if judgement.drills:
         out.line(f"verdict: {format_verdict(summary.whole)}", _COLOURS[judgement.verdict])
         out.line(f"measured {scope_text(judgement.features.scope)}")
-        if argv := next((event.argv for event in journal.of(RunStarted)), ()):
-            out.line(f"command: {one_line(shlex.join(['raftfleet', *argv[1:]]))}")
+        if summary.argv:
+            out.line(f"command: {program()} {one_line(shlex.join(summary.argv[1:]))}")
     show_closing(out, journal, folder)
 
 
-def _show_drill(out: Terminal, drill: DrillJudgement, answers: DrillSummary) -> None:
+def _show_drill(
+    out: Terminal, drill: DrillJudgement, answers: DrillSummary, argv: Sequence[str]
+) -> None:
     out.line()
     head = f"DRILL [{one_line(drill.drill)}] {drill.end - drill.start:.1f} s: "
     out.line(f"{head}{format_verdict(answers)}", _COLOURS[drill.verdict])
@@ -87,7 +89,7 @@ def _show_drill(out: Terminal, drill: DrillJudgement, answers: DrillSummary) -> 
         finding for finding in drill.findings if phrases.NO_STEADY_STATE in finding.message
     ]
     if never_began:  # all other missing evidence is a consequence of this
-        _show_findings(out, never_began)
+        _show_findings(out, never_began, argv)
         return
     _show_failovers(out, drill.failovers)
     _show_timelines(out, drill.timelines)
@@ -97,7 +99,7 @@ def _show_drill(out: Terminal, drill: DrillJudgement, answers: DrillSummary) -> 
     for report in feature_reports():
         for line in report.details(drill):
             out.line(f"  {line}")
-    _show_findings(out, drill.findings)
+    _show_findings(out, drill.findings, argv)
     out.line(f"  evidence: {_evidence(drill)}", "dim")
 
 
@@ -221,7 +223,7 @@ def _outage_row(outage: Outage, start: float) -> tuple[str, ...]:
     )
 
 
-def _show_findings(out: Terminal, findings: Sequence[Finding]) -> None:
+def _show_findings(out: Terminal, findings: Sequence[Finding], argv: Sequence[str]) -> None:
     for severity, (heading, colour) in _HEADINGS.items():
         shown = [finding for finding in findings if finding.severity is severity]
         if not shown:
@@ -233,7 +235,7 @@ def _show_findings(out: Terminal, findings: Sequence[Finding]) -> None:
             hint = "" if severity is Severity.NOTE else finding.hint
             if hint and hint not in reported:
                 reported.add(hint)
-                out.line(f"      next: {hint}", "dim")
+                out.line(f"      next: {runnable(hint, argv)}", "dim")
         if len(shown) > _MOST:
             out.line(f"    and {len(shown) - _MOST} more in summary.json", colour)
 

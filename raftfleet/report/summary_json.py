@@ -1,4 +1,4 @@
-"""Convert a run's verdict, findings and measurements to `summary.json` and `analyze --json`."""
+"""Convert a run's verdict, findings and measurements to `summary.json` and `report --json`."""
 
 from __future__ import annotations
 

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import math
+import re
 import unicodedata
 from typing import TYPE_CHECKING
 
+from raftfleet.journal.values import Interval
 from raftfleet.redaction import escape_controls as plain
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
-
-    from raftfleet.journal.values import Interval
 
 __all__ = [
     "aligned",
@@ -26,6 +26,8 @@ __all__ = [
 ]
 
 _JOINED = {"Mn", "Me"}
+_WORD_OR_COMMAND = re.compile(r"[^\s`]*`[^\s`]*raftfleet [^`]*`\S*|\S+")
+_MILLISECONDS_BELOW = 0.0995
 
 
 def cells(text: str) -> int:
@@ -58,9 +60,13 @@ def shortened(text: str, width: int) -> str:
 
 
 def wrapped(text: str, width: int, *, most: int) -> list[str]:
-    """Wrap text to at most ``most`` lines of ``width`` columns, with an ellipsis if truncated."""
+    """Wrap text to at most ``most`` lines of ``width`` columns, with an ellipsis if truncated.
+
+    A raftfleet command in backticks stays on one line if it fits, so that it can be pasted.
+    """
     lines = [""]
-    for word in text.split():
+    units = (" ".join(unit.split()) for unit in _WORD_OR_COMMAND.findall(text))
+    for word in (w for unit in units for w in ([unit] if cells(unit) <= width else unit.split())):
         rest = word
         if lines[-1] and cells(f"{lines[-1]} {rest}") <= width:
             lines[-1] += f" {rest}"
@@ -99,16 +105,19 @@ def duration_range(bounds: Interval, digits: int = 1) -> str:
 
     Equal bounds give ``2.5 s``. If a bound is unknown, the result is ``> 2.8 s``, ``< 5.1 s`` or
     ``unknown``. The lower bound is rounded down and the upper bound up, so that the range still
-    contains the true value.
+    contains the true value. A duration that one digit cannot show is given in milliseconds.
     """
+    unit = "s"
+    if digits == 1 and 0 < bounds.hi < _MILLISECONDS_BELOW:
+        bounds, digits, unit = Interval(bounds.lo * 1000, bounds.hi * 1000), 0, "ms"
     if bounds.lo == bounds.hi:
-        return f"{bounds.lo:.{digits}f} s"
+        return f"{bounds.lo:.{digits}f} {unit}"
     scale = 10**digits
     low = f"{math.floor(bounds.lo * scale + 1e-6) / scale:.{digits}f}"
     if math.isinf(bounds.hi):
         return f"> {low} s" if bounds.lo else "unknown"
     high = f"{math.ceil(bounds.hi * scale - 1e-6) / scale:.{digits}f}"
-    return f"{low}-{high} s" if bounds.lo else f"< {high} s"
+    return f"{low}-{high} {unit}" if bounds.lo else f"< {high} {unit}"
 
 
 def aligned(rows: Sequence[Sequence[str]]) -> list[str]:

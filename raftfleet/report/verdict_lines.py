@@ -9,7 +9,9 @@ from typing import TYPE_CHECKING
 from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
 from raftfleet.checks import ExitClass, Outcome, Verdict
 from raftfleet.checks.finding import count_of
+from raftfleet.checks.product_terms import is_whole_cluster
 from raftfleet.errors import ExitCode
+from raftfleet.journal.values import Interval
 
 from .feature_report import feature_reports
 from .many_failovers import describe_groups
@@ -25,8 +27,10 @@ if TYPE_CHECKING:
 
     from .verdict_summary import DrillSummary, VerdictSummary
 
-__all__ = ["format_verdict", "headline", "result_rows", "table_cells"]
+__all__ = ["HANDOVER", "format_verdict", "headline", "result_rows", "table_cells"]
 
+HANDOVER = "handover"
+"""What tables show for a failover that ended before the old leader exited, and so took no time."""
 _EXITS = {
     ExitClass.GRACEFUL: "exited cleanly",
     ExitClass.SLOW: "was slow to exit",
@@ -87,7 +91,7 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
             *_load(summary),
             ResultRow("lost", *_lost(whole), minor=True),
             *_hashes(summary),
-            ResultRow("exits", *_exits(whole), minor=True),
+            ResultRow("exits", *_exits(whole), minor=True, routine=True),
         ]
     )
     for report in feature_reports():
@@ -141,17 +145,21 @@ def _failover(summary: VerdictSummary) -> Iterator[ResultRow]:
         yield ResultRow("failover", f"none: {_why_none(whole)}")
         return
     text = seconds(slowest.elected)
-    if len(whole.failovers) > 1:
+    if whole.only_handovers:
+        text = "handover before the leader exited"
+    elif len(whole.failovers) > 1:
         text += f", the slowest of {len(whole.failovers)}"
     text += f": {slowest.victim} -> {slowest.new_leader or 'no new leader'}"
     cause = "planned switchover" if slowest.cause == SWITCHOVER else f"fault: {slowest.cause}"
-    text += f" (group {slowest.group}, {cause}"
+    group = "" if is_whole_cluster(slowest.group, summary.system) else f"group {slowest.group}, "
+    text += f" ({group}{cause}"
     if len(summary.drills) > 1:
         text += (
             f", drill: {next(drill.drill for drill in summary.drills if drill.slowest is slowest)}"
         )
     yield ResultRow("failover", f"{text})")
-    yield ResultRow("expected", *_expected(whole))
+    is_routine = slowest.predicted is not None and whole.failover_limit is None
+    yield ResultRow("expected", *_expected(whole), routine=is_routine)
     if sum(failover.dynamic for failover in whole.failovers) > 1:
         yield ResultRow("groups", describe_groups(whole.failovers), minor=True)
 
@@ -340,9 +348,10 @@ def table_cells(drill: DrillSummary) -> dict[str, str]:
             expected = "-"
         took = drill.slowest.elected
         open_end = drill.slowest.outcome is Outcome.CENSORED
-        failover = f"> {took.lo:.1f} s" if open_end else f"{took.hi:.1f} s"
+        failover = f"> {took.lo:.1f} s" if open_end else duration_range(Interval(took.hi, took.hi))
         if drill.slowest.unobserved:
             failover = duration_range(took)
+        failover = HANDOVER if drill.only_handovers else failover
     elif _hidden_failover(drill):
         failover = "unknown"
     if drill.outage_bounds:

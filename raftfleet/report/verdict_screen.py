@@ -11,11 +11,14 @@ import shlex
 from itertools import groupby
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from raftfleet.checks import Severity, Verdict
 
 from .feature_report import feature_reports
 from .finding_labels import FINDING_LABELS, check_tag
 from .rows import ResultRow
+from .suggestions import program, runnable
 from .summary import show_judgement
 from .terminal import Terminal
 from .text import aligned, cells, one_line, shortened, wrapped
@@ -41,7 +44,7 @@ _TEXT = _WIDTH - _LABEL
 _NAME, _MIN_NAME = 18, 10
 """The width of a drill's name in the table. It shrinks if the other columns need the space."""
 _COMMAND = 3
-"""The maximum number of lines for the command. For a longer one the screen refers to `analyze`."""
+"""The maximum number of lines for the command. For a longer one the screen refers to `report`."""
 _LOOK_AT = 4
 """The number of lines that are reserved for findings."""
 _FINDINGS = 3
@@ -77,8 +80,12 @@ def _show_refusal(out: Terminal, summary: VerdictSummary, reason: Finding) -> No
     """Print the verdict of a run in which no drill could start, together with the reason."""
     out.line()
     out.line(shortened(headline(summary), _WIDTH), f"bold {_COLOURS[summary.whole.verdict]}")
-    lines = _lines(ResultRow("reason", reason.message), most=_HEIGHT - 4)
-    lines += _lines(ResultRow("next", reason.hint)) if reason.hint else []
+    lines = _lines(ResultRow("reason", reason.message), most=_HEIGHT - 5)
+    lines += (
+        _lines(ResultRow("next", runnable(reason.hint, summary.argv)), most=3)
+        if reason.hint
+        else []
+    )
     for about, text, *_ in lines:
         out.parts((f"{about:<{_LABEL}}", "dim"), (text, ""))
 
@@ -86,11 +93,13 @@ def _show_refusal(out: Terminal, summary: VerdictSummary, reason: Finding) -> No
 def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | None) -> None:
     """Print the verdict, the measurements and the most important findings of a run with drills."""
     several = len(summary.drills) > 1
-    answers = list(_with_few_per_label(result_rows(summary)))
+    notable = [row for row in result_rows(summary) if not row.is_unremarkable]
+    answers = list(_with_few_per_label(notable))
+    details = runnable("`raftfleet report --details`", summary.argv).strip("`")
     if several:  # the table shows the remaining measurements
         answers = [answer for answer in answers if not answer.minor]
     below = [ResultRow("report", str(_report(folder)))] if folder else []
-    below += _again(summary.argv)
+    below += _again(summary.argv, details)
     room = _HEIGHT - 2 - sum(math.ceil((_LABEL + cells(line.text)) / _WIDTH) for line in below)
     cause = next((finding for finding in summary.whole.look_at if finding.explains), None)
     quoted = _lines(ResultRow("log", cause.message), most=3) if cause else []
@@ -104,21 +113,25 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
         if len(above) <= room - _LOOK_AT - 2 * bool(cause):
             break
     room -= len(above)
-    others = [finding for finding in summary.whole.look_at if finding is not cause]
+    others = [
+        replace(finding, hint=runnable(finding.hint, summary.argv))
+        for finding in summary.whole.look_at
+        if finding is not cause
+    ]
     if cause:  # the quotation gives way to the failure that it explains
-        wanted = len(_look_at(others[:1], _HEIGHT)) + (len(others) > 1)
+        wanted = len(_look_at(others[:1], _HEIGHT, details)) + (len(others) > 1)
         room += len(quoted)
         quoted = _lines(ResultRow("log", cause.message), most=max(1, min(3, room - wanted)))
         room -= len(quoted)
-    table = _table(summary.drills, room - _LOOK_AT) if several else []
-    findings = _look_at(others, room - len(table))
-    advice = _recommended(summary.recommendations, room + 1 - len(table) - len(findings))
+    table = _table(summary.drills, room - _LOOK_AT, details) if several else []
+    findings = _look_at(others, room - len(table), details)
+    advice = _recommended(summary.recommendations, room + 1 - len(table) - len(findings), details)
 
     out.line()
     out.line(shortened(headline(summary), _WIDTH), f"bold {_COLOURS[summary.whole.verdict]}")
     for line, verdict in table:
         out.line(line, _style(verdict))
-    for about, text, verdict, _ in [*above, *findings, *quoted, *advice, *below]:
+    for about, text, verdict, *_ in [*above, *findings, *quoted, *advice, *below]:
         out.parts((f"{about:<{_LABEL}}", "dim"), (text, _style(verdict)))
 
 
@@ -154,10 +167,11 @@ def _lines(answer: ResultRow, *, most: int = 2) -> list[ResultRow]:
     ]
 
 
-def _look_at(findings: Sequence[Finding], room: int) -> list[ResultRow]:
+def _look_at(findings: Sequence[Finding], room: int, details: str) -> list[ResultRow]:
     """Return the lines that show the most important findings, at most ``room`` of them.
 
     The label of a finding states its effect on the verdict. At most one finding per check is shown.
+    ``details`` is the command that shows all of them.
     """
     firsts = {finding.check: finding for finding in reversed(findings)}
     chosen = [finding for finding in findings if finding is firsts[finding.check]][:_FINDINGS]
@@ -166,7 +180,8 @@ def _look_at(findings: Sequence[Finding], room: int) -> list[ResultRow]:
     for finding in chosen:
         left = room - len(lines) - (len(findings) > shown + 1)
         verdict = Verdict.FAIL if finding.severity is Severity.VIOLATION else Verdict.INCONCLUSIVE
-        hint = _lines(ResultRow("", f"next: {finding.hint}")) if finding.hint else []
+        advice = ResultRow("", f"next: {finding.hint}")
+        hint = _lines(advice, most=3 if left > 5 else 2) if finding.hint else []
         most = 2 if shown else max(1, min(3, left - len(hint)))
         text = ResultRow(FINDING_LABELS[finding.severity], _shorten_finding(finding, most), verdict)
         more = _lines(text, most=most) + hint
@@ -175,11 +190,13 @@ def _look_at(findings: Sequence[Finding], room: int) -> list[ResultRow]:
         lines += more
         shown += 1
     if len(findings) > shown:
-        lines.append(ResultRow("", f"and {len(findings) - shown} more: raftfleet analyze"))
+        lines.append(ResultRow("", f"and {len(findings) - shown} more: {details}"))
     return lines
 
 
-def _recommended(recommendations: Sequence[Recommendation], room: int) -> list[ResultRow]:
+def _recommended(
+    recommendations: Sequence[Recommendation], room: int, details: str
+) -> list[ResultRow]:
     """Return the lines that recommend changes of settings, shortened to fit into ``room`` lines."""
     if not recommendations:
         return []
@@ -190,12 +207,12 @@ def _recommended(recommendations: Sequence[Recommendation], room: int) -> list[R
             for label, text in advice.details[:shown]:
                 lines += _lines(ResultRow("", f"{label}: {text}"), most=3)
         if shown < 2:
-            lines.append(ResultRow("", "evidence and trade-offs: raftfleet analyze"))
+            lines.append(ResultRow("", f"evidence and trade-offs: {details}"))
         if len(lines) <= room:
             return lines
     more = f" and {len(recommendations) - 1} more" * (len(recommendations) > 1)
-    suffix = f"{more}: raftfleet analyze"
-    change = shortened(one_line(recommendations[0].change), _TEXT - len(suffix))
+    suffix = f"{more}: {details}"
+    change = shortened(one_line(recommendations[0].change), max(_TEXT - len(suffix), _MIN_NAME))
     return [ResultRow("recommend", change + suffix)]
 
 
@@ -214,11 +231,11 @@ def _shorten_finding(finding: Finding, most: int) -> str:
     return text
 
 
-def _again(argv: Sequence[str]) -> list[ResultRow]:
+def _again(argv: Sequence[str], details: str) -> list[ResultRow]:
     """Return the run's command line, wrapped so that it can be pasted into a shell."""
     if not argv:
         return []
-    parts = ["raftfleet"]
+    parts = [program()]
     for word in (one_line(shlex.quote(word)) for word in argv[1:]):
         if parts[-1].startswith("-") and " " not in parts[-1] and not word.startswith("-"):
             parts[-1] += f" {word}"  # an option and its value stay together
@@ -232,15 +249,11 @@ def _again(argv: Sequence[str]) -> list[ResultRow]:
         else:
             lines[-1] += f" {part}"
     if len(lines) > _COMMAND:
-        return [
-            ResultRow(
-                "again", "the command is too long to show here; `raftfleet analyze` prints it"
-            )
-        ]
+        return [ResultRow("again", f"too long to show here; `{details}` prints it")]
     return [ResultRow("" if number else "again", line) for number, line in enumerate(lines)]
 
 
-def _table(drills: Sequence[DrillSummary], room: int) -> list[tuple[str, Verdict]]:
+def _table(drills: Sequence[DrillSummary], room: int, details: str) -> list[tuple[str, Verdict]]:
     """Return a table with one line per drill, as (text, verdict) pairs, in at most ``room`` lines.
 
     If not all drills fit, drills that passed are omitted first.
@@ -256,7 +269,7 @@ def _table(drills: Sequence[DrillSummary], room: int) -> list[tuple[str, Verdict
     verdicts = [Verdict.PASS, *(drills[number].verdict for number in sorted(chosen))]
     table = list(zip(aligned([list(rows[0]), *cut]), verdicts, strict=True))
     if len(drills) > most:
-        table.append((f"and {len(drills) - most} more: raftfleet analyze", Verdict.PASS))
+        table.append((f"and {len(drills) - most} more: {details}", Verdict.PASS))
     return [*table, ("", Verdict.PASS)]
 
 

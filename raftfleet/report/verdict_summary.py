@@ -115,6 +115,14 @@ class DrillSummary(OfSeveralDrills, frozen=True):
     target: str
     """The nodes into which the drill injected faults, as short text such as "leader n2"."""
 
+    @property
+    def only_handovers(self) -> bool:
+        """Whether there were failovers, and each ended before the old leader had exited."""
+        slowest = self.slowest
+        return bool(
+            slowest and slowest.counts_from == "exit" and slowest.elected and not slowest.elected.hi
+        )
+
 
 class VerdictSummary(Record, frozen=True):
     """The key results of a run: ``drills`` has them per drill, and ``whole`` combines them.
@@ -140,6 +148,8 @@ class VerdictSummary(Record, frozen=True):
     forwards_reads: bool = False
     """Whether followers forward reads to the leader, so that only the leader's data was read."""
     recommendations: tuple[Recommendation, ...] = ()
+    system: str = ""
+    """The name of the product's adapter."""
 
 
 def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
@@ -178,6 +188,7 @@ def _summary(
         exit_code=None,
         cluster=clusters[-1].product if clusters else "",
         nodes=tuple(node.name for node in clusters[-1].nodes) if clusters else (),
+        system=clusters[-1].system if clusters else "",
         simulated=judgement.simulated,
         write_rate=lowest_write_rate(drill.write_rate for drill in judgement.drills),
         recommendations=judgement.recommendations,

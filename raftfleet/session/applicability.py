@@ -51,6 +51,20 @@ __all__ = ["Applicability", "assess", "declarations", "refusal_of", "why_fault_i
 _TIMEOUT: Final = 10.0
 _RARE_SYNCS: Final = 10.0
 """A disk fault of a few seconds has no effect on a node that syncs less often than this."""
+_INHERENT: Final = (
+    "does not use a DCS or other coordinator",
+    "run on the same hosts as its nodes",
+    "does not appear to be part of a Kubernetes control plane",
+    "the product has no messaging client named",
+    "has only one process",
+    "the adapter of ",
+    "the number of writes that forces a snapshot transfer",
+    "raftfleet cannot change the membership",
+    "no maintenance command of ",
+    "no node shares its host with another node",
+    "the nodes run the simulator",
+)
+"""Fragments of the reasons for which a drill does not apply, whatever the user configures."""
 
 
 class Applicability(Record, frozen=True):
@@ -58,11 +72,13 @@ class Applicability(Record, frozen=True):
 
     ``reason`` explains why the drill does not apply. It is empty if the drill applies.
     ``precautions`` has a warning for each maintenance command that would be skipped as unsafe.
+    ``inherent`` is true if no setting, privilege or tool would make the drill apply.
     """
 
     reason: str = ""
     seconds: float = 0.0
     precautions: tuple[str, ...] = ()
+    inherent: bool = False
 
 
 def declarations(playbook: Playbook) -> list[Declaration]:
@@ -94,11 +110,12 @@ def assess(session: Session, drills: Sequence[tuple[Step, Playbook]]) -> Iterato
             missing = session.privileges_missing_for([playbook])
             reason = next((f"{p}; {p.hint}" for p in missing if p.use != "read"), "")
         if reason:
-            yield Applicability(reason)
+            yield Applicability(reason, inherent=_is_inherent(control.system, reason))
             continue
         (plan,) = dry_run(session, [step], healthy, unsupported, supervised=True)
         precautions = tuple(effect for effect in plan.side_effects if PRECAUTION in effect)
-        yield Applicability(_why_incomplete(plan), impact_of(plan.actions).seconds, precautions)
+        reason, seconds = _why_incomplete(plan), impact_of(plan.actions).seconds
+        yield Applicability(reason, seconds, precautions, _is_inherent(control.system, reason))
 
 
 def refusal_of(session: Session, step: Step, playbook: Playbook) -> TaskError | None:
@@ -130,6 +147,11 @@ def why_fault_inapplicable(control: Control, module: str, requirements: Iterable
     return _why_unmet(control, requirements) or _first(
         fault.why_unsupported(control, node) for fault in injected_by([module]) for node in names
     )
+
+
+def _is_inherent(system: System, reason: str) -> bool:
+    fragments = filter(None, (*_INHERENT, *system.why_lacking.values()))
+    return any(fragment in reason for fragment in fragments)
 
 
 def _first(reasons: Iterable[str]) -> str:

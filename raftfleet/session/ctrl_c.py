@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import os
 import signal
+import sys
 import threading
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import ExitCode
 from raftfleet.journal import ProcessState
+from raftfleet.report.suggestions import runnable
 
 from .messages import say
 
@@ -110,5 +112,5 @@ class SignalHandler:
             stays += [f"removed from the cluster: {', '.join(cluster_state.removed)}"]
         say(f"{name} again: exiting immediately; {'; '.join(stays) or 'nothing was left stopped'}")
         if stopped or cluster_state.removed:
-            say("hint: run raftfleet heal -i INVENTORY to restore them")
+            say(runnable("hint: run raftfleet heal -i INVENTORY to restore them", sys.argv))
         os._exit(ExitCode.INTERRUPTED)

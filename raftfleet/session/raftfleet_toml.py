@@ -31,7 +31,7 @@ _AT: Final = re.compile(r" \(at (?:line (\d+), column (\d+)|end of document)\)$"
 
 
 class ClusterSettings(Record, frozen=True):
-    """The table `[clusters.NAME]` of `raftfleet.toml`, which holds the objectives of one cluster.
+    """The table `[clusters.NAME]` of `raftfleet.toml`, which holds the limits of one cluster.
 
     ``mark`` is the table's position in the file. The lists of accepted failures and findings are not
     validated here.
@@ -205,8 +205,9 @@ def _limit(name: str, value: object, path: Path, text: str) -> TimeLimit:
     try:
         return named_limit(name, value, f"{name} = {value} in {SETTINGS}")
     except UsageError as error:
+        kind = "or a number of writes" if name == "max_data_loss" else "above 0"
         raise SourceError(
-            f"`{name}` must be a duration above 0", _mark(path, text, name), hint=error.hint
+            f"`{name}` must be a duration {kind}", _mark(path, text, name), hint=error.hint
         ) from None
 
 

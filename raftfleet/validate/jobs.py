@@ -134,8 +134,10 @@ class Survey(Record, frozen=True):
             plan.recommendations = from_configuration(described.settings)
         if trouble:
             plan.problem = f"the cluster is not healthy: {trouble}"
-        for drill, applicability in zip(plan.drills, assess(session, prepared), strict=True):
+        assessed = zip(plan.drills, self.drills, assess(session, prepared), strict=True)
+        for drill, selected, applicability in assessed:
             drill.inapplicable = applicability.reason
+            drill.irrelevant = applicability.inherent and not selected.named
             drill.seconds = 0.0 if applicability.reason else applicability.seconds + _OVERHEAD
             for precaution in applicability.precautions:
                 warn(f"cluster {plan.name}: {precaution.removeprefix('warning: ')}")

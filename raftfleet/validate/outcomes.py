@@ -83,10 +83,12 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
         report: The relative path of the run's HTML report, or "" if it has none.
         reason: Why the run did not pass.
         failover: The slowest failover, without the time in which the drill left no quorum.
+        handover: Whether each failover ended before the old leader had exited.
         expected_failover: The longest failover that the cluster's election timeouts predict.
         outage: The longest write outage, without the time in which the drill left no quorum.
         latency: The p99 write latency that counts against `max_latency`, if that limit is set.
         data_loss: The longest period whose acknowledged writes were lost.
+        data_loss_writes: The most acknowledged writes that one client lost.
         time_to_redundancy: The longest time from a crash or reboot until full redundancy.
         time_to_detection: The longest time from a fault until an alert fired.
         lost_writes: The number of acknowledged writes that were lost, even if the cluster's
@@ -107,10 +109,12 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     hint: str = ""
     seconds: float = 0.0
     failover: Bounds | None = None
+    handover: bool = False
     expected_failover: float | None = None
     outage: Bounds | None = None
     latency: Bounds | None = None
     data_loss: Bounds | None = None
+    data_loss_writes: Bounds | None = None
     time_to_redundancy: Bounds | None = None
     time_to_detection: Bounds | None = None
     lost_writes: int = 0
@@ -136,7 +140,8 @@ class DrillResult(msgspec.Struct, frozen=True, kw_only=True):
     """The outcome of one drill on one cluster, with all its attempts in order.
 
     ``accepted`` holds the entries of `accepted_failures` that together cover the drill's failure.
-    ``note`` reports an entry that has expired or is no longer needed.
+    ``note`` reports an entry that has expired or is no longer needed. ``irrelevant`` is true if
+    the drill does not apply, and the user neither named it nor could make it applicable.
     """
 
     drill: str
@@ -146,6 +151,7 @@ class DrillResult(msgspec.Struct, frozen=True, kw_only=True):
     attempts: tuple[AttemptResult, ...] = ()
     accepted: tuple[Acceptance, ...] = ()
     note: str = ""
+    irrelevant: bool = False
 
     @property
     def completed(self) -> list[AttemptResult]:
@@ -174,7 +180,8 @@ class DrillResult(msgspec.Struct, frozen=True, kw_only=True):
 class Objective(msgspec.Struct, frozen=True, kw_only=True):
     """A limit that the user set for a cluster, such as `max_failover`, and whether the drills met it.
 
-    ``name`` is ``failover``, ``outage``, ``latency`` or ``data_loss``. ``limit`` is in seconds.
+    ``name`` is ``failover``, ``outage``, ``latency`` or ``data_loss``. ``limit`` is in seconds,
+    except that it is a number of writes for the name ``data_loss_writes``.
     ``status`` is ``met``, ``missed`` or ``unknown``. ``worst`` is the worst measured value, and ``drill``
     names the drill that measured it.
     """
@@ -247,11 +254,12 @@ class Result(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def tally(clusters: Iterable[ClusterResult]) -> str:
-    """Count the drills of these clusters by outcome, as in "7 passed, 1 failed (accepted)"."""
+    """Count the relevant drills of these clusters by outcome, as in "7 passed, 1 failed (accepted)"."""
     counts = Counter(
         "refused" if drill.refused else f"{drill.outcome}{' (accepted)' * bool(drill.accepted)}"
         for cluster in clusters
         for drill in cluster.drills
+        if not drill.irrelevant
     )
     order = [f"{outcome}{suffix}" for outcome in Outcome for suffix in ("", " (accepted)")]
     return ", ".join(f"{counts[label]} {label}" for label in [*order, "refused"] if counts[label])

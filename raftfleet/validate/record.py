@@ -55,6 +55,7 @@ class PlannedDrill(msgspec.Struct, kw_only=True):
 
     Attributes:
         inapplicable: Why the drill does not apply to the cluster, or "" if it does.
+        irrelevant: Whether the user neither named the drill nor could make it applicable.
         seconds: The expected duration.
         exclusive: Whether no other drill is allowed to run at the same time.
         refusal: Why the audit would refuse the drill now, or "". Only `--plan` predicts this.
@@ -66,6 +67,7 @@ class PlannedDrill(msgspec.Struct, kw_only=True):
     exclusive: bool = False
     attempts: list[Attempt] = []
     refusal: str = ""
+    irrelevant: bool = False
 
 
 class ClusterPlan(msgspec.Struct, kw_only=True):

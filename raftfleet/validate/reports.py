@@ -129,21 +129,20 @@ def _markdown_cell(drill: DrillResult | None) -> str:
     fine = drill.outcome in {Outcome.PASSED, Outcome.NOT_APPLICABLE} or drill.accepted
     label = drill.label if fine else f"**{drill.label}**"
     if drill.final and drill.final.failover:
-        return f"{label}, failover {escaped(wording.measured(drill.final.failover))}"
+        failover = escaped(wording.figures(drill.final)[0])
+        return f"{label}, {'' if drill.final.handover else 'failover '}{failover}"
     return label
 
 
 def _details(cluster: ClusterResult) -> Iterator[str]:
-    yield cluster.problem or tally([cluster])
-    yield from (
-        f"objective: {wording.objective_text(objective)}" for objective in cluster.objectives
-    )
+    yield cluster.problem or tally([cluster]) or "no drill applies"
+    yield from (f"limit: {wording.objective_text(objective)}" for objective in cluster.objectives)
     yield from filter(None, [wording.scope(cluster), wording.assistance(cluster)])
     for drill in cluster.drills:
         yield from (f"{drill.drill}, {label}: {text}" for label, text in wording.remarks(drill))
     yield from (recommendation.sentence for recommendation in wording.recommendations(cluster))
     for drill in cluster.drills:
-        if drill.outcome is Outcome.NOT_APPLICABLE:
+        if drill.outcome is Outcome.NOT_APPLICABLE and not drill.irrelevant:
             yield f"{drill.drill}, {drill.outcome}: {drill.reason}"
 
 

@@ -13,6 +13,7 @@ from raftfleet.errors import ExitCode, JournalError
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import RunEnded, RunError
 from raftfleet.journal.run_folder import REPORT
+from raftfleet.report.suggestions import runnable
 from raftfleet.report.verdict_lines import result_rows
 from raftfleet.report.verdict_summary import summarize_verdict
 
@@ -77,7 +78,8 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
     results = summarize_verdict(judgement, journal)
     summary = results.whole
     problems = tuple(
-        Problem(f.check, f.severity, f.message, f.hint, f.explains) for f in summary.look_at
+        Problem(f.check, f.severity, f.message, runnable(f.hint, results.argv), f.explains)
+        for f in summary.look_at
     )
     ended = journal.of(RunEnded)
     code = ended[-1].exit_code if ended else ExitCode.INTERRUPTED
@@ -98,6 +100,11 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
     scope = summary.features.scope
     expected = [failover.predicted.hi for failover in summary.failovers if failover.predicted]
     losses = sum(loss.count for drill in drills for loss in drill.stores.failovers)
+    lost = [
+        max(summary.lost_as_configured + max(summary.lost.values(), default=0), losses),
+        *(client.total_lost for client in clients),
+    ]
+    data_loss = _worst([*map(_data_loss, drills), *(_bounds(c.data_loss) for c in clients)])
     return AttemptResult(
         outcome=outcome,
         run=attempt.run,
@@ -106,6 +113,7 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         hint=reasons[0][1],
         seconds=round(journal.events[-1].t - journal.events[0].t, 3) if journal.events else 0.0,
         failover=_worst([_bounds(drill.longest.get("failover")) for drill in drills]),
+        handover=summary.only_handovers,
         expected_failover=max(filter(math.isfinite, expected), default=None),
         outage=_worst(
             [_bounds(d.longest.get(key)) for d in drills for key in ("outage", "topic outage")]
@@ -114,13 +122,9 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         latency=_worst([_bounds(drill.longest.get("latency")) for drill in drills]),
         time_to_redundancy=_worst([_bounds(d.longest.get("time_to_redundancy")) for d in drills]),
         time_to_detection=_worst([_bounds(d.longest.get("time_to_detection")) for d in drills]),
-        data_loss=_worst(
-            [*map(_data_loss, drills), *(_bounds(client.data_loss) for client in clients)]
-        ),
-        lost_writes=max(
-            [summary.lost_as_configured + max(summary.lost.values(), default=0), losses]
-        )
-        + sum(client.total_lost for client in clients),
+        data_loss=data_loss,
+        data_loss_writes=data_loss and (max(lost), None if data_loss[1] is None else max(lost)),
+        lost_writes=sum(lost),
         messaging=scope.messaging,
         endpoints=scope.endpoints,
         problems=problems,
@@ -247,7 +251,13 @@ def _drill_result(
     if final is None:
         outcome = Outcome.NOT_APPLICABLE if drill.inapplicable else Outcome.NOT_RUN
         reason = drill.inapplicable or plan.problem or "the validation was interrupted"
-        return DrillResult(drill=drill.name, outcome=outcome, reason=reason, attempts=attempts)
+        return DrillResult(
+            drill=drill.name,
+            outcome=outcome,
+            reason=reason,
+            attempts=attempts,
+            irrelevant=drill.irrelevant,
+        )
     entries = [entry for entry in plan.accepted if entry.drill == drill.name]
     valid = [entry for entry in entries if entry.expires >= today]
     uncovered = [

@@ -157,7 +157,7 @@ class Runner:
             stored = unfinished[fresh.name]
             if fresh.limits != stored.limits and any(drill.attempts for drill in stored.drills):
                 raise UsageError(
-                    f"cannot continue the validation {folder.name}: the objectives (such as `max_failover`) of the cluster {fresh.name} have changed since it started",
+                    f"cannot continue the validation {folder.name}: the limits (such as `max_failover`) of the cluster {fresh.name} have changed since it started",
                     hint="restore them, or leave out `--continue` to start a new validation",
                 )
             attempted = {drill.name: drill for drill in stored.drills if drill.attempts}

@@ -1,4 +1,4 @@
-"""The terminal output of `raftfleet validate`: the plan, the progress and the result."""
+"""The terminal output of `raftfleet validate` before its result: the plan and the progress."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from raftfleet.checks import Verdict
-from raftfleet.journal.run_folder import REPORT
 from raftfleet.report.audit import finding_line, show_finding, unchecked_line
 from raftfleet.report.text import aligned, one_line, wrapped
 from raftfleet.session.messages import say
@@ -16,40 +15,38 @@ from .baseline import REGRESSED
 from .outcomes import Outcome
 from .record import blocker
 from .wording import (
-    OBJECTIVES,
-    assistance,
-    audit_findings,
-    change_text,
-    cluster_verdict,
     duration,
-    figures,
-    headline,
-    objective_text,
+    limit_text,
     opt_in_lines,
-    recommendations,
-    remarks,
-    scope,
 )
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
-    from pathlib import Path
 
     from raftfleet.checks.recommendations import Recommendation
     from raftfleet.journal.audit import Audit, AuditFinding
     from raftfleet.report import JsonLines, Terminal
 
-    from .outcomes import AttemptResult, ClusterResult, DrillResult, Result
+    from .outcomes import AttemptResult
     from .record import ClusterPlan
     from .runner import Progress
     from .schedule import Schedule
     from .suite import Selection
 
-__all__ = ["ProgressDisplay", "expected_seconds", "show_plan", "show_result", "show_wrapped"]
+__all__ = [
+    "STYLES",
+    "ProgressDisplay",
+    "expected_seconds",
+    "show_by_reason",
+    "show_cluster_audit",
+    "show_plan",
+    "show_recommendations",
+    "show_wrapped",
+]
 
 _WIDEST: Final = 120
 _MOST_LINES: Final = 8
-_STYLES: Final[dict[str, str]] = {
+STYLES: Final[dict[str, str]] = {
     Outcome.PASSED: "green",
     Outcome.FAILED: "red",
     Outcome.INCONCLUSIVE: "yellow",
@@ -62,33 +59,34 @@ _STYLES: Final[dict[str, str]] = {
 }
 
 
-def show_wrapped(terminal: Terminal, text: str, indent: int = 0, style: str = "") -> None:
-    """Print a text wrapped to the terminal's width, with its further lines indented more."""
+def show_wrapped(
+    terminal: Terminal, text: str, indent: int = 0, style: str = "", *, most: int = _MOST_LINES
+) -> None:
+    """Print a text on at most ``most`` lines of the terminal, with its further lines indented more."""
     width = max(min(terminal.width, _WIDEST) - indent - 2, 20)
-    for number, line in enumerate(wrapped(one_line(text), width, most=_MOST_LINES)):
+    for number, line in enumerate(wrapped(one_line(text), width, most=most)):
         terminal.line(" " * (indent + 2 * bool(number)) + line, style)
 
 
-def _show_by_reason(terminal: Terminal, label: str, reasons: Iterable[tuple[str, str]]) -> None:
+def show_by_reason(terminal: Terminal, label: str, reasons: Iterable[tuple[str, str]]) -> None:
     """Print (drill, reason) pairs as "LABEL: drill1, drill2 (reason)", one line per reason."""
     drills: dict[str, list[str]] = {}
     for drill, reason in reasons:
         drills.setdefault(reason, []).append(drill)
     for reason, names in drills.items():
         because = f" ({reason})" if reason else ""
-        show_wrapped(
-            terminal, f"{label}: {', '.join(names)}{because}", 2, _STYLES.get(label, "dim")
-        )
+        show_wrapped(terminal, f"{label}: {', '.join(names)}{because}", 2, STYLES.get(label, "dim"))
 
 
-def _show_recommendations(terminal: Terminal, advice: Iterable[Recommendation]) -> None:
+def show_recommendations(terminal: Terminal, advice: Iterable[Recommendation]) -> None:
+    """Print recommended changes of settings, with their evidence and trade-offs."""
     for recommendation in advice:
         show_wrapped(terminal, f"recommended: {recommendation.change}", 2, "bold")
         for label, text in recommendation.details:
             show_wrapped(terminal, f"{label}: {text}", 4)
 
 
-def _show_audit(terminal: Terminal, audit: Audit, findings: Iterable[AuditFinding]) -> None:
+def show_cluster_audit(terminal: Terminal, audit: Audit, findings: Iterable[AuditFinding]) -> None:
     """Print the findings that fail a validation in full, and the others briefly."""
     show_wrapped(terminal, f"audit: {audit.tally}", 2, "red" if audit.fails else "")
     for finding in findings:
@@ -111,9 +109,18 @@ def expected_seconds(plans: Sequence[ClusterPlan], schedule: Schedule) -> float:
 
 
 def show_plan(
-    terminal: Terminal, plans: Sequence[ClusterPlan], selection: Selection, schedule: Schedule
+    terminal: Terminal,
+    plans: Sequence[ClusterPlan],
+    selection: Selection,
+    schedule: Schedule,
+    *,
+    verbose: int,
 ) -> None:
-    """Print which drills would run on each cluster, which would not and why, and the duration."""
+    """Print which drills would run on each cluster, which would not and why, and the duration.
+
+    Drills that the user could not make applicable are listed only with ``verbose``, or if the
+    cluster cannot be validated.
+    """
     for plan in plans:
         drills = [drill for drill in plan.drills if not (drill.inapplicable or drill.refusal)]
         seconds = sum(drill.seconds for drill in drills)
@@ -124,14 +131,14 @@ def show_plan(
         show_wrapped(terminal, title, style="bold")
         for line in aligned([(d.name, duration(d.seconds) if d.seconds else "") for d in drills]):
             terminal.line(f"  {line}")
-        inapplicable = [(d.name, d.inapplicable) for d in plan.drills if d.inapplicable]
-        _show_by_reason(terminal, Outcome.NOT_APPLICABLE, inapplicable)
-        _show_by_reason(
-            terminal, "refused", [(d.name, d.refusal) for d in plan.drills if d.refusal]
-        )
+        problem = blocker(plan, plans)
+        listed = [d for d in plan.drills if verbose or problem or not d.irrelevant]
+        inapplicable = [(d.name, d.inapplicable) for d in listed if d.inapplicable]
+        show_by_reason(terminal, Outcome.NOT_APPLICABLE, inapplicable)
+        show_by_reason(terminal, "refused", [(d.name, d.refusal) for d in plan.drills if d.refusal])
         if plan.limits:
-            limits = (f"{OBJECTIVES[name]} {limit:g} s" for name, limit in plan.limits.items())
-            show_wrapped(terminal, f"objectives: {', '.join(limits)}", 2)
+            limits = (limit_text(name, limit) for name, limit in plan.limits.items())
+            show_wrapped(terminal, f"limits: {', '.join(limits)}", 2)
         for entry in plan.accepted:
             failure = " ".join(filter(None, (entry.drill, entry.check)))
             show_wrapped(terminal, f"accepted until {entry.expires}: {failure} ({entry.reason})", 2)
@@ -139,10 +146,10 @@ def show_plan(
             text = f"not in parallel with: {', '.join(conflicts)} (a shared host or a dependency)"
             show_wrapped(terminal, text, 2)
         if plan.audit:
-            _show_audit(terminal, plan.audit, plan.audit.findings)
+            show_cluster_audit(terminal, plan.audit, plan.audit.findings)
         else:
-            _show_recommendations(terminal, plan.recommendations)
-        if problem := blocker(plan, plans):
+            show_recommendations(terminal, plan.recommendations)
+        if problem:
             show_wrapped(terminal, f"blocker: {problem}", 2, "red")
         terminal.line()
     for line in opt_in_lines(selection.needs_opt_in):
@@ -213,78 +220,10 @@ class ProgressDisplay:
             left = f", {_left(progress)}" if progress.seconds_left else ""
             self._terminal.parts(
                 (f"[{progress.done}/{progress.total}] {cluster} {drill}: ", ""),
-                (outcome, _STYLES[attempt.outcome]),
+                (outcome, STYLES[attempt.outcome]),
                 (f" ({duration(attempt.seconds)}{left})", "dim"),
             )
 
 
 def _left(progress: Progress) -> str:
     return f"about {duration(max(round(progress.seconds_left / 5), 1) * 5)} left"
-
-
-# --- the result --------------------------------------------------------------------------------
-
-
-def show_result(terminal: Terminal, result: Result, folder: Path) -> None:
-    """Print the outcomes and objectives of each cluster, followed by the verdict."""
-    terminal.clear()
-    for cluster in result.clusters:
-        terminal.line()
-        _show_cluster(terminal, cluster)
-    terminal.line()
-    if result.baseline:
-        regressed = any(change.kind == REGRESSED for change in result.changes)
-        title = f"compared with {result.baseline}{'' if regressed else ': no regressions'}"
-        show_wrapped(terminal, title, style="bold")
-        for change in result.changes:
-            text = f"{change.kind}: {change_text(change)}"
-            show_wrapped(terminal, text, 2, _STYLES.get(change.kind, ""))
-        terminal.line()
-    for line in opt_in_lines(result.needs_opt_in):
-        show_wrapped(terminal, line, style="dim")
-    verdict = f"verdict: {result.verdict.upper()}"
-    terminal.parts((verdict, f"bold {_STYLES[result.verdict]}"), (f"  level {result.level}", ""))
-    show_wrapped(terminal, headline(result), 9)
-    terminal.line(f"report   {folder / REPORT}")
-    if any(d.outcome is Outcome.NOT_RUN for cluster in result.clusters for d in cluster.drills):
-        terminal.line("resume   run the same command with --continue")
-
-
-def _show_cluster(terminal: Terminal, cluster: ClusterResult) -> None:
-    verdict = cluster_verdict(cluster)
-    terminal.parts(
-        (one_line(f"{cluster.name} ({cluster.product}):") + " ", "bold"),
-        (verdict, f"bold {_STYLES.get(verdict.lower(), 'dim')}"),
-    )
-    ran = [drill for drill in cluster.drills if drill.final]
-    rows = [(drill.drill, drill.label, *figures(drill.final)) for drill in ran]
-    head, *lines = aligned([("drill", "outcome", "failover", "outage", "lost"), *rows])
-    if ran:
-        terminal.line(f"  {head}", "dim")
-    for drill, line in zip(ran, lines, strict=True):
-        terminal.line(f"  {line}", _row_style(drill))
-        for label, text in remarks(drill):
-            show_wrapped(terminal, f"{label}: {text}", 4)
-    for outcome in (Outcome.NOT_APPLICABLE, Outcome.NOT_RUN):
-        reasons = [
-            (drill.drill, "" if drill.reason == cluster.problem else drill.reason)
-            for drill in cluster.drills
-            if drill.outcome is outcome
-        ]
-        _show_by_reason(terminal, outcome, reasons)
-    if cluster.problem:
-        show_wrapped(terminal, f"problem: {cluster.problem}", 2, "red")
-    for objective in cluster.objectives:
-        text = f"objective: {objective_text(objective)}"
-        show_wrapped(terminal, text, 2, _STYLES.get(objective.status, ""))
-    for line in filter(None, (scope(cluster), assistance(cluster))):
-        show_wrapped(terminal, line, 2)
-    _show_recommendations(terminal, recommendations(cluster))
-    if cluster.audit:
-        _show_audit(terminal, cluster.audit, audit_findings(cluster))
-
-
-def _row_style(drill: DrillResult) -> str:
-    if drill.outcome is Outcome.PASSED:
-        return ""
-    return "yellow" if drill.accepted else _STYLES[drill.outcome]

@@ -24,11 +24,15 @@ __all__ = ["Selection", "SuiteDrill", "select_drills", "suite_drill"]
 
 
 class SuiteDrill(Record, frozen=True):
-    """A drill that a validation can run: its name, its playbook and its `suite:` settings."""
+    """A drill that a validation can run: its name, its playbook and its `suite:` settings.
+
+    ``named`` is true if the user selected it with `--drill`.
+    """
 
     name: str
     path: Path
     suite: Suite
+    named: bool = False
 
     def step(self, extra_vars: Collection[str]) -> Step:
         """Return this drill's playbook with the variables from its `suite: {vars: ...}`, ready to run.
@@ -84,7 +88,7 @@ def select_drills(
     """
     higher: dict[str, tuple[str, ...]] = {}
     if only:
-        candidates = [suite_drill(name) for name in dict.fromkeys(only)]
+        candidates = [replace(suite_drill(name), named=True) for name in dict.fromkeys(only)]
         _refuse_equal_names(candidates)
     else:
         members = [drill for drill in map(suite_drill, drills()) if drill.suite.level]

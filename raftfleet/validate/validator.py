@@ -104,7 +104,7 @@ class Validator:
             for point in points:
                 if point.cluster not in audits:
                     show_wrapped(terminal, f"warning: {point}", style="yellow")
-            show_plan(terminal, plans, self._selection, schedule)
+            show_plan(terminal, plans, self._selection, schedule, verbose=self._options.verbose)
         else:
             lines.more(
                 "validation.planned",
@@ -180,7 +180,7 @@ class Validator:
             words += ["-e", f"{key}={value}" if plain else json.dumps({key: value})]
         words += [word for variables in self._request.extra_vars for word in ("-e", variables)]
         for key, limit in options.limits.items():
-            words += [f"--{key.replace('_', '-')}", f"{limit.seconds:g}s"]
+            words += [f"--{key.replace('_', '-')}", limit.argument]
         return tuple(words)
 
 

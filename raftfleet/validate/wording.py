@@ -7,9 +7,12 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.analysis.scope import MessagingScope, Scope, combined_scope
 from raftfleet.checks import Severity, Verdict
+from raftfleet.checks.data_loss_limit import LOST_WRITES
+from raftfleet.checks.finding import count_of
 from raftfleet.journal.values import Interval
 from raftfleet.report.scope_text import scope_text
 from raftfleet.report.text import duration_range
+from raftfleet.report.verdict_lines import HANDOVER
 
 from .outcomes import Outcome, tally
 
@@ -30,7 +33,6 @@ if TYPE_CHECKING:
     )
 
 __all__ = [
-    "OBJECTIVES",
     "assistance",
     "audit_findings",
     "change_text",
@@ -38,6 +40,7 @@ __all__ = [
     "duration",
     "figures",
     "headline",
+    "limit_text",
     "measured",
     "objective_text",
     "opt_in_lines",
@@ -46,15 +49,16 @@ __all__ = [
     "scope",
 ]
 
-OBJECTIVES: Final = {
+_LIMIT_NAMES: Final = {
     "failover": "failover",
     "outage": "outage (RTO)",
     "latency": "p99 latency",
     "data_loss": "data loss (RPO)",
+    "data_loss_writes": "data loss",
     "time_to_redundancy": "time to full redundancy",
     "time_to_detection": "time to detection",
 }
-"""The name under which each objective is shown."""
+"""The name under which each limit is shown."""
 
 
 def duration(seconds: float) -> str:
@@ -85,7 +89,8 @@ def figures(attempt: AttemptResult | None) -> tuple[str, str, str]:
         return "", "", ""
     verified = attempt.data_loss is not None and attempt.data_loss[1] is not None
     lost = str(attempt.lost_writes) if attempt.lost_writes or verified else "-"
-    return measured(attempt.failover), measured(attempt.outage), lost
+    failover = HANDOVER if attempt.handover else measured(attempt.failover)
+    return failover, measured(attempt.outage), lost
 
 
 def headline(result: Result) -> str:
@@ -103,9 +108,15 @@ def _messaging(cluster: ClusterResult) -> MessagingScope:
     return combined_scope(drill.final.messaging for drill in cluster.drills if drill.final)
 
 
+def limit_text(name: str, limit: float) -> str:
+    """Describe a user's limit, as in "failover at most 10 s"."""
+    amount = count_of(int(limit), "write") if name == LOST_WRITES else f"{limit:g} s"
+    return f"{_LIMIT_NAMES[name]} at most {amount}"
+
+
 def objective_text(objective: Objective) -> str:
     """Describe a user's limit, such as `max_failover`, whether it was met, and the worst measurement."""
-    text = f"{OBJECTIVES[objective.name]} at most {objective.limit:g} s"
+    text = limit_text(objective.name, objective.limit)
     if objective.worst is None:
         return f"{text}: not measured"
     if objective.worst == (0, 0) and objective.status == "met":
@@ -113,6 +124,8 @@ def objective_text(objective: Objective) -> str:
     if objective.worst == (0, None):
         return f"{text}: {objective.status} in {objective.drill}"
     worst = measured(objective.worst, 3 if objective.name == "latency" else 1)
+    if objective.name == LOST_WRITES:
+        worst = f"{objective.worst[0]:.0f} lost"
     return f"{text}: {objective.status}, {worst} in {objective.drill}"
 
 

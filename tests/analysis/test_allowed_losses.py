@@ -9,6 +9,8 @@ import pytest
 from msgspec.structs import replace
 
 from raftfleet.checks import Severity, Verdict, judge
+from raftfleet.drills.declaration import Declaration, with_limits
+from raftfleet.drills.time_limits import named_limit
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Chooser, MayLose, MissingKeys, Role, Votes
 from raftfleet.report.verdict_lines import headline, result_rows, table_cells
@@ -79,6 +81,21 @@ def test_an_allowed_loss_fails_the_drill_if_it_exceeds_max_data_loss(
     violations = [f.message for f in ask("writes-survive", journal) if f.severity == "violation"]
     assert len(violations) == exceeded
     assert all(re.search(r"3\.\d s of data was lost \(the RPO\)", text) for text in violations)
+
+
+@pytest.mark.parametrize(("writes", "exceeded"), [(1, True), (2, False)])
+def test_max_data_loss_can_be_a_number_of_writes(ask: Ask, writes: int, *, exceeded: bool) -> None:
+    given = {"max_data_loss": named_limit("max_data_loss", f"{writes} writes", "the option")}
+    drill = with_limits(Declaration("", (), budget={"data_loss": 0}), {}, given, {})
+
+    def limited(event: ev.Event) -> ev.Event:
+        if isinstance(event, ev.DrillStarted):
+            return replace(event, budget=dict(drill.budget), stated=dict(drill.stated))
+        return event
+
+    journal = with_changes(configured(failover("a", "b")), limited)
+    violations = [f.message for f in ask("writes-survive", journal) if f.severity == "violation"]
+    assert [text.endswith("(the option)") for text in violations] == [True] * exceeded
 
 
 def test_created_keys_that_a_reader_missed_are_judged_by_when_they_were_written(ask: Ask) -> None:

@@ -203,7 +203,7 @@ def test_beyond_the_budget_is_a_violation_that_names_the_cause(ask: Ask) -> None
     (finding,) = ask("progress", failed_over(4, budget={"outage": 3.0}))
     assert finding.severity is Severity.VIOLATION
     assert finding.cause == "stop of n1"
-    assert "(budget 3 s): stop of n1" in finding.message
+    assert "(limit 3 s): stop of n1" in finding.message
 
 
 def test_a_limit_that_was_stated_counts_in_any_drill() -> None:

@@ -110,7 +110,7 @@ def test_its_drills_forbid_what_is_asked(words: list[str], monkeypatch: pytest.M
 @pytest.mark.parametrize(
     ("wrong", "said"),
     [
-        (["--kinds", "stop,freez"], "did you mean freeze?"),
+        (["--kinds", "stop,paus"], "did you mean pause?"),
         (["--forbid", "cache-agree"], "did you mean cache-agrees?"),
         (["--for", "soon"], "positive duration"),
         (["--limit", "n1"], "--limit cannot be used"),

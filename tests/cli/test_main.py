@@ -11,6 +11,7 @@ import pytest
 
 from raftfleet import cli
 from raftfleet.cli import COMMANDS, run
+from tests.compatibility.surface import RUN
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -18,14 +19,29 @@ if TYPE_CHECKING:
 HEAVY = {"fabric", "paramiko", "requests", "prometheus_client", "rich", "jinja2"}
 
 
-def test_help_lists_every_command_and_mentions_heal(
-    capsys: pytest.CaptureFixture[str],
+def test_help_leads_with_the_main_commands_and_fits_on_40_lines(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
     assert run(["--help"]) == 0
-    out = capsys.readouterr().out
-    assert all(f"  {name} " in out for name in COMMANDS)
-    assert "raftfleet heal" in out
-    assert "raftfleet heal" in out
+    lines = capsys.readouterr().out.splitlines()
+    assert len(lines) <= 40
+    assert max(map(len, lines)) <= 80
+    listed = [line.split()[0] for line in lines[3:] if line.startswith("  ")]
+    assert listed == list(COMMANDS)
+    assert listed[:4] == ["audit", "init", "validate", "observe"]
+
+
+@pytest.mark.parametrize("name", ["audit", "init", "validate", "observe", "drill"])
+def test_connection_and_password_options_share_the_last_section(
+    name: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert run([name, "--help"]) == 0
+    before, _, shared = capsys.readouterr().out.partition("\nConnection and passwords")
+    for option in ("--user", "--private-key", "--ask-become-pass", "--vault-id"):
+        assert (option in before, option in shared) == (False, True)
+    assert "--inventory" in before
+    assert "--inventory" not in shared
 
 
 def test_help_imports_nothing_heavy() -> None:
@@ -70,6 +86,22 @@ def test_a_play_without_a_cluster_imports_nothing_of_drills(tmp_path: Path) -> N
 def test_every_command_has_help(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run([name, "--help"]) == 0
     assert "Usage: raftfleet" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("form", ["--details", "--json", "--markdown"])
+def test_report_prints_what_its_alias_analyze_prints(
+    form: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    run(["analyze", str(RUN), *([] if form == "--details" else [form])])
+    expected = capsys.readouterr().out
+    assert "verdict" in expected
+    assert run(["report", str(RUN), form]) == 0
+    assert capsys.readouterr().out == expected
+
+
+def test_live_is_refused_without_plan(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["drill", "crash", "--live"]) == 5
+    assert "--plan --live" in capsys.readouterr().err
 
 
 def test_a_misspelt_command_is_refused_with_the_nearest(capsys: pytest.CaptureFixture[str]) -> None:

@@ -355,10 +355,16 @@ def test_a_dry_run_does_not_run_library_modules(
     assert ["n1", "look text=a"] in [row[1:3] for row in planned(hosts, capsys, str(own))]
 
 
+@pytest.mark.parametrize(
+    "given",
+    [
+        '{"seed": 77, "kinds": ["freeze", "cut off", "deaf", "mute", "kill"]}',
+        "seed=77 kinds=pause,partition,partition-in,partition-out,kill",
+    ],
+)
 def test_an_old_seed_with_its_kinds_repeats_its_mix(
-    hosts: Path, capsys: pytest.CaptureFixture[str]
+    given: str, hosts: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    given = '{"seed": 77, "kinds": ["freeze", "cut off", "deaf", "mute", "kill"]}'
     rows = planned(hosts, capsys, "mix", "-e", given)
     done = [f"{row[1]} {row[2].split()[0]}" for row in rows if row[1] != "all"]
     faults = [one for one in done if one.split()[1] not in {"undo", "cd"}]

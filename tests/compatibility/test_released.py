@@ -150,7 +150,7 @@ def changed(released: Any, now: Any, at: str = "") -> Iterator[str]:
     elif isinstance(released, list) and isinstance(now, list) and len(released) == len(now):
         for index, pair in enumerate(zip(released, now, strict=True)):
             yield from changed(*pair, f"{at}/{index}")
-    elif released != now and not at.endswith(("/message", "/hint")):
+    elif released != now and not at.endswith(("/message", "/hint", "/evidence")):
         yield f"{at} was {released}, is {now}"
 
 
@@ -204,3 +204,13 @@ def test_a_released_metrics_state_loads_completely(
     before, now = samples_in((RUN / "raftfleet.prom").read_text()), samples_in(written.read_text())
     assert len(before) > 100
     assert {name: now.get(name) for name in before} == before
+
+
+def test_a_handover_before_the_exit_is_not_shown_as_zero_seconds(
+    fleet_project: Callable[..., FleetProject],
+) -> None:
+    project = fleet_project({})
+    shutil.copytree(VALIDATION, project.folder / "validation")
+    assert re.search(r"a-remove +passed +handover ", project.run("report", "validation").out)
+    (run,) = (project.folder / "validation").glob("*-a-remove-*")
+    assert "failover  handover before the leader exited: n1 -> n3" in project.run("report", run).out

@@ -21,7 +21,7 @@ pytest_plugins = ["raftfleet.testing.fixtures"]
 PLAY = """
 - hosts: raft
   gather_facts: false
-  drill: {{id: told, expects: [starts], budget: {{{budget}}}}}
+  drill: {{id: told, expects: [starts], limits: {{{budget}}}}}
   tasks: []
 """
 SETTINGS = 'max_failover = "50s"\nmax_outage = 60\nmax_latency = "200ms"\n'
@@ -32,7 +32,7 @@ SETTINGS = 'max_failover = "50s"\nmax_outage = 60\nmax_latency = "200ms"\n'
     [
         ((), "", {}, 50, "max_failover = 50s in raftfleet.toml"),
         ((), "", {"max_failover": "45s"}, 45, "max_failover: 45s in the inventory"),
-        ((), "failover: 1m", {"max_failover": "45s"}, 60, "budget 60 s"),
+        ((), "failover: 1m", {"max_failover": "45s"}, 60, "the drill allows 60 s"),
         (("-e", "max_failover=35"), "failover: 1m", {}, 35, "-e max_failover=35"),
         (("--max-failover", "30s"), "failover: 1m", {}, 30, "--max-failover 30s"),
         (("--max-failover", "30", "-e", "max_failover=35"), "", {}, 30, "--max-failover 30"),
@@ -64,6 +64,30 @@ def test_the_command_line_wins_then_the_drill_then_the_inventory(
     assert (drill.budget["failover"], drill.stated["failover"]) == (seconds, expected)
     assert (drill.budget["outage"], drill.budget["latency"]) == (60, 0.2)
     assert drill.writes, "an outage limit needs a write workload"
+
+
+@pytest.mark.parametrize(
+    ("words", "limits", "expected"),
+    [
+        (("--max-data-loss", "10 writes"), "data_loss: 2", {"data_loss_writes": 10}),
+        (("--max-data-loss", "5"), "data_loss: 2 writes", {"data_loss": 5}),
+        (("--max-data-loss", "0writes"), "", {"data_loss": 0}),
+        ((), "data_loss: 2 writes", {"data_loss_writes": 2}),
+    ],
+)
+def test_data_loss_is_limited_by_a_duration_or_a_number_of_writes(
+    fleet_project: Callable[..., FleetProject],
+    monkeypatch: pytest.MonkeyPatch,
+    words: tuple[str, ...],
+    limits: str,
+    expected: dict[str, float],
+) -> None:
+    conducted: list[Declaration] = []
+    monkeypatch.setattr(run, "run_drill", lambda steps, *_: conducted.append(steps.drill))
+    node = {"ansible_connection": "local", "raft_node_id": 1, "max_data_loss": "9s"}
+    files = {"hosts.yml": {"raft": {"hosts": {"n1": node}}}, "play.yml": PLAY.format(budget=limits)}
+    fleet_project(files).run("play", "play.yml", "-i", "hosts.yml", *words)
+    assert [drill.budget for drill in conducted] == [expected]
 
 
 @pytest.mark.parametrize("value", ["soon", "", 0, "0s", True, [40], float("inf"), "-3s"])

@@ -103,7 +103,7 @@ def test_a_missed_objective_fails_and_the_clusters_are_left_running(staging: Fle
         ["failed", "not applicable"],
         ["passed", "not applicable"],
     ][: len(CLUSTERS)], output.text
-    assert "objective: failover at most 0.01 s: missed" in output.unwrapped
+    assert "limit: failover at most 0.01 s: missed" in output.unwrapped
     assert_healthy(staging)
     for name in CLUSTERS:
         assert 'drill="c-shutdown"' in (metrics / f"raftfleet-{name}.prom").read_text()

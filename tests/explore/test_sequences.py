@@ -81,7 +81,7 @@ def test_some_restart_all_followers_in_turn() -> None:
 def test_simpler_fault_kinds_are_substituted_if_the_sequence_still_fails() -> None:
     sequence = (Step("power", "A"), Step("start", "A"), Step("deaf", "B"))
     (last,) = shrink(sequence, limits(3, 1), lambda part: len(part) == 3)
-    assert describe(last) == "kill A, start A, cut off B"
+    assert describe(last) == "kill A, start A, partition B"
     assert list(shrink(sequence, limits(3, 1), lambda part: part == sequence)) == []
 
 

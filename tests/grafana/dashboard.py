@@ -114,12 +114,12 @@ def _drills() -> Iterator[Builder[model.Panel]]:
     )
     yield lines(
         "Time to full redundancy",
-        "The time from a crash or reboot until every node was back by itself and had caught up (lower bound), and the objective. If a node did not return, it is the time that the drill waited.",
+        "The time from a crash or reboot until every node was back by itself and had caught up (lower bound), and the limit. If a node did not return, it is the time that the drill waited.",
         {
             "{{drill}}": peak("raftfleet_time_to_redundancy_min_seconds", by, DRILL),
-            "{{drill}} objective": peak("raftfleet_time_to_redundancy_budget_seconds", by, DRILL),
+            "{{drill}} limit": peak("raftfleet_time_to_redundancy_budget_seconds", by, DRILL),
         },
-        dashed=".* objective",
+        dashed=".* limit",
     )
 
 
@@ -197,13 +197,13 @@ def _writes() -> Iterator[Builder[model.Panel]]:
     budget = peak("raftfleet_outage_budget_seconds", by, DRILL)
     yield lines(
         "Outages",
-        "The time in which no node acknowledged a write, and the drill's limit (budget) if it has one.",
+        "The time in which no node acknowledged a write, and the drill's limit if it has one.",
         {
             "{{drill}} longest": peak("raftfleet_outage_longest_seconds", by, DRILL),
             "{{drill}} p95": quantile(0.95, "raftfleet_outage_seconds", by, DRILL),
-            "{{drill}} budget": budget,
+            "{{drill}} limit": budget,
         },
-        dashed=".* budget",
+        dashed=".* limit",
     )
     yield lines(
         "Writes within the window",
@@ -255,13 +255,13 @@ def _latency() -> Iterator[Builder[model.Panel]]:
     latency = peak("raftfleet_latency_seconds", f"{by}, phase, statistic", DRILL)
     yield lines(
         "Write latency",
-        "Latency before, during and after a fault, for direct writes and each client endpoint. A p99 needs 100 writes. The dashed line is the drill's limit (budget) for the p99.",
+        "Latency before, during and after a fault, for direct writes and each client endpoint. A p99 needs 100 writes. The dashed line is the drill's limit for the p99.",
         {
             f"{series} {{{{phase}}}} {{{{statistic}}}}": latency,
-            "{{drill}} budget": peak("raftfleet_latency_budget_seconds", "cluster, drill", DRILL),
+            "{{drill}} limit": peak("raftfleet_latency_budget_seconds", "cluster, drill", DRILL),
         },
         size=(8, 8),
-        dashed=".* budget",
+        dashed=".* limit",
     )
     yield lines(
         "Time until latency is back to baseline",

@@ -51,23 +51,23 @@ def overview() -> Iterator[Builder[Panel]]:
     )
     yield lines(
         "Failover time by cluster and version",
-        "The slowest failover in the latest run of any drill, by the product version that the drill tested. The dashed line is the cluster's strictest objective.",
+        "The slowest failover in the latest run of any drill, by the product version that the drill tested. The dashed line is the cluster's strictest limit.",
         {
             "{{system}} {{build}}": _by_version("max", _slowest(peak), peak),
-            "objective": f"min by (cluster) ({peak('raftfleet_failover_budget_seconds', _DRILL, DRILL)})",
+            "limit": f"min by (cluster) ({peak('raftfleet_failover_budget_seconds', _DRILL, DRILL)})",
         },
-        dashed=".* objective",
+        dashed=".* limit",
     )
-    slowest, objective = _slowest(last), last("raftfleet_failover_budget_seconds", _DRILL, DRILL)
+    slowest, limit = _slowest(last), last("raftfleet_failover_budget_seconds", _DRILL, DRILL)
     columns = {
         "slowest failover": ("max", slowest, "s"),
-        "objective": ("min", objective, "s"),
-        "share of objective": ("max", f"{slowest} / {objective}", "percentunit"),
+        "limit": ("min", limit, "s"),
+        "share of limit": ("max", f"{slowest} / {limit}", "percentunit"),
     }
     # The step is shorter than Prometheus's lookback, and the offset includes the newest run.
     yield rows(
-        "Failover time against the objective",
-        "The slowest failover of each product version in the displayed range. A share above 100% means that a drill exceeded its objective. Drills without a failover limit have no objective.",
+        "Failover time against the limit",
+        "The slowest failover of each product version in the displayed range. A share above 100% means that a drill exceeded its limit. Drills without a failover limit have no limit.",
         {
             name: (
                 f"{function}_over_time({_by_version(function, query, last)}[$__range:4m] offset -4m)",
@@ -77,7 +77,7 @@ def overview() -> Iterator[Builder[Panel]]:
         },
         {},
         size=(12, 8),
-        red_above={"share of objective": 1},
+        red_above={"share of limit": 1},
     )
 
 

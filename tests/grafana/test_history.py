@@ -147,15 +147,15 @@ def expected_latest(history: History) -> dict[str, Values]:
         for statistic in ("p50", "p99", "max")
     }
     assert any(latencies.values())
-    objective = "Environment: Failover time against the objective"
+    against_limit = "Environment: Failover time against the limit"
     return {
         "Environment: Real or simulated nodes: A": {"": 1},
         "Environment: Last verdict by cluster and drill: A": {"": 3},
         "Environment: Failover time by cluster and version: A": {"2.0": failover.elected.lo},
         "Environment: Failover time by cluster and version: B": {"": LIMITS["failover"]},
-        f"{objective}: A": slowest,
-        f"{objective}: B": dict.fromkeys(slowest, LIMITS["failover"]),
-        f"{objective}: C": {build: s / LIMITS["failover"] for build, s in slowest.items()},
+        f"{against_limit}: A": slowest,
+        f"{against_limit}: B": dict.fromkeys(slowest, LIMITS["failover"]),
+        f"{against_limit}: C": {build: s / LIMITS["failover"] for build, s in slowest.items()},
         "Drills: Drills by last verdict: A": {"fail": 1},
         "Drills: Last failover: A": {"": failover.elected.middle},
         "Drills: Longest outage of the last run: A": {"": outage},

@@ -17,7 +17,9 @@ import yaml
 from raftfleet import errors
 from raftfleet.checks import ALIASES, CHECKS, EVIDENCE, evidence
 from raftfleet.checks.finding import Counter
+from raftfleet.cli import ALIASES as COMMAND_ALIASES
 from raftfleet.cli import root
+from raftfleet.cli.option_sections import by_section
 from raftfleet.drills import known_variables
 from raftfleet.drills.declaration import parse_declaration
 from raftfleet.features import provided
@@ -29,6 +31,7 @@ from raftfleet.modules.fabric.task import FabricTask
 from raftfleet.modules.raft import raft_modules
 from raftfleet.modules.raft.fault_module import WAITING, FaultModule
 from raftfleet.modules.raft.host_wide import HostWideModule
+from raftfleet.report.finding_labels import check_name
 from raftfleet.session import shipped_drills
 from raftfleet.systems.described import keys
 
@@ -128,7 +131,7 @@ def _usage(path: str, command: click.Command) -> str:
 
 
 def commands() -> Iterator[str]:
-    by_path = dict(_subcommands(root, ""))
+    by_path = {path: command for path, command in _subcommands(root, "") if not command.hidden}
     texts = {path: inspect.cleandoc(described(by_path[path].help, path)) for path in by_path}
     options = {
         path: [_option(p) for p in command.params if isinstance(p, click.Option) and not p.hidden]
@@ -141,7 +144,11 @@ def commands() -> Iterator[str]:
     yield _index("command", {path: _summary(text) for path, text in texts.items()})
     yield "## Shared options"
     yield "Each command lists which of these options it accepts."
-    yield table(("option", "description"), shared)
+    parameters = (parameter for command in by_path.values() for parameter in command.params)
+    for heading, members in by_section(parameters).items():
+        if rows := [row for row in dict.fromkeys(map(_option, members)) if row in shared]:
+            yield f"### {heading}"
+            yield table(("option", "description"), rows)
     for path, command in by_path.items():
         yield f"## {path}"
         yield f"```text\n{_usage(path, command)}\n```"
@@ -153,6 +160,9 @@ def commands() -> Iterator[str]:
             re.findall(r"--[\w-]+", option[0])[0] for option in options[path] if option in shared
         ]
         yield f"[Shared options](#shared-options): {names(flags)}." if flags else ""
+    yield "## Aliases"
+    yield "These names of earlier releases keep working. `--help` does not list them."
+    yield table(("alias", "meaning"), ((f"`{old}`", new) for old, new in COMMAND_ALIASES.items()))
 
 
 def exit_codes() -> Iterator[str]:
@@ -214,7 +224,10 @@ def drills() -> Iterator[str]:
         yield from prose(re.sub(r"^  -e \S.*?  +.+(\n    +.+)*", "", header, flags=re.MULTILINE))
         if rows := list(_drill_variables(name, header, play.get("vars", {}))):
             yield table(("variable", "default", "example", "description"), rows)
-        suite, facts = declaration.suite, [f"[Checks](checks.md): {names(declaration.expects)}"]
+        suite, facts = (
+            declaration.suite,
+            [f"[Checks](checks.md): {names(map(check_name, declaration.expects))}"],
+        )
         if suite.level:
             allow = f", with `--allow {','.join(suite.opt_in)}`" if suite.opt_in else ""
             facts.append(f"Run by `raftfleet validate` from the level `{suite.level}` on{allow}")
@@ -299,14 +312,17 @@ def checks() -> Iterator[str]:
     counters |= {counter.name: counter.description for counter in provided("checks", Counter)}
     yield "# Checks"
     yield "A check evaluates the journal of a drill. The checks in the drill's `expects` determine the [verdict](../concepts/verdicts.md), as do those that are described as applying to every drill. A violation fails the drill, and missing evidence makes it inconclusive. A warning fails the drill only if its check is listed in `forbids`. Violations of other checks are reported as notes."
-    yield "You can use a check's alias in `expects`, `forbids` and `--forbid`. Verdicts, reports, journals and metrics always use its name."
-    yield _index("check", {name: _summary(text) for name, text in texts.items()})
+    yield "You can use a check's alias in `expects`, `forbids` and `--forbid`. Output does not use aliases, unless a check's section states otherwise."
+    yield _index("check", {check_name(name): _summary(text) for name, text in texts.items()})
     for name, text in texts.items():
-        yield f"## {name}"
+        yield f"## {check_name(name)}"
         yield from prose(text)
-        yield from (f"Alias: `{alias}`." for alias in ALIASES if ALIASES[alias] == name)
+        if check_name(name) != name:
+            yield f"Alias: `{name}`. Journals, JSON, JUnit XML and metrics use this alias."
+        else:
+            yield from (f"Alias: `{alias}`." for alias in ALIASES if ALIASES[alias] == name)
     yield "## Evidence"
-    yield "A drill's `evidence` sets minimums for these counters. With less evidence, the verdict is inconclusive. `raftfleet analyze` shows the values of a run."
+    yield "A drill's `evidence` sets minimums for these counters. With less evidence, the verdict is inconclusive. `raftfleet report --details` shows the values of a run."
     yield table(("counter", "counts"), ((f"`{n}`", counters.get(n, "")) for n in sorted(EVIDENCE)))
 
 

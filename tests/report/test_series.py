@@ -50,8 +50,7 @@ def test_the_result_is_a_verdict_the_percentiles_and_the_worst_run(series: Serie
     assert " ".join(lines[4].split()) == "p99 ? needs at least 230 runs"
     assert " ".join(lines[5].split()) == "worst 1.49 s in run-49"
     assert lines[6] == "outage    none was measured"
-    assert lines[7].startswith("latency ")
-    assert "(the worst of 50 measurements)" in lines[8]
+    assert not any(line.startswith("latency ") for line in lines)
     assert "lost      none of 3100 acknowledged writes" in lines
     assert any(line.startswith("measured  directly on the nodes") for line in lines)
     finding = "in 2 runs, first in run-7: a write is <lost> [check: writes-survive]"

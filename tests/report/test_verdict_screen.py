@@ -12,8 +12,9 @@ from msgspec.structs import replace
 
 from raftfleet.checks import judge
 from raftfleet.journal.events import Event, RunStarted
+from raftfleet.journal.values import Interval
 from raftfleet.report import show_end
-from raftfleet.report.text import cells
+from raftfleet.report.text import cells, duration_range
 from raftfleet.testing.journal import Story, with_changes
 
 if TYPE_CHECKING:
@@ -82,10 +83,30 @@ def test_the_verdict_of_a_drill_that_passed(show: Show) -> None:
         "5.3 s without an acknowledged write; your limit of 8 s is met; > 7.3 s for clients of n1"
     )
     assert answer(screen, "lost") == "none of 30 acknowledged writes"
-    assert answer(screen, "exits") == "n1 exited cleanly in 0.20 s"
     assert answer(screen, "report") == str(FOLDER)
     assert answer(screen, "again") == "raftfleet drill a-remove -e victim=leader -i 'my hosts.yml'"
     assert "[check:" not in screen
+
+
+def test_results_that_show_no_problem_are_left_to_the_report(show: Show) -> None:
+    screen = show(failover(Story().running().drill("leader-moves")))
+    labels = [line.split()[0] for line in screen.splitlines()[2:] if line[0] != " "]
+    assert labels == ["failover", "outage", "lost", "measured", "report", "again"]
+
+
+def test_a_raft_group_that_stands_for_the_cluster_is_not_named(show: Show) -> None:
+    story = Story(groups=["raft"]).running().drill("leader-moves", **STATED)
+    screen = show(failover(story, seconds=12))
+    assert "n1 -> n2 (fault: stop)" in screen
+    assert "n2 was elected" in screen
+    assert "group" not in screen
+
+
+def test_a_handover_is_shown_in_milliseconds() -> None:
+    shown = [
+        duration_range(Interval(*bounds)) for bounds in ((0.02, 0.02), (0, 0.02), (0.011, 0.04))
+    ]
+    assert shown == ["20 ms", "< 20 ms", "11-40 ms"]
 
 
 def test_the_verdict_of_a_drill_that_failed(show: Show) -> None:
@@ -136,7 +157,7 @@ def test_a_drill_that_never_began_names_only_why(show: Show) -> None:
     story = Story().drill("leader-moves", "writes-survive", evidence={"stops": 1})
     screen = show(story.end(aborted=why))
     assert answer(screen, "reason") == f"the drill did not start: {why}"
-    assert answer(screen, "next") == "start the cluster with `raftfleet up -i INVENTORY`"
+    assert answer(screen, "next") == "start the cluster with `raftfleet up -i 'my hosts.yml'`"
 
 
 def test_several_drills_have_a_row_each_and_the_worst_of_all_below(show: Show) -> None:
@@ -181,7 +202,7 @@ def test_long_names_seven_nodes_and_many_groups_fit(show: Show, drills: int) -> 
         assert str(folder) in screen
         assert "[check: writes-survive]" in answer(screen, "failed")
         assert ("prints it" in screen) == (len(argv) > 3)
-    assert (" more: raftfleet analyze" in screen) or drills == 1
+    assert (" more: raftfleet report --details" in screen) or drills == 1
 
 
 def test_the_long_form_comes_before_it_on_request(show: Show) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import re
 import shutil
 import signal
 import tempfile
@@ -248,7 +249,9 @@ def test_an_ordinary_user_sees_the_whole_demo_pass(user: OrdinaryUser) -> None:
     done = user.raftfleet("demo", "--name", NAME)
     assert done.returncode == 0, done.stdout + done.stderr
     assert "verdict: PASS" in done.stdout
-    assert "from the configuration: within range" in done.stdout, "no failover was timed"
+    assert re.search(r"^failover  (\d|handover)", done.stdout, re.MULTILINE), (
+        "no failover was timed"
+    )
     assert residue(user) == []
 
 

@@ -18,8 +18,9 @@ from raftfleet.report import Terminal
 from raftfleet.report.page.all_runs import all_runs_page
 from raftfleet.report.summary_json import judgement_json
 from raftfleet.validate.outcomes import AttemptResult, ClusterResult, DrillResult, Outcome, Problem
+from raftfleet.validate.result_screen import _Layout, _show_cluster
 from raftfleet.validate.runner import Progress
-from raftfleet.validate.screen import ProgressDisplay, _show_cluster
+from raftfleet.validate.screen import ProgressDisplay
 from raftfleet.validate.wording import remarks
 
 if TYPE_CHECKING:
@@ -81,7 +82,7 @@ def test_a_failed_drill_shows_one_violation_of_every_check() -> None:
 def test_a_cluster_that_was_not_drilled_is_not_shown_in_green() -> None:
     screen = io.StringIO()
     cluster = ClusterResult(name="sentinels", product="redis", verdict=Verdict.PASS, drills=())
-    _show_cluster(Terminal(screen, colour=True), cluster)
+    _show_cluster(Terminal(screen, colour=True), cluster, _Layout())
     assert click.style("NOT DRILLED", bold=True, dim=True) in screen.getvalue()
 
 

@@ -9,7 +9,7 @@ groups:
           severity: critical
         annotations:
           summary: "Drill {{ $labels.drill }} failed on {{ $labels.cluster }}"
-          description: "A check found a violation. Run `raftfleet analyze latest` for details. The metric raftfleet_drill_findings counts violations by check."
+          description: "A check found a violation. Run `raftfleet report --details` for details. The metric raftfleet_drill_findings counts violations by check."
 
       - alert: RaftfleetDrillInconclusive
         expr: max without (instance, job) (raftfleet_drill_verdict{verdict="inconclusive"}) == 1
@@ -17,7 +17,7 @@ groups:
           severity: warning
         annotations:
           summary: "Drill {{ $labels.drill }} was inconclusive on {{ $labels.cluster }}"
-          description: "The drill ran, but did not collect enough evidence to pass or fail. Run `raftfleet analyze latest` to see what is missing."
+          description: "The drill ran, but did not collect enough evidence to pass or fail. Run `raftfleet report --details` to see what is missing."
 
       - alert: RaftfleetDrillStale
         expr: |
@@ -60,7 +60,7 @@ groups:
           severity: critical
         annotations:
           summary: "Failover on {{ $labels.cluster }} exceeded its {{ $labels.budget }} budget in drill {{ $labels.drill }} (value {{ $value | humanize }})"
-          description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet analyze latest` for details."
+          description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet report --details` for details."
 
       - alert: RaftfleetExitForced
         expr: |

@@ -23,7 +23,7 @@ tests:
           - exp_labels: {severity: critical, cluster: raft, drill: a-remove, verdict: fail}
             exp_annotations:
               summary: Drill a-remove failed on raft
-              description: A check found a violation. Run `raftfleet analyze latest` for details. The metric raftfleet_drill_findings counts violations by check.
+              description: A check found a violation. Run `raftfleet report --details` for details. The metric raftfleet_drill_findings counts violations by check.
       - alertname: RaftfleetDrillFailed
         eval_time: 3m
         exp_alerts: []
@@ -43,7 +43,7 @@ tests:
           - exp_labels: {severity: warning, cluster: raft, drill: a-remove, verdict: inconclusive}
             exp_annotations:
               summary: Drill a-remove was inconclusive on raft
-              description: The drill ran, but did not collect enough evidence to pass or fail. Run `raftfleet analyze latest` to see what is missing.
+              description: The drill ran, but did not collect enough evidence to pass or fail. Run `raftfleet report --details` to see what is missing.
 
   - name: a write outage above the drill's limit exceeds the budget
     interval: 1m
@@ -62,7 +62,7 @@ tests:
           - exp_labels: {severity: critical, cluster: raft, drill: a-remove, budget: outage}
             exp_annotations:
               summary: "Failover on raft exceeded its outage budget in drill a-remove (value 41)"
-              description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet analyze latest` for details."
+              description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet report --details` for details."
 
   - name: an observation gap or a planned loss of quorum does not exceed the budget
     interval: 1m
@@ -95,7 +95,7 @@ tests:
           - exp_labels: {severity: critical, cluster: raft, drill: a-remove, group: data, cause: stop, budget: timing}
             exp_annotations:
               summary: "Failover on raft exceeded its timing budget in drill a-remove (value 50)"
-              description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet analyze latest` for details."
+              description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet report --details` for details."
 
   - name: a failover that never completed exceeds the budget
     interval: 1m
@@ -112,7 +112,7 @@ tests:
           - exp_labels: {severity: critical, cluster: raft, drill: a-remove, group: data, cause: stop, budget: watch}
             exp_annotations:
               summary: "Failover on raft exceeded its watch budget in drill a-remove (value 1)"
-              description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet analyze latest` for details."
+              description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet report --details` for details."
 
   - name: a censored failover fires even if its counter was never scraped at 0
     interval: 1m
@@ -131,7 +131,7 @@ tests:
           - exp_labels: {severity: critical, cluster: raft, drill: a-remove, group: data, cause: stop, budget: watch}
             exp_annotations:
               summary: "Failover on raft exceeded its watch budget in drill a-remove (value 1)"
-              description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet analyze latest` for details."
+              description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet report --details` for details."
 
   - name: a forced exit fires as long as it is the drill's latest
     interval: 1m

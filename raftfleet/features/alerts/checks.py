@@ -65,7 +65,7 @@ ALERTS = Check(
     _NAME,
     _judge,
     hint="fix the alerting rule, its scrape target or its route, or change the alert's settings in `raft_alerts`",
-    gap_hint="check the alert's server and state with `--rehearse`, and run the drill again",
+    gap_hint="check the alert's server and state with `--plan --live`, and run the drill again",
     needs=Prerequisite(
         lambda window: window.result(Alerts).alerts,
         "no alert is defined for this drill",

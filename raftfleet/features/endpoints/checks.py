@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.analysis.outages import longest_bounds
+from raftfleet.checks.data_loss_limit import exceeded_loss_limit, has_loss_limit
 from raftfleet.checks.finding import Check, Finding, Prerequisite, Severity, Topic
 
 from .events import EndpointKeysRemoved
@@ -129,7 +130,7 @@ def _outage(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
     if counted is None or endpoint.outage is None:
         return
     if limit is not None and counted.hi > limit:
-        source = window.drill.stated.get("outage", f"budget {limit:g} s")
+        source = window.drill.stated.get("outage", f"limit {limit:g} s")
         worst = max(endpoint.outages, key=lambda outage: outage.counted.lo, default=None)
         if worst and counted.lo > limit and not window.holes:
             text = (
@@ -155,8 +156,7 @@ def _outage(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
 
 def _losses(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
     drill, of = window.drill, f"of {endpoint.acknowledged} acknowledged writes"
-    limit = drill.budget.get("data_loss")
-    enforced = limit is not None or "writes-survive" in (*drill.expects, *drill.forbids)
+    enforced = has_loss_limit(drill) or "writes-survive" in (*drill.expects, *drill.forbids)
     if endpoint.lost is None and not _is_cut_off(window):
         text = (
             f"could not be checked for lost writes: {endpoint.read_back_error or 'not read back'}"
@@ -173,8 +173,7 @@ def _losses(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
     if endpoint.lost_as_configured:
         text = f"lost {endpoint.lost_as_configured} {of}"
         hint = "if this loss is not acceptable, configure the system to wait for its replicas"
-        if limit is not None and (limit == 0 or endpoint.lost_seconds > limit):
-            source = drill.stated.get("data_loss", f"budget {limit:g} s")
+        if source := exceeded_loss_limit(drill, endpoint.lost_as_configured, endpoint.lost_seconds):
             text += f": {endpoint.lost_seconds:.1f} s of data ({source})"
             yield _finding(endpoint, Severity.VIOLATION, text, hint)
         else:

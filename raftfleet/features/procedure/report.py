@@ -13,6 +13,7 @@ from raftfleet.report.feature_report import FeatureReport
 from raftfleet.report.json_values import Seconds, json_interval, json_number
 from raftfleet.report.marks import Lane, Mark, in_rows
 from raftfleet.report.rows import ResultRow
+from raftfleet.report.suggestions import program
 from raftfleet.report.text import one_line
 
 from .result import Procedures
@@ -103,7 +104,7 @@ class ProcedureReport(FeatureReport):
                     *lines[:_SHOWN],
                 )
             if lines[_SHOWN:]:
-                yield f"  and {len(lines) - _SHOWN} more: raftfleet analyze"
+                yield f"  and {len(lines) - _SHOWN} more: {program()} report --details"
 
     def rows(self, drill: DrillSummary, rows: Rows) -> None:
         """Add the lines `procedure`, `changes` and `margin`, in place of `exits`."""

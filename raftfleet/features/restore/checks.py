@@ -11,6 +11,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.checks.data_loss_limit import LOST_WRITES
 from raftfleet.checks.finding import Check, Finding, Prerequisite, Severity, Topic, count_of
 from raftfleet.journal.dynamic_groups import some_of
 
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
 __all__ = ["RESTORES"]
 
 _NAME: Final = "restores"
+_HINT_LOSS: Final = "back up more often, or check that the log archive has no gap"
 
 
 def _judge(drill: DrillFacts) -> Iterator[Finding]:
@@ -70,8 +72,10 @@ def _data(drill: DrillFacts, where: str, data: RestoredData) -> Iterator[Finding
         yield Finding(_NAME, Severity.VIOLATION, text, has_cause=True)
     if limit is not None and data.age.lo > limit:
         text = f"{where} is missing the last {data.age.lo:.1f} s of writes ({drill.drill.stated['data_loss']})"
-        hint = "back up more often, or check that the log archive has no gap"
-        yield Finding(_NAME, Severity.VIOLATION, text, hint=hint, has_cause=True)
+        yield Finding(_NAME, Severity.VIOLATION, text, hint=_HINT_LOSS, has_cause=True)
+    elif data.missing > drill.drill.budget.get(LOST_WRITES, math.inf):
+        text = f"{where} is missing {count_of(data.missing, 'write')} ({drill.drill.stated[LOST_WRITES]})"
+        yield Finding(_NAME, Severity.VIOLATION, text, hint=_HINT_LOSS, has_cause=True)
     elif math.isinf(data.age.hi):
         text = f"{where} has none of the {data.acknowledged} acknowledged writes, so the backup cannot be verified"
         hint = "restore a backup or a log archive that is newer than the start of the observation"

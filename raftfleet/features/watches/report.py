@@ -51,9 +51,15 @@ class WatchesReport(FeatureReport):
     json_type = _Keys
 
     def rows(self, drill: DrillSummary, rows: Rows) -> None:
-        """Add the line `watches`."""
+        """Add the line `watches`. It is routine unless a client could not resume."""
         if drills := drill.features[result.Watches].drills:
-            rows.add([ResultRow("watches", _line(drills), minor=True)])
+            is_routine = not any(watches.restarted for watches in drills)
+            rows.add([ResultRow("watches", _line(drills), minor=True, routine=is_routine)])
+
+    def details(self, drill: DrillJudgement) -> list[str]:
+        """Return the same line for one drill."""
+        drills = drill.features[result.Watches].drills
+        return [f"watches: {_line(drills)}"] if drills else []
 
     def json(self, drill: DrillJudgement) -> _Keys:
         """Return the key `watches`."""

@@ -20,7 +20,7 @@ __all__ = ["RaftReadBack"]
 class RaftReadBack(RaftModule):
     """Pause the workload, wait for the nodes to converge, and read each node's local data.
 
-    A lost write does not fail the task, but the drill's checks `writes-survive` and `stores-equal`
+    A lost write does not fail the task, but the drill's checks `writes-survive` and `replicas-equal`
     report it. A drill also reads the data back automatically at its end. Without a quorum the nodes
     cannot converge, so the running nodes are read immediately and their data may be stale.
 

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import re
 from importlib.resources import files
 
 import msgspec
 from jinja2 import Environment, FunctionLoader
+from markupsafe import Markup, escape
 
+from raftfleet.report.finding_labels import check_name
+from raftfleet.report.suggestions import runnable
 from raftfleet.report.text import seconds
 
 __all__ = ["render", "render_section"]
@@ -34,9 +38,20 @@ def render_section(package: str, **values: object) -> str:
 
 def _environment() -> Environment:
     environment = Environment(loader=FunctionLoader(_asset), autoescape=True)
-    environment.filters |= {"allowed": _allowed, "seconds": seconds}
+    environment.filters |= {
+        "allowed": _allowed,
+        "check_name": check_name,
+        "code": _code,
+        "runnable": runnable,
+        "seconds": seconds,
+    }
     environment.policies["json.dumps_function"] = _json
     return environment
+
+
+def _code(text: str) -> Markup:
+    """Escape a message for HTML, and mark up its passages in backticks as code."""
+    return Markup(re.sub(r"`([^`\n]+)`", r"<code>\1</code>", str(escape(text))))  # noqa: S704 - escaped
 
 
 def _asset(name: str) -> str:

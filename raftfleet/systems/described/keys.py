@@ -319,7 +319,7 @@ READ: Final = {
     "ask": "A query that returns the queried node's local data, even if it is stale. `raftfleet check-system` cannot verify that. Required.",
     "value": "An expression for the key's value. Required.",
     "missing": "An expression that is true if the key does not exist. The read fails if both this and `value` are none.",
-    "forwarded": "`true` if followers forward reads to the leader. The verdict then states that only the leader's data was read, and `stores-equal` applies only with a `digest`.",
+    "forwarded": "`true` if followers forward reads to the leader. The verdict then states that only the leader's data was read, and `replicas-equal` applies only with a `digest`.",
 }
 """`writes.read`"""
 

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.analysis.write_paths import path_name
 from raftfleet.checks import Verdict
+from raftfleet.features.latency.analysis import Recovery
 from raftfleet.features.latency.result import WriteLatency
 from raftfleet.journal import Journal
 from raftfleet.report.feature_report import FeatureReport
@@ -37,6 +38,8 @@ __all__ = [
     "json_number",
 ]
 
+_RISES = (Recovery.RECOVERED, Recovery.NOT_RECOVERED)
+
 
 class LatencyReport(FeatureReport):
     """Shows the latency and the throughput before, during and after each fault."""
@@ -44,13 +47,17 @@ class LatencyReport(FeatureReport):
     json_type = LatencyKeys
 
     def rows(self, drill: DrillSummary, rows: Rows) -> None:
-        """Add the line `latency`."""
-        line = text.latency_line(drill.features[WriteLatency].paths)
+        """Add the line `latency`. It is routine without a limit, unless it rose without an outage."""
+        paths = drill.features[WriteLatency].paths
+        line = text.latency_line(paths)
+        rose = any(fault.recovery in _RISES for path in paths for fault in path.faults)
+        is_routine = not drill.latency_limit and (drill.outage is not None or not rose)
         if line or drill.latency_limit:
             figures, recovery = line or ("not measured", "")
             figures, verdict = with_limit(figures, Verdict.PASS, drill.latency_limit)
             figures += f"; {recovery}" if recovery else ""
-            rows.add([ResultRow("latency", figures, verdict, minor=True)], before=("load", "lost"))
+            row = ResultRow("latency", figures, verdict, minor=True, routine=is_routine)
+            rows.add([row], before=("load", "lost"))
 
     def details(self, drill: DrillJudgement) -> Iterator[str]:
         """Yield a table with one row per path, fault and phase."""

@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.checks.data_loss_limit import exceeded_loss_limit
 from raftfleet.checks.finding import Check, Severity, Topic, count_of
 from raftfleet.features.messaging.events import MessageSent, RetentionLimited
 from raftfleet.features.messaging.result import Messaging
@@ -104,9 +105,7 @@ def _allowed_loss(window: DrillFacts, result: MessagingResult) -> Finding:
         remedy = f"use {described.lossless or 'settings that guarantee delivery'}"
         remedy += " in your application, and test it with `raft_messaging`"
     severity = Severity.VIOLATION if "writes-survive" in drill.forbids else Severity.WARNING
-    limit = drill.budget.get("data_loss")
-    if limit is not None and (limit == 0 or missing.seconds > limit):
-        source = drill.stated.get("data_loss", f"budget {limit:g} s")
+    if source := exceeded_loss_limit(drill, missing.count, missing.seconds):
         severity = Severity.VIOLATION
         why = f"which is {missing.seconds:.1f} s of data and exceeds the limit ({source})"
     text = f"{_lost(result, missing)} ({_details(result, missing)}), {why}"

@@ -241,7 +241,7 @@ def _milliseconds(bounds: Interval | None) -> str:
 
 
 def messaging_details(result: MessagingResult) -> Iterator[str]:
-    """Yield the lines with which `raftfleet analyze` describes a workload and its worst partitions."""
+    """Yield the lines with which `raftfleet report --details` describes a workload and its worst partitions."""
     yield f"messages {messaging_text([result])}"
     if not result.longest:
         return
