@@ -68,13 +68,13 @@ class Departure(Record):
         """Return whether a status response arrived after this node was restarted or reconnected."""
         if self.back is not None and event.t >= self.back and not self.restart_unseen:
             return True
-        return not self.isolated and event.since >= self.gone.hi
+        return not (self.isolated or self.by_last_contact) and event.since >= self.gone.hi
 
 
 def departures(window: Window) -> Iterator[Departure]:
     """Yield every exit, pause and partition of a node during a drill, in chronological order."""
     if window.drill.observes:
-        yield from (_observed(absence) for absence in window.observed_absences if absence.known)
+        yield from (_observed(a) for a in window.observed_absences if a.known and not a.only_slow)
         return
     departed = [
         _ended(process, _following(window, process))

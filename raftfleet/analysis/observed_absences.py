@@ -74,11 +74,13 @@ class ObservedAbsence(Absence, frozen=True, kw_only=True):
         gone: When the node stopped serving.
         process: The process that ended, or None if it kept running or that is unknown.
         rebooted: Whether the node's host booted again.
+        only_slow: Whether the node merely missed a few polls, as a busy node does.
     """
 
     gone: Interval
     process: NodeProcess | None = None
     rebooted: bool = False
+    only_slow: bool = False
 
 
 class _Gap(Record):
@@ -189,6 +191,7 @@ def _absence(
         gone=gap.gone,
         process=process,
         rebooted=rebooted,
+        only_slow=kind == UNAVAILABILITY and gap.silent and gap.hi - gap.gone.hi < _HOST_SILENT,
     )
 
 

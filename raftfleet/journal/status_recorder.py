@@ -33,6 +33,8 @@ _RENEWED_AFTER = 2.0
 _MANY = 10
 _MANY_BUFFERED_FOR = 1.0
 """Seconds between records of increasing indexes, if they concern many dynamic Raft groups."""
+_CALM_AFTER = 10.0
+"""After this many seconds without a change, a sparse recorder writes only the renewals."""
 
 
 class _PolledNode(Record):
@@ -52,7 +54,7 @@ class StatusRecorder:
     """Records the results of status polls for all nodes. It is thread-safe.
 
     Create it with `Recorder.status_recorder`, so that it shares the journal's lock and is flushed
-    before any other event.
+    before any other event. ``is_sparse`` returns whether `Recorder.sparsely` is in effect.
     """
 
     def __init__(
@@ -61,7 +63,10 @@ class StatusRecorder:
         clock: Clock,
         *,
         lock: AbstractContextManager[object] | None = None,
+        is_sparse: Callable[[], bool] = lambda: False,
     ) -> None:
+        self._is_sparse = is_sparse
+        self._changed = float("-inf")
         self._record = record
         self._clock = clock
         self._lock = lock or threading.RLock()
@@ -91,6 +96,8 @@ class StatusRecorder:
             is_due = polled_node.missing or t - polled_node.renewed >= _RENEWED_AFTER
             if not (is_due or polled_node.buffered) and groups == polled_node.last:
                 return
+            if self._is_sparse() and self._is_calm(polled_node, groups, t) and not is_due:
+                return
             if dynamic and not polled_node.missing:
                 groups = _thinned(polled_node, groups, dynamic, t)
             gone = {name: GroupStatus() for name in polled_node.last if name not in groups}
@@ -104,6 +111,19 @@ class StatusRecorder:
                 self._write_changes(node, polled_node, polled, since, t)
             polled_node.last = dict(groups)
 
+    def _is_calm(
+        self, polled_node: _PolledNode, groups: Mapping[str, GroupStatus], t: float
+    ) -> bool:
+        """Return whether nothing but indexes has changed on any node for a while."""
+        last = polled_node.last
+        if (
+            polled_node.missing
+            or groups.keys() != last.keys()
+            or not all(_only_advanced(last[name], status) for name, status in groups.items())
+        ):
+            self._changed = t
+        return t - self._changed > _CALM_AFTER
+
     def missed(self, node: str, since: float, t: float | None = None, reason: str = "") -> None:
         """Record a failed status poll in the journal, unless the node's previous poll failed too.
 
@@ -113,6 +133,7 @@ class StatusRecorder:
         with self._lock:
             polled_node = self._nodes[node]
             if not polled_node.missing:
+                self._changed = t
                 self._write_buffered(node, polled_node)
                 self._record(StatusMissed(node=node, since=since, t=t, reason=reason))
             polled_node.missing = True
@@ -149,11 +170,7 @@ class StatusRecorder:
         urgent, advanced = {}, {}
         for name, status in groups.items():
             before = polled_node.last.get(name)
-            if (
-                before is None
-                or not same_but_for_indices(before, status)
-                or _index_decreased(before, status)
-            ):
+            if before is None or not _only_advanced(before, status):
                 urgent[name] = status
             elif _indices(before) != _indices(status):
                 advanced[name] = status
@@ -198,14 +215,17 @@ def _thinned(
         for name, status in groups.items()
         if name in dynamic
         and (before := polled_node.last.get(name, status)) != status
-        and same_but_for_indices(before, status)
-        and not _index_decreased(before, status)
+        and _only_advanced(before, status)
     }
     if len(previous) > _MANY:
         if t - polled_node.many_passed < _MANY_BUFFERED_FOR:
             return {**groups, **previous}
         polled_node.many_passed = t
     return groups
+
+
+def _only_advanced(before: GroupStatus, now: GroupStatus) -> bool:
+    return same_but_for_indices(before, now) and not _index_decreased(before, now)
 
 
 def _indices(status: GroupStatus) -> tuple[int | None, int | None]:

@@ -80,7 +80,7 @@ class Recorder:
         self._waits = 0
         self._debug_task: int | None = None
         self._status_recorders: list[StatusRecorder] = []
-        self._flushing = False
+        self._flushing = self._is_sparse = False
         self._listeners: list[Callable[[Event], None]] = []
         self.broken: list[Exception] = []  # Exceptions that listeners raised.
         self._outbox: deque[Event] = deque()
@@ -161,9 +161,20 @@ class Recorder:
 
     def status_recorder(self) -> StatusRecorder:
         """Create a `StatusRecorder` that writes the results of status polls to this journal."""
-        made = StatusRecorder(self.record, self._clock, lock=_Exclusive(self))
+        made = StatusRecorder(
+            self.record, self._clock, lock=_Exclusive(self), is_sparse=lambda: self._is_sparse
+        )
         self._status_recorders.append(made)
         return made
+
+    @contextmanager
+    def sparsely(self) -> Iterator[None]:
+        """Record increasing indexes less often within the block, which can last for hours."""
+        self._is_sparse = True
+        try:
+            yield
+        finally:
+            self._is_sparse = False
 
     def record(self, event: E) -> E:
         """Append an event, and return it with its sequence number and timestamps set.

@@ -49,6 +49,9 @@ def observe_procedure(
     """
     _check(session, settings)
     restored = RestoredCluster(session, settings.read_from) if settings.read_from else None
+    fleet, options = session.fleet, session.options
+    check_variables(fleet, options, lambda: session.features, options.extra_vars, (), observes=True)
+    check_free_space(options.runs)
     steps = ObservingSteps(_declaration(session, settings), session, settings, restored)
     _show_as_latest(session)
     code = ExitCode.PASSED
@@ -76,6 +79,11 @@ def _check(session: Session, settings: ObservationSettings) -> None:
     fleet, options = session.fleet, session.options
     if not fleet.hosts:
         raise fleet.no_cluster()
+    if not (options.name.strip() and options.name.isprintable()):
+        raise UsageError(
+            f"`--name {options.name!r}`: the name must be one line of text",
+            hint="for example: --name rolling-restart",
+        )
     if options.limit:
         raise UsageError(
             "`--limit` has no effect, because `observe` changes no host",
@@ -91,8 +99,6 @@ def _check(session: Session, settings: ObservationSettings) -> None:
             f"{settings.max_recovery_time.source}: this limit applies only to a restore",
             hint="add `--read-from CLUSTER`, or limit the outage with `--max-outage`",
         )
-    check_variables(fleet, options, lambda: session.features, options.extra_vars, (), observes=True)
-    check_free_space(options.runs)
 
 
 def _declaration(session: Session, settings: ObservationSettings) -> Declaration:

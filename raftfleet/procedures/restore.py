@@ -30,7 +30,7 @@ class RestoredCluster:
 
     def __init__(self, session: Session, name: str) -> None:
         source, cluster = session.fleet, cluster_named(session.fleet.clusters, name)
-        if cluster.group == source.group:
+        if source.group in {cluster.group, "all"}:
             raise UsageError(
                 f"`--read-from {name}` names the cluster that receives the writes",
                 hint="restore into another cluster of the inventory, and select the source with `--cluster`",

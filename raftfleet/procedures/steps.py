@@ -135,7 +135,8 @@ class ObservingSteps(LiveSteps):
                 read_from=self._restored.name if self._restored else "",
             )
         )
-        self._ended = recorder.record(procedure.run(self._session)).t
+        with recorder.sparsely():
+            self._ended = recorder.record(procedure.run(self._session)).t
 
     def heal(self) -> str:
         """Do nothing: raftfleet has injected no fault, and repairs nothing."""

@@ -258,6 +258,8 @@ def cluster_named(clusters: Sequence[InventoryCluster], name: str) -> InventoryC
         hint = f"did you mean {close}? Its clusters are {_listed(clusters)}"
     else:
         hint = f"its clusters are {_listed(clusters)}"
+        if clusters[0].group == "all":
+            hint += ". To make an inventory group a separate cluster, set `raft_cluster` on it"
     raise UsageError(f"the inventory has no cluster named {name!r}", hint=hint)
 
 

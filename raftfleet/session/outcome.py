@@ -48,23 +48,23 @@ def finish(
     ``codes`` are the exit codes of its playbooks, and ``runs`` is the parent of all run directories.
     An unsaved run without drills needs no verdict, so none is computed.
     """
-    journal = recorder.journal()
     judgement = None
-    if folder is not None or any(journal.of(DrillStarted)):
+    if folder is not None or any(recorder.journal().of(DrillStarted)):
         from raftfleet.checks import judge  # noqa: PLC0415 - only where there is something
 
-        judgement = judge(journal)
+        judgement = judge(recorder.journal())
     code = worst([*codes, judgement.exit_code if judgement else ExitCode.PASSED])
     _record_judgement(recorder, judgement)
     recorder.record(RunEnded(exit_code=code))
+    journal = recorder.journal()
     if judgement is not None and folder is not None:
         from raftfleet.report.summary_json import judgement_json  # noqa: PLC0415 - as above
 
         write_summary(folder, judgement_json(judgement))
         if judgement.drills:
-            write_report(judgement, recorder.journal(), folder)
+            write_report(judgement, journal, folder)
             write_index(runs)
-    return RunResult(exit_code=code, judgement=judgement, journal=recorder.journal(), folder=folder)
+    return RunResult(exit_code=code, judgement=judgement, journal=journal, folder=folder)
 
 
 def _record_judgement(recorder: Recorder, judgement: Judgement | None) -> None:

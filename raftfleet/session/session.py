@@ -68,7 +68,7 @@ if TYPE_CHECKING:
     from raftfleet.drills.declaration import Declaration
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Host
-    from raftfleet.journal import ClusterState
+    from raftfleet.journal import ClusterState, Journal
     from raftfleet.playbook import Playbook, PlayExtension
     from raftfleet.playbook.module import Module
     from raftfleet.systems import Node
@@ -252,7 +252,7 @@ class Session:
         interrupted = [ExitCode.INTERRUPTED] if self.signals.interrupted else []
         result = finish(self.recorder, [*self._codes, *interrupted], self.folder, self.options.runs)
         if result.judgement is not None:
-            self.export(result.judgement)
+            self.export(result.judgement, result.journal)
         return result
 
     def _is_observable(self) -> bool:
@@ -412,10 +412,10 @@ class Session:
         except UsageError as error:
             return undefined(error)
 
-    def export(self, judgement: Judgement) -> None:
+    def export(self, judgement: Judgement, journal: Journal | None = None) -> None:
         """Export the run's metrics if the run is saved to disk. A failure only causes a warning."""
         if self.folder is not None:
-            self.exports.deliver(judgement, self.recorder.journal(), self.folder)
+            self.exports.deliver(judgement, journal or self.recorder.journal(), self.folder)
 
     # --- the cluster ---------------------------------------------------------------------------
 

@@ -170,3 +170,21 @@ def test_after_a_flush_the_state_matches_the_last_poll() -> None:
     status = polls.recorder.cluster_state.status("n1", "data")
     assert status is not None
     assert (status.last_log, status.last_applied) == (100, 99)
+
+
+def test_a_sparse_recorder_thins_out_indexes_only_while_nothing_else_changes() -> None:
+    polls = Polls()
+
+    def recorded_in(seconds: int) -> int:
+        before = len(polls.seen())
+        for _ in range(round(seconds / POLL)):
+            polls.poll(last_applied=(polls.groups["data"].last_applied or 0) + 1)
+        return len(polls.seen()) - before
+
+    with polls.recorder.sparsely():
+        assert recorded_in(10) > 40
+        assert recorded_in(10) <= 6
+        polls.poll(term=2)
+        assert polls.seen()[-1].groups["data"].term == 2
+        assert recorded_in(10) > 40
+    assert recorded_in(10) > 40

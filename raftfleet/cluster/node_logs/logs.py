@@ -141,7 +141,7 @@ class NodeLogs:
         self._nodes = tuple(nodes)
         self._lines: list[Line] = []
         self._read: dict[int, _File] = {}
-        self._since = ""
+        self._since = self._remembered = ""
         self._collected = float("-inf")
         self._logs = system.logs
         self._rules = log_rules(system, [shell.node])
@@ -187,7 +187,8 @@ class NodeLogs:
         try:
             if self._output_supervisor:
                 reply = self._shell.ask("output.sh", timeout=_TIMEOUT, since="")
-                self._since = reply.last("now") if "readable" in reply else ""
+                self._remembered = reply.last("now")
+                self._since = self._remembered if "readable" in reply else ""
             self._collected = self._recorder.cluster_state.t
             listing = self._list()
             self._read = {file.inode: file for file in listing.files}
@@ -379,13 +380,21 @@ class NodeLogs:
             self._record_markers(excerpt.head, start)
             self._record_markers(excerpt.tail, file.size - len(excerpt.tail))
 
+    def _has_first_output(self) -> bool:
+        """Return whether a node that had never run before the drill has readable output now."""
+        if self._remembered and "readable" in self._shell.ask(
+            "output.sh", timeout=_TIMEOUT, since=""
+        ):
+            self._since = self._remembered
+        return bool(self._since)
+
     def _fetch_output(self, supervisor: ExternalSupervisor, deadline: Deadline) -> None:
         """Collect the node's stdout and stderr from journald, its container engine or the kubelet."""
         path = f"output of {supervisor}"
-        if not self._since:
-            self._missing(path, f"it cannot be read: {supervisor.no_output}", is_file=False)
-            return
         try:
+            if not (self._since or self._has_first_output()):
+                self._missing(path, f"it cannot be read: {supervisor.no_output}", is_file=False)
+                return
             printed = download_output(self._shell, self._since, self._max_size, deadline)
             head, tail = (_output_lines(supervisor, part) for part in (printed.head, printed.tail))
             excerpt = Excerpt(_text_of(head), printed.skipped, _text_of(tail))

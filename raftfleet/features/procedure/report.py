@@ -46,8 +46,8 @@ _WORDS: Final = {
 class NodeChange(TypedDict):
     """One effect of an observed procedure on a node.
 
-    ``kind`` is restarted, rebooted, stopped, paused, unreachable, unavailable, started, joined,
-    promoted, demoted, left, version, elected or rebuilt. ``at`` counts from the start of the
+    ``kind`` is restarted, rebooted, stopped, paused, unreachable, unavailable, slow, started,
+    joined, promoted, demoted, left, version, elected or rebuilt. ``at`` counts from the start of the
     procedure. ``seconds`` is for how long the node did not serve, if it returned.
     """
 
@@ -61,7 +61,7 @@ class NodeChange(TypedDict):
 class SafetyMargin(TypedDict):
     """The smallest number of further nodes that could have failed, and for how many seconds.
 
-    ``spare_nodes`` is negative if the quorum was lost. ``overlaps`` describes each stop that did not
+    ``spare_nodes`` is -1 if the quorum was lost. ``overlaps`` describes each stop that did not
     wait for another node.
     """
 
@@ -168,7 +168,7 @@ class ProcedureReport(FeatureReport):
         from raftfleet.report.page.render import render_section  # noqa: PLC0415 - only for a page
 
         for procedure in judgement.features[Procedures].observed:
-            entries = [(each.at.hi, True, f"{each.node} {each.text}") for each in procedure.changes]
+            entries = [(each.t, True, f"{each.node} {each.text}") for each in procedure.changes]
             for line in procedure.output:
                 omitted = f"[{line.omitted} lines omitted] " if line.omitted else ""
                 entries.append((line.t, False, omitted + line.text))
@@ -199,7 +199,7 @@ def _outcome(procedure: ObservedProcedure) -> ResultRow:
 def _summary(changes: tuple[Change, ...]) -> str:
     nodes: dict[str, dict[str, None]] = {}
     for change in changes:
-        if change.kind != "elected":
+        if change.kind not in {"elected", "slow"}:
             nodes.setdefault(change.kind, {})[change.node] = None
     parts = []
     for kind, names in nodes.items():
@@ -212,7 +212,7 @@ def _summary(changes: tuple[Change, ...]) -> str:
 
 def _change_lines(procedure: ObservedProcedure) -> list[str]:
     return [
-        f"  {change.at.hi - procedure.started.t:7.1f}  {one_line(f'{change.node} {change.text}')}"
+        f"  {change.t - procedure.started.t:7.1f}  {one_line(f'{change.node} {change.text}')}"
         for change in procedure.changes
     ]
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, TypedDict
 
 from raftfleet.checks import Verdict
+from raftfleet.checks.finding import count_of
 from raftfleet.report.feature_report import FeatureReport
 from raftfleet.report.json_values import Seconds, json_interval
 from raftfleet.report.rows import ResultRow
@@ -80,9 +81,11 @@ def _rows(restore: Restore) -> Iterator[ResultRow]:
         yield ResultRow("RPO", f"not known: no node of {cluster} was read", Verdict.INCONCLUSIVE)
         return
     missing = f"{data.missing} of {data.acknowledged} acknowledged writes are missing in {cluster}"
+    if data.after_incident:
+        missing += f", {data.after_incident} of them from after the incident"
     yield ResultRow("RPO", f"{duration_range(data.age)}; {missing}")
     if data.holes:
-        text = f"YES: {len(data.holes)} of them are older than the newest restored write"
+        text = f"YES: {count_of(len(data.holes), 'write')} missing before the newest restored write"
         yield ResultRow("holes", text, Verdict.FAIL)
     elif data.missing < data.acknowledged:
         yield ResultRow("holes", "none before the newest restored write")

@@ -24,6 +24,7 @@ class RestoredData(Record, frozen=True):
 
     Attributes:
         missing: The number of acknowledged writes that the node does not have.
+        after_incident: How many of those were acknowledged after a marked incident.
         holes: The keys of those that were acknowledged before the newest restored write was sent.
         age: The age of the newest restored write at the time of the incident (RPO). If no write was
             restored, the lower bound is the age of the first write, and the upper bound is infinite.
@@ -32,6 +33,7 @@ class RestoredData(Record, frozen=True):
     node: str
     acknowledged: int
     missing: int
+    after_incident: int
     holes: tuple[str, ...]
     age: Interval
 
@@ -98,7 +100,8 @@ def _data(drill: DrillFacts, read: ev.RestoreRead, incident: float | None) -> Re
         if write.t < newest_sent and not drill.allowed_losses.lost_with(write)
     )
     age = _age(acknowledged, restored, incident)
-    return RestoredData(read.node, len(acknowledged), len(missing), tuple(holes), age)
+    later = sum(write.t > (incident or math.inf) for write in missing)
+    return RestoredData(read.node, len(acknowledged), len(missing), later, tuple(holes), age)
 
 
 def _age(

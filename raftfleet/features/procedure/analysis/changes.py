@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import math
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from raftfleet.analysis.observed_absences import HOST_LOSS
 from raftfleet.journal import events as ev
-from raftfleet.journal.membership import has_explicit_members, listed_members
+from raftfleet.journal.membership import has_explicit_members, listed_members, never_started
 from raftfleet.journal.values import Interval, MemberState
 from raftfleet.record import Record
 
@@ -17,6 +18,8 @@ if TYPE_CHECKING:
     from raftfleet.analysis.drill import DrillFacts
     from raftfleet.analysis.observed_absences import ObservedAbsence
 
+    Listing = tuple[Interval, Mapping[str, MemberState]]
+
 __all__ = ["Change", "changes_of", "memberships"]
 
 
@@ -24,8 +27,8 @@ class Change(Record, frozen=True):
     """One effect of a procedure on a node.
 
     Attributes:
-        kind: One of restarted, rebooted, stopped, paused, unreachable, unavailable, started, joined,
-            promoted, demoted, left, version, elected and rebuilt.
+        kind: One of restarted, rebooted, stopped, paused, unreachable, unavailable, slow, started,
+            joined, promoted, demoted, left, version, elected and rebuilt.
         at: When it began, on the controller's clock.
         text: A phrase that follows the node's name, such as "was paused for 2.0 s".
         until: When the node served again. It is infinite if the node never did, and None if the
@@ -38,16 +41,22 @@ class Change(Record, frozen=True):
     text: str
     until: float | None = None
 
+    @property
+    def t(self) -> float:
+        """The time to show: the last response before an absence, or else the first evidence."""
+        return self.at.hi if self.until is None else self.at.lo
+
 
 def changes_of(drill: DrillFacts) -> tuple[Change, ...]:
     """Return the changes during and after a procedure, in chronological order."""
+    start = drill.procedure[0] if drill.procedure else drill.start
     changes = [
-        *filter(None, map(_of_absence, drill.observed_absences)),
+        *filter(None, (_of_absence(a) for a in drill.observed_absences if a.hi > start)),
         *_of_members(drill),
         *_of_versions(drill),
         *_of_leaders(drill),
     ]
-    return tuple(sorted(changes, key=lambda change: change.at.hi))
+    return tuple(sorted(changes, key=lambda change: change.t))
 
 
 def _of_absence(absence: ObservedAbsence) -> Change | None:
@@ -65,6 +74,8 @@ def _of_absence(absence: ObservedAbsence) -> Change | None:
         how = f"exited with status {exited.status}"
     if absence.rebooted:
         kind, text = "rebooted", f"was down {lasted}: its host rebooted"
+    elif absence.only_slow:
+        kind, text = "slow", f"did not respond to status polls {lasted}"
     elif absence.process and has_returned:
         kind, text = "restarted", f"{how}, was down {lasted} and restarted"
     elif absence.process:
@@ -76,9 +87,9 @@ def _of_absence(absence: ObservedAbsence) -> Change | None:
     return Change(node, kind, absence.gone, text, absence.hi)
 
 
-def memberships(drill: DrillFacts) -> list[tuple[Interval, Mapping[str, MemberState]]]:
+def memberships(drill: DrillFacts) -> list[Listing]:
     """Return the members that the leaders listed at the start and after each change, with the time."""
-    listings: list[tuple[Interval, Mapping[str, MemberState]]] = [
+    listings: list[Listing] = [
         (Interval(drill.start, drill.start), listed_members(drill.before) or {})
     ]
     for event, _, after, news in drill.steps:
@@ -92,7 +103,7 @@ def memberships(drill: DrillFacts) -> list[tuple[Interval, Mapping[str, MemberSt
 def _of_members(drill: DrillFacts) -> Iterator[Change]:
     # Without explicit members, a node drops out of the list whenever it stops.
     ignored = () if has_explicit_members(drill.before) else drill.before.answering()
-    (_, before), *later = drill.derived(memberships)
+    (_, before), *later = _with_final_names(drill.derived(memberships))
     for at, listed in later:
         for member in sorted((before.keys() | listed.keys()).difference(ignored)):
             if (old := before.get(member)) is not (new := listed.get(member)):
@@ -100,6 +111,18 @@ def _of_members(drill: DrillFacts) -> Iterator[Change]:
                 remark = "" if member in drill.after.nodes else " (not observed)"
                 yield Change(member.removeprefix("#"), kind, at, text + remark)
         before = listed
+
+
+def _with_final_names(listings: list[Listing]) -> list[Listing]:
+    """Replace the peer URL, by which a member is listed until its first start, with its name."""
+    names: dict[str, str] = {}
+    renamed = listings[-1:]
+    for (at, before), (_, after) in reversed(list(pairwise(listings))):
+        gone, new = before.keys() - after.keys(), after.keys() - before.keys()
+        if len(gone) == len(new) == 1 and never_started(*gone):
+            names[gone.pop()] = new.pop()
+        renamed.append((at, {names.get(name, name): state for name, state in before.items()}))
+    return renamed[::-1]
 
 
 def _membership_change(old: MemberState | None, new: MemberState | None) -> tuple[str, str]:

@@ -7,11 +7,12 @@ from bisect import bisect_left, bisect_right
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.analysis.observed_absences import UNAVAILABILITY
 from raftfleet.analysis.outages import SHORTEST_SEEN
 from raftfleet.analysis.spans import joined, total
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import behind, group_disagreements, watermarks
-from raftfleet.journal.dynamic_groups import is_fragile, needed_to_write
+from raftfleet.journal.dynamic_groups import is_fragile, needed_to_write, some_of
 from raftfleet.journal.membership import has_explicit_members, never_started
 from raftfleet.journal.values import MemberState
 from raftfleet.record import Record
@@ -21,6 +22,7 @@ from .changes import memberships
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
+    from raftfleet.analysis.absences import Absence
     from raftfleet.analysis.drill import DrillFacts
     from raftfleet.analysis.spans import TimeSpan
     from raftfleet.analysis.window import Step
@@ -46,7 +48,7 @@ class Margin(Record, frozen=True):
     """The smallest number of further nodes that could have failed without stopping all writes.
 
     Attributes:
-        spare: That number. It is negative if the quorum was lost.
+        spare: That number. It is -1 if the quorum was lost.
         periods: The periods in which the margin was this small.
         missing: The nodes that were down or catching up in the longest of these periods.
         overlaps: The stops that did not wait for the recovery of another node.
@@ -66,7 +68,7 @@ class Margin(Record, frozen=True):
         """Return a sentence such as "for 4.2 s no further node could have failed"."""
         overlap = f": {self.overlaps[0]}" if self.overlaps else ""
         if self.spare < 0:
-            nodes = " and ".join(self.missing)
+            nodes = some_of(self.missing)
             return (
                 f"no margin was left: the quorum was lost for {self.seconds:.1f} s, without {nodes}"
             )
@@ -85,7 +87,7 @@ def margin_of(drill: DrillFacts) -> Margin | None:
     times = sorted({start, end, *(t for t in nodes.boundaries() if start < t < end)})
     by_spare: dict[int, list[TimeSpan]] = {}
     for lo, hi in pairwise(times):
-        spare = nodes.spare((lo + hi) / 2)
+        spare = max(-1, nodes.spare((lo + hi) / 2))
         if spare < 0 and _has_quorum(drill, lo, hi):  # a node's return was noticed late
             spare = 0
         by_spare.setdefault(spare, []).append((lo, hi))
@@ -121,7 +123,8 @@ class _Nodes:
 
     def __init__(self, drill: DrillFacts) -> None:
         self._drill = drill
-        self._lagging = _lagging(drill)
+        self._absences = [absence for absence in drill.observed_absences if not absence.only_slow]
+        self._lagging = _lagging(drill, self._absences)
         self._is_explicit = has_explicit_members(drill.before)
         self._listings = drill.derived(memberships)
         self._replica_sets = {
@@ -132,14 +135,14 @@ class _Nodes:
         }
 
     def boundaries(self) -> Iterator[float]:
-        for absence in self._drill.absences:
+        for absence in self._absences:
             yield from (absence.lo, absence.hi)
         yield from (t for spans in self._lagging.values() for span in spans for t in span)
         yield from (at.hi for at, _ in self._listings)
 
     def state(self, node: str, t: float) -> str:
         """Return "down", "catching up", or "" for a node that is available or not observed."""
-        if never_started(node) or self._drill.away(node, t):
+        if never_started(node) or any(a.node == node and a.lo <= t < a.hi for a in self._absences):
             return _DOWN
         return _CATCHING_UP * any(lo <= t < hi for lo, hi in self._lagging.get(node, ()))
 
@@ -147,7 +150,7 @@ class _Nodes:
         listed = next(each for at, each in reversed(self._listings) if at.hi <= t)
         if self._is_explicit and listed:
             return {name for name, state in listed.items() if state is MemberState.VOTER}
-        unstarted = {a.node for a in self._drill.absences if not a.known and t < a.hi}
+        unstarted = {a.node for a in self._absences if not a.known and t < a.hi}
         return set(self._drill.voters) - unstarted
 
     def members(self, t: float) -> set[str]:
@@ -157,7 +160,7 @@ class _Nodes:
         voters, votes = self._voters(t), self._drill.after.votes
         size = len(voters)
         if votes.stopped_leave:  # the quorum shrinks with each graceful stop
-            stopped = (a for a in self._drill.absences if a.kind == "stop" and a.lo <= t < a.hi)
+            stopped = (a for a in self._absences if a.kind == "stop" and a.lo <= t < a.hi)
             size -= len(voters.intersection(absence.node for absence in stopped))
         quorums = [(tuple(voters), votes.to_go_on(size)), *self._replica_sets]
         return min(self._spare_among(nodes, needed, t) for nodes, needed in quorums)
@@ -169,8 +172,8 @@ class _Nodes:
 
     def overlaps(self) -> Iterator[Overlap]:
         tolerance = _tolerance(self._drill)
-        absences = [absence for absence in self._drill.observed_absences if absence.known]
-        for absence in absences:
+        # A node that keeps running can be unavailable by itself, for example after a switchover.
+        for absence in (a for a in self._absences if a.known and a.kind != UNAVAILABILITY):
             t = absence.lo
             members = self.members(t)
             for other in sorted(members - {absence.node}) if absence.node in members else ():
@@ -184,22 +187,24 @@ def _at_start(drill: DrillFacts) -> Iterator[Step]:
     return (step for step in drill.steps if isinstance(step.event, ev.ProcedureStarted))
 
 
-def _lagging(drill: DrillFacts) -> Mapping[str, list[TimeSpan]]:
+def _lagging(drill: DrillFacts, absences: Sequence[Absence]) -> Mapping[str, list[TimeSpan]]:
     """Return when each running node did not follow its leader, or had not caught up with it."""
-    returns = sorted(((a.hi, a.node) for a in drill.absences if math.isfinite(a.hi)), reverse=True)
+    returns = {
+        node: sorted((a.hi for a in absences if a.node == node), reverse=True)
+        for node in drill.after.nodes
+    }
     targets: dict[str, dict[str, int]] = {}
     since: dict[str, float] = {}
     spans: dict[str, list[TimeSpan]] = {}
     returned: set[str] = set()
     for event, _, after, news in drill.steps:
-        while returns and returns[-1][0] <= event.t:
-            t, node = returns.pop()
-            targets[node], since[node] = {}, min(t, since.get(node, t))
+        node = event.node if isinstance(event, ev.StatusSeen) else ""
+        while (due := returns.get(node)) and due[-1] <= event.t:
+            targets[node] = {}
+            since.setdefault(node, due.pop())
             returned.add(node)
-        is_status = isinstance(event, ev.StatusSeen) and (news or since)
-        if not (is_status or isinstance(event, ev.CoverageSampled)):
-            continue
-        if not all(map(after.leader, after.fixed_groups)):
+        is_due = (node and (news or since)) or isinstance(event, ev.CoverageSampled)
+        if not (is_due and all(map(after.leader, after.fixed_groups))):
             continue
         lagging = _not_in_sync(after, targets)
         for node in lagging:
