@@ -71,6 +71,14 @@ def test_a_timestamp_is_placed_within_the_request(host: FakeHost) -> None:
     assert placed.width == pytest.approx(0.012, abs=1e-4)
 
 
+def test_a_slow_host_is_read_only_once_after_its_first_measurement(tmp_path: Path) -> None:
+    slow = FakeHost(tmp_path, there=1.0)
+    slow.clocks.read(slow.shell)
+    began = slow.clock.monotonic()
+    slow.clocks.read(slow.shell)
+    assert slow.clock.monotonic() - began == pytest.approx(slow.there + slow.back)
+
+
 def test_processing_time_on_the_host_adds_no_uncertainty(tmp_path: Path) -> None:
     slow = FakeHost(tmp_path, work=3.0)
     slow.clocks.read(slow.shell)

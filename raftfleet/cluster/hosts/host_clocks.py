@@ -48,6 +48,7 @@ _ANOTHER_BOOT = 2.0
 _FRESH = 5.0
 _ATTEMPTS = 3
 _ENOUGH = 0.004
+_SLOW = 0.5
 _KEPT = 200
 _TIMEOUT = 10.0
 
@@ -114,13 +115,16 @@ class HostClocks:
     def read(self, shell: HostShell) -> HostClock:
         """Measure and record the offset between a host's clock and the controller's clock.
 
-        The measurement is repeated a few times if it is imprecise.
+        The measurement is repeated a few times if it is imprecise. A slow host whose offset is
+        already known is not given that additional load.
         """
+        is_known = shell.host in self._readings
         for _ in range(_ATTEMPTS):
             reply = shell.ask("clock.sh", timeout=_TIMEOUT, methods=self._methods)
             self.learn(shell, reply)
             latest = self._at(shell.host, float(reply.last("began")))
-            if latest.received - latest.sent <= _ENOUGH:
+            is_slow = reply.received - reply.sent > _SLOW
+            if latest.received - latest.sent <= _ENOUGH or (is_known and is_slow):
                 break
         wall = number(reply.last("wall"))
         with self._lock:

@@ -27,6 +27,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.clock import Deadline
 from raftfleet.cluster.hosts.host_shell import number
+from raftfleet.cluster.hosts.pace import SCRIPT_TIMEOUT, configured_seconds
 from raftfleet.errors import LockHeldError, RaftfleetError, TaskError, UnreachableError
 from raftfleet.journal import events as ev
 from raftfleet.journal import phrases
@@ -284,13 +285,15 @@ class ClusterLock:
         return len(granted)
 
     def _renew_until_released(self) -> None:
+        due = Deadline.after(self._ttl / _RENEWALS, self._clock)
         while True:
             with self._wakeup:
                 if not self._ending:
-                    self._clock.wait(self._wakeup, self._ttl / _RENEWALS)
+                    self._clock.wait(self._wakeup, due.left)
                 if self._ending:
                     return
-            before = self._granted
+            # The period includes the renewal itself, or a slow host would stretch it.
+            due, before = Deadline.after(self._ttl / _RENEWALS, self._clock), self._granted
             held = self._renew()
             late = self._clock.boottime() - before
             if held < self._hosts.majority and (late > self._ttl or self._cannot_renew()):
@@ -360,6 +363,8 @@ def _ticks(seconds: float) -> int:
 
 
 _TIMEOUT = 5.0
+_LONGEST_TIMEOUT = 9.0
+"""The timeout for a slow host. Three renewals have to fit into `TTL` for it to accept commands."""
 
 
 class LockHosts:
@@ -398,8 +403,11 @@ class LockHosts:
 
         def run_on(host: str) -> Reply | RaftfleetError:
             variables = {"token": self._fence.token, **variables_for(host)}
+            shell = self._shells[host]
+            configured = configured_seconds(shell.node, SCRIPT_TIMEOUT)
+            timeout = max(_TIMEOUT, min(configured, _LONGEST_TIMEOUT))
             try:
-                return self._shells[host].ask("lock.sh", timeout=_TIMEOUT, stdin=b"", **variables)
+                return shell.ask("lock.sh", timeout=timeout, stdin=b"", **variables)
             except RaftfleetError as error:
                 _log.debug("a request for the cluster lock failed: %s", error.message)
                 return error
