@@ -2,12 +2,22 @@
 #
 # This simulates a rack power failure for nodes whose data is on the hosts' system disks. `power-loss-all` does not reboot
 # the hosts. The nodes must return by themselves.
+#
+#   -e return_timeout=120     seconds to wait for a node's return (default: `raft_start_timeout` plus the restart delay)
+#   -e allow_data_loss=true   run even if the audit predicts that a leader's quick return destroys data (default: false)
 - name: "Host reset of all: reset every node's host at the same moment"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
+  vars:
+    return_timeout: "{{ omit }}"
+    allow_data_loss: false
   drill:
     id: host-reset-all
-    suite: {level: thorough, opt_in: [reset-hosts], exclusive: true}
+    suite:
+      level: thorough
+      opt_in: [reset-hosts]
+      exclusive: true
+      vars_if_allowed: {damage-data: {allow_data_loss: true}}
     requires: [supervised]
     expects:
       - returns-unassisted
@@ -37,5 +47,7 @@
     - name: Reset the hosts, and wait for their nodes to return by themselves
       raft_reset_host:
         node: all
+        timeout: "{{ return_timeout }}"
+        allow_data_loss: "{{ allow_data_loss }}"
 
     - import_tasks: steps/settle.yml

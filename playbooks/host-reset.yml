@@ -1,6 +1,8 @@
 # Host reset: hard-reset the host of one node, as in a power failure. This also kills everything else on the host.
 #
-#   -e victim=follower      target node: leader, follower, "leader of GROUP", any or a node name (default: leader)
+#   -e victim=follower        target node: leader, follower, "leader of GROUP", any or a node name (default: leader)
+#   -e return_timeout=120     seconds to wait for a node's return (default: `raft_start_timeout` plus the restart delay)
+#   -e allow_data_loss=true   run even if the audit predicts that a leader's quick return destroys data (default: false)
 #
 # Use this drill for nodes whose data is on the host's system disk. `power-loss` does not reboot the host. As in `reboot`,
 # the nodes on that host must return by themselves.
@@ -9,9 +11,15 @@
   gather_facts: false
   vars:
     victim: leader
+    return_timeout: "{{ omit }}"
+    allow_data_loss: false
   drill:
     id: host-reset
-    suite: {level: standard, opt_in: [reset-hosts], exclusive: true}
+    suite:
+      level: standard
+      opt_in: [reset-hosts]
+      exclusive: true
+      vars_if_allowed: {damage-data: {allow_data_loss: true}}
     requires: [supervised]
     expects:
       - leader-moves
@@ -45,6 +53,8 @@
     - name: "Reset the host of {{ victim }}, and wait for its nodes to return by themselves"
       raft_reset_host:
         node: "{{ victim }}"
+        timeout: "{{ return_timeout }}"
+        allow_data_loss: "{{ allow_data_loss }}"
 
     - name: Wait until every node has caught up
       raft_wait:

@@ -113,5 +113,7 @@ def test_a_drill_passes_and_leaves_the_guest_as_it_was(
 def test_a_reset_finds_a_unit_that_is_not_enabled(mixed: tuple[Fleet, Guest]) -> None:
     fleet, guest = mixed
     guest.on("systemctl disable -q etcd; sync")
-    repairs = fails(fleet, "host-reset", "-e", "victim=guest", cause="does not start at boot")
+    repairs = fails(
+        fleet, "host-reset", "-e", "victim=guest", cause="does not start at boot", timeout=30
+    )
     assert repairs == ["restarted guest"]
