@@ -5,6 +5,7 @@ has died. Any writes that it acknowledges from then on are discarded when it rej
 
 The system's configuration can allow such writes for some seconds, and then only later writes are
 violations. If the configuration allows them without a time limit, the check only reports a note.
+Those seconds do not apply while the failover agent is paused, because nothing demotes the leader.
 
 The check applies to every drill, whether or not the drill lists it under `expects:`.
 Under `raftfleet observe`, it also reports two nodes that acknowledge writes as leaders at the same time.
@@ -121,7 +122,8 @@ def _after_replacement(window: DrillFacts) -> Iterator[Finding]:
         requests = acknowledged.get(victim, [])
         first = bisect_right(requests, (since, since))
         may = 0.0 if allowed else _allowed_until(window, victim, replaced)
-        late = [answered for _, answered in requests[first:] if may < answered < until]
+        paused = _paused_until(window, victim, replaced)
+        late = [t for _, t in requests[first:] if t < paused or may < t < until]
         if late:
             text = (
                 f"{describe_group(group)}: {victim} acknowledged {len(late)} writes after {failover.new_leader} had"
@@ -130,6 +132,12 @@ def _after_replacement(window: DrillFacts) -> Iterator[Finding]:
             )
             severity = Severity.NOTE if allowed else Severity.VIOLATION
             yield Finding(_NAME, severity, text, victim, group, replaced, stated=not allowed)
+
+
+def _paused_until(window: DrillFacts, node: str, t: float) -> float:
+    """Return the end of a node's pause at the time ``t``, or 0 if it was not paused."""
+    pauses = (a for a in window.absences if a.node == node and a.kind == "pause" and a.lo <= t)
+    return max((pause.back for pause in pauses), default=0.0)
 
 
 def _allowed_until(window: DrillFacts, node: str, replaced: float) -> float:

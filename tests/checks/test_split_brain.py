@@ -48,6 +48,23 @@ def test_a_split_brain_that_the_configuration_allows_is_a_note(ask: Ask) -> None
     assert finding.severity is Severity.VIOLATION
 
 
+def test_a_leader_whose_agent_is_paused_gets_no_time_to_demote_itself(ask: Ask) -> None:
+    def findings(story: Story) -> list[Severity]:
+        def change(event: ev.Event) -> ev.Event:
+            described = isinstance(event, ev.ClusterDescribed)
+            return replace(event, may_lose=MayLose("for a while", 30.0)) if described else event
+
+        journal = with_changes(story.let(1).end().journal(), change)
+        return [finding.severity for finding in ask("split-brain", journal)]
+
+    def paused() -> Story:
+        story = Story().running().drill("leader-moves").writer("n1")
+        return story.fault("pause", "n1").let(4).elect("n2", term=2).let(0.1)
+
+    assert findings(paused().write("a", "1").let(0.1).undo("pause", "n1")) == [Severity.VIOLATION]
+    assert findings(paused().undo("pause", "n1").let(0.1).write("a", "1")) == []
+
+
 def test_one_that_is_back_passes_writes_on(ask: Ask) -> None:
     story = replaced().start("n1", role=Role.FOLLOWER, term=2, leader="n2").write("a", "1")
     assert ask("split-brain", story.end().journal()) == []
