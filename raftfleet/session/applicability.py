@@ -57,6 +57,7 @@ _INHERENT: Final = (
     "does not appear to be part of a Kubernetes control plane",
     "the product has no messaging client named",
     "has only one process",
+    "have no Date header",
     "the adapter of ",
     "the number of writes that forces a snapshot transfer",
     "raftfleet cannot change the membership",
