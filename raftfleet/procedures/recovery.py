@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.clock import Deadline
@@ -12,13 +13,14 @@ from raftfleet.journal.membership import has_explicit_members, listed_members, n
 from raftfleet.journal.values import MemberState, Role
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
+    from collections.abc import Callable, Collection, Mapping
 
     from raftfleet.cluster import Control
     from raftfleet.journal import ClusterState
 
-__all__ = ["ExpectedMembers", "await_recovery"]
+__all__ = ["ExpectedMembers", "HealthyPeriod", "await_recovery"]
 
+_CHECKED_EVERY: Final = 0.1
 _BRIEF: Final = 1.5
 """A problem has to last this many seconds to interrupt a healthy period, unless a node restarts."""
 
@@ -93,38 +95,67 @@ def _unobserved_leader(state: ClusterState) -> str:
     return ""
 
 
-class _HealthyPeriod:
-    """Tracks for how long a cluster has been healthy and accepted writes, without any restart."""
+def _outdated(state: ClusterState) -> list[str]:
+    """Return the nodes that have missed no poll, but whose status reaches raftfleet late."""
+    return [
+        name
+        for name in state.nodes_in_state(ProcessState.UNKNOWN)
+        if state.node(name).heard is not None and state.node(name).silent_since is None
+    ]
 
-    def __init__(self, control: Control, expected: ExpectedMembers) -> None:
-        self._control, self._expected = control, expected
+
+class HealthyPeriod:
+    """Tracks for how long a cluster has been healthy and accepted writes, without any restart.
+
+    ``problem`` is the latest reason why it was not. ``acknowledged`` returns the number of
+    acknowledged writes, or None if there is no key-value workload.
+    """
+
+    def __init__(self, expected: ExpectedMembers, acknowledged: Callable[[], int | None]) -> None:
+        self._expected, self._acknowledged = expected, acknowledged
         self._since: float | None = None
-        self._last_healthy = 0.0
+        self._last_healthy = -math.inf
         self._processes: object = None
-        self._acknowledged = 0
+        self._writes: int | None = None
         self.problem = ""
-        self.earlier_problem = ""
 
-    def seconds(self, state: ClusterState) -> float | None:
-        """Return the length of the current healthy period, or None if the cluster is not healthy."""
-        now = self._control.now
-        self.problem = "" if _unobserved_leader(state) else self._expected.problem(state)
-        if self.problem:
-            self.earlier_problem = self.problem
-            return None
-        members = self._expected.members(state)
-        processes = {name: state.node(name).incarnation for name in members}
-        if self._since is None or processes != self._processes or now - self._last_healthy > _BRIEF:
-            self._since, self._processes, self._acknowledged = now, processes, self._writes()
+    def has_lasted(self, seconds: float, state: ClusterState, now: float) -> bool:
+        """Update the period with the state at the time ``now``, and compare its length."""
+        if _outdated(state):  # no evidence of a problem
+            self._last_healthy = now if self.is_running(now) else self._last_healthy
+            return False
+        if problem := "" if _unobserved_leader(state) else self._expected.problem(state):
+            self.problem = problem
+            return False
+        processes = {name: state.node(name).incarnation for name in self._expected.members(state)}
+        if self._since is None or processes != self._processes or not self.is_running(now):
+            self._since, self._processes, self._writes = now, processes, self._acknowledged()
         self._last_healthy = now
-        if self._control.writes.traffic and self._writes() == self._acknowledged:
-            self.problem = "no write is acknowledged"
-            return None
-        return now - self._since
+        if self._writes is not None and self._writes == self._acknowledged():
+            if now - self._since > _BRIEF:
+                self.problem = "no write is acknowledged"
+            return False
+        return now - self._since >= seconds
 
-    def _writes(self) -> int:
-        traffic = self._control.writes.traffic
-        return sum(traffic.acknowledged().values()) if traffic else 0
+    def is_running(self, now: float) -> bool:
+        """Return whether the cluster is healthy, apart from a brief problem."""
+        return now - self._last_healthy <= _BRIEF
+
+
+def _await_health(control: Control, period: HealthyPeriod, timeout: float, watch: float) -> bool:
+    deadline, checked = Deadline.after(timeout, control.cluster.clock), -math.inf
+
+    def outcome(state: ClusterState) -> bool | None:
+        nonlocal checked
+        if control.now - checked < _CHECKED_EVERY:  # it is called for every event
+            return None
+        checked = control.now
+        if period.has_lasted(watch, state, checked):
+            return True
+        return False if deadline.passed and not period.is_running(checked) else None
+
+    what, longest = f"the cluster to be healthy for {watch:.0f} s", timeout + watch + _BRIEF
+    return bool(control.waits.find(outcome, what, longest, last_seen=lambda _: period.problem))
 
 
 def await_recovery(
@@ -135,35 +166,26 @@ def await_recovery(
     The healthy period has to begin within ``timeout`` seconds. It starts over if a node stops in
     it, because a procedure can return before its last action takes effect, as `reboot` does.
     """
-    period, deadline = (
-        _HealthyPeriod(control, expected),
-        Deadline.after(timeout, control.cluster.clock),
+    traffic = control.writes.traffic
+    period = HealthyPeriod(
+        expected, lambda: sum(traffic.acknowledged().values()) if traffic else None
     )
-
-    def outcome(state: ClusterState) -> str | None:
-        seconds = period.seconds(state)
-        if seconds is not None and seconds >= watch:
-            return ""
-        return period.problem if seconds is None and deadline.passed else None
-
-    problem = control.waits.find(
-        outcome,
-        f"the cluster to be healthy for {watch:.0f} s",
-        timeout + watch + _BRIEF,
-        last_seen=lambda _: period.problem,
-    )
-    if problem is None:
-        problem = f"it did not stay healthy for {watch:.0f} s: {period.earlier_problem or 'a node restarted'}"
+    is_healthy = _await_health(control, period, timeout, watch)
     state = control.recorder.cluster_state
-    members, leader = expected.members(state), _unobserved_leader(state)
+    members, leader, outdated = expected.members(state), _unobserved_leader(state), _outdated(state)
     listed = {*(listed_members(state) or ()), *filter(None, [leader])}
+    unknown = f"its leader {leader[1:]} is not in the inventory" if leader else ""
+    if outdated and not is_healthy:
+        unknown = f"the status of {', '.join(outdated)} reaches raftfleet late"
+    problem = "" if is_healthy else period.problem or "its nodes kept restarting"
+    serving = members.intersection(state.answering()).union(outdated)
     return control.recorder.record(
         RecoveryAwaited(
             timeout=timeout,
             members=tuple(sorted(members)),
-            excluded=tuple(sorted(state.nodes.keys() - members.intersection(state.answering()))),
+            excluded=tuple(sorted(state.nodes.keys() - serving)),
             unobserved=tuple(sorted(name[1:] for name in listed - state.nodes.keys())),
-            problem=f"its leader {leader[1:]} is not in the inventory" if leader else problem,
-            undecidable=bool(leader),
+            problem=unknown or problem,
+            undecidable=bool(unknown),
         )
     )

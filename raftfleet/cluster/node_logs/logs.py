@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import re
+import time
 from contextlib import nullcontext
 from datetime import UTC, timedelta, timezone
 from functools import lru_cache
@@ -186,6 +187,7 @@ class NodeLogs:
         """
         try:
             if self._output_supervisor:
+                self._remembered = str(int(time.time()))  # in case the host is not up yet
                 reply = self._shell.ask("output.sh", timeout=_TIMEOUT, since="")
                 self._remembered = reply.last("now")
                 self._since = self._remembered if "readable" in reply else ""

@@ -56,7 +56,9 @@ def _degraded(drill: DrillFacts, awaited: ev.RecoveryAwaited) -> Finding:
     missing = [node for node in awaited.members if node in awaited.excluded]
     unknown, hint = "", ""
     if awaited.undecidable:
-        unknown, hint = awaited.problem, "add the leader's host to the inventory"
+        unknown, hint = awaited.problem, "check whether the controller or a host is overloaded"
+        if awaited.unobserved:
+            hint = "add the hosts of all members to the inventory"
     elif missing and {*missing} <= {*drill.observation_gaps.lost_contact}:
         unknown, hint = (
             "no node responds",

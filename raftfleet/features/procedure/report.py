@@ -38,7 +38,7 @@ _WORDS: Final = {
     "rebuilt": "led a rebuilt cluster",
     **{
         kind: f"was {kind}"
-        for kind in ("paused", "unreachable", "unavailable", "promoted", "demoted")
+        for kind in ("paused", "unreachable", "unavailable", "lagging", "promoted", "demoted")
     },
 }
 
@@ -46,9 +46,9 @@ _WORDS: Final = {
 class NodeChange(TypedDict):
     """One effect of an observed procedure on a node.
 
-    ``kind`` is restarted, rebooted, stopped, paused, unreachable, unavailable, slow, started,
-    joined, promoted, demoted, left, version, elected or rebuilt. ``at`` counts from the start of the
-    procedure. ``seconds`` is for how long the node did not serve, if it returned.
+    ``kind`` is restarted, rebooted, stopped, paused, unreachable, unavailable, slow, lagging,
+    started, joined, promoted, demoted, left, version, elected or rebuilt. ``at`` counts from the
+    start of the procedure. ``seconds`` is for how long the node did not serve, if it returned.
     """
 
     node: str

@@ -73,8 +73,10 @@ def _data(drill: DrillFacts, where: str, data: RestoredData) -> Iterator[Finding
     if limit is not None and data.age.lo > limit:
         text = f"{where} is missing the last {data.age.lo:.1f} s of writes ({drill.drill.stated['data_loss']})"
         yield Finding(_NAME, Severity.VIOLATION, text, hint=_HINT_LOSS, has_cause=True)
-    elif data.missing > drill.drill.budget.get(LOST_WRITES, math.inf):
-        text = f"{where} is missing {count_of(data.missing, 'write')} ({drill.drill.stated[LOST_WRITES]})"
+    elif (lost := data.missing - data.after_incident) > drill.drill.budget.get(
+        LOST_WRITES, math.inf
+    ):
+        text = f"{where} is missing {count_of(lost, 'write')} ({drill.drill.stated[LOST_WRITES]})"
         yield Finding(_NAME, Severity.VIOLATION, text, hint=_HINT_LOSS, has_cause=True)
     elif math.isinf(data.age.hi):
         text = f"{where} has none of the {data.acknowledged} acknowledged writes, so the backup cannot be verified"

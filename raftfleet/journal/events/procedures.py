@@ -69,7 +69,7 @@ class RecoveryAwaited(Event, frozen=True, kw_only=True, tag="procedure.recovery_
         excluded: The nodes that are not members or do not respond. They count as down from now on.
         unobserved: The members that the inventory does not list, by the product's own IDs.
         problem: Why the cluster is degraded, or "" if it is healthy.
-        undecidable: Whether ``problem`` is only that the leader is not observed.
+        undecidable: Whether ``problem`` is a gap in the observation, such as an unlisted leader.
     """
 
     timeout: float

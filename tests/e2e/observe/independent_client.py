@@ -52,4 +52,4 @@ def check_outage(observed: Observed, measured: float) -> None:
     """Check that the longest outage in the verdict agrees with the one that was ``measured``."""
     shortest, longest = observed.drill["longest_outage"]
     print(f"outage: {shortest:.2f}-{longest:.2f} s, independently {measured:.2f} s")  # noqa: T201
-    assert abs(longest - measured) <= AGREEMENT
+    assert shortest - AGREEMENT <= measured <= longest + AGREEMENT

@@ -126,6 +126,7 @@ def test_a_member_is_replaced(station: Workstation, *, is_listed: bool) -> None:
     assert observed.procedure["members"] == ["n1", "n2", "n4"][: 2 + is_listed]
     assert observed.procedure["not_observed"] == ["n4"] * (not is_listed)
     assert observed.nodes("joined") == ["n4"]
+    assert (station.fleet.runs / "latest/logs/n4").exists() == is_listed
 
 
 @only_in_soak
@@ -237,7 +238,6 @@ def test_the_command_and_the_run_survive_a_sigkill_of_raftfleet(station: Worksta
     station.fleet.write("killed", "")
     read_until(process, "complete")
     process.communicate()
-    report = station.run("raftfleet report runs/latest; raftfleet analyze runs/latest")
-    print(report.text)  # noqa: T201
+    report = station.run("raftfleet report runs/latest")
     assert "verdict: INCONCLUSIVE" in report.text
     assert "n3 stopped" in (station.fleet.runs / "latest/report.html").read_text()

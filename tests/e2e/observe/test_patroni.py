@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 import psycopg
@@ -19,7 +20,7 @@ from .test_etcd import MEMBERS, start_etcd
 from .workstation import FILES, Workstation, example
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
 pytestmark = [pytest.mark.hosts, only_in_soak]
@@ -98,16 +99,27 @@ def station(tmp_path: Path) -> Iterator[Workstation]:
         yield made
 
 
-def insert(address: str) -> None:
-    with psycopg.connect(host=address, user="postgres", password="madeup", connect_timeout=2) as db:
-        db.execute("INSERT INTO ours VALUES (1)")
+@contextmanager
+def inserting() -> Iterator[Callable[[str], None]]:
+    """Yield a function that inserts a row through an address, and reconnects when necessary."""
+    connections: dict[str, psycopg.Connection] = {}
+
+    def insert(address: str) -> None:
+        if address not in connections or connections[address].closed:
+            login = f"host={address} user=postgres password=madeup connect_timeout=2"
+            connections[address] = psycopg.connect(login, autocommit=True)
+        connections[address].execute("INSERT INTO ours VALUES (1)")
+
+    yield insert
+    for connection in connections.values():
+        connection.close()
 
 
 def test_a_careful_rolling_restart_passes_and_a_hasty_one_does_not(station: Workstation) -> None:
     careful = station.observe_script(CAREFUL, "--cluster live --max-outage 15s")
     assert careful.nodes("restarted") == ["n2", "n3", "n1"]
     assert careful.was_careful
-    with writing([station.addresses[host] for host in MEMBERS], insert) as times:
+    with inserting() as insert, writing([station.addresses[n] for n in MEMBERS], insert) as times:
         hasty = station.observe_script(HASTY, "--cluster live --max-outage 3s", code=3)
     assert hasty.checks() == {"progress"}
     assert hasty.margin["spare_nodes"] < 0

@@ -1,10 +1,10 @@
-"""Which nodes have to be healthy after a procedure that can have changed the members."""
+"""Which nodes have to be healthy after a procedure, and for how long."""
 
 from __future__ import annotations
 
 import pytest
 
-from raftfleet.procedures.recovery import ExpectedMembers
+from raftfleet.procedures.recovery import ExpectedMembers, HealthyPeriod
 
 from .observed_story import ObservedStory
 
@@ -27,3 +27,28 @@ def test_a_stopped_node_is_excused_only_if_it_was_replaced_or_retired(
     expected = ExpectedMembers(story.recorder.cluster_state, retired)
     story.stopped("n3").everyone_says(voters=(voters,))
     assert expected.problem(story.recorder.cluster_state) == problem
+
+
+def watch(
+    story: ObservedStory, period: HealthyPeriod, seconds: int, *, polled: bool = True
+) -> bool:
+    """Return whether the cluster has been healthy for 10 s, after ``seconds`` more."""
+    lasted = False
+    for _ in range(seconds):
+        story.serve(1)
+        if polled:
+            story.everyone_says()
+        lasted = period.has_lasted(10, story.recorder.cluster_state, story.now)
+    return lasted
+
+
+def test_the_healthy_period_starts_over_after_a_restart_but_not_after_late_statuses() -> None:
+    story = ObservedStory().begin()
+    story.tick = lambda: None  # type: ignore[method-assign]
+    expected = ExpectedMembers(story.recorder.cluster_state)
+    period = HealthyPeriod(expected, lambda: len(story.acknowledged))
+    assert not watch(story, period, 8)
+    story.stopped("n2").returns("n2")
+    assert not watch(story, period, 5)
+    assert not watch(story, period, 7, polled=False)
+    assert (watch(story, period, 1), period.problem) == (True, "")

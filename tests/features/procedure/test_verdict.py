@@ -78,6 +78,13 @@ def test_a_leader_that_still_responds_during_its_shutdown_is_not_taken_for_retur
     assert [f.new_leader for f in story.serve(1, via="n2").finish().drill.failovers] == ["n2"]
 
 
+def test_a_node_that_is_partitioned_from_its_peers_is_reported() -> None:
+    story = ObservedStory().begin().say("n3", role=Role.CANDIDATE, leader=None).serve(5)
+    outcome = story.say("n3", role=Role.FOLLOWER, leader="n1").serve(1).finish()
+    assert outcome.changes == ["n3 kept running, but was not in sync with a leader for 5.0 s"]
+    assert outcome.rows["margin"] == "for 5.0 s no further node could have failed"
+
+
 def test_members_and_versions_are_followed() -> None:
     story = ObservedStory().begin()
     story.record(ev.NodeVersion(node="n2", version="1.0"))

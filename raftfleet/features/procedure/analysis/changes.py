@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import math
 from itertools import pairwise
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from raftfleet.analysis.observed_absences import HOST_LOSS
 from raftfleet.journal import events as ev
 from raftfleet.journal.membership import has_explicit_members, listed_members, never_started
 from raftfleet.journal.values import Interval, MemberState
 from raftfleet.record import Record
+
+from .lag import certain_absences, lagging_periods
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -22,13 +24,15 @@ if TYPE_CHECKING:
 
 __all__ = ["Change", "changes_of", "memberships"]
 
+_NOTABLE_LAG: Final = 2.0
+
 
 class Change(Record, frozen=True):
     """One effect of a procedure on a node.
 
     Attributes:
-        kind: One of restarted, rebooted, stopped, paused, unreachable, unavailable, slow, started,
-            joined, promoted, demoted, left, version, elected and rebuilt.
+        kind: One of restarted, rebooted, stopped, paused, unreachable, unavailable, slow, lagging,
+            started, joined, promoted, demoted, left, version, elected and rebuilt.
         at: When it began, on the controller's clock.
         text: A phrase that follows the node's name, such as "was paused for 2.0 s".
         until: When the node served again. It is infinite if the node never did, and None if the
@@ -52,6 +56,7 @@ def changes_of(drill: DrillFacts) -> tuple[Change, ...]:
     start = drill.procedure[0] if drill.procedure else drill.start
     changes = [
         *filter(None, (_of_absence(a) for a in drill.observed_absences if a.hi > start)),
+        *_of_lag(drill),
         *_of_members(drill),
         *_of_versions(drill),
         *_of_leaders(drill),
@@ -85,6 +90,20 @@ def _of_absence(absence: ObservedAbsence) -> Change | None:
         kind = kinds.get(absence.kind, "unavailable")
         text = f"was {kind} {lasted}"
     return Change(node, kind, absence.gone, text, absence.hi)
+
+
+def _of_lag(drill: DrillFacts) -> Iterator[Change]:
+    """Yield the periods in which a node lagged without a stop, as it does during a partition."""
+    for node, periods in drill.derived(lagging_periods).items():
+        absences = [absence for absence in certain_absences(drill) if absence.node == node]
+        for lo, hi in periods:
+            is_explained = any(
+                a.lo - _NOTABLE_LAG <= hi and lo <= a.hi + _NOTABLE_LAG for a in absences
+            )
+            if min(hi, drill.end) - lo > _NOTABLE_LAG and not is_explained:
+                lasted = f"for {hi - lo:.1f} s" if math.isfinite(hi) else "until the end"
+                text = f"kept running, but was not in sync with a leader {lasted}"
+                yield Change(node, "lagging", Interval(lo, lo), text, hi)
 
 
 def memberships(drill: DrillFacts) -> list[Listing]:

@@ -2,31 +2,27 @@
 
 from __future__ import annotations
 
-import math
 from bisect import bisect_left, bisect_right
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.analysis.observed_absences import UNAVAILABILITY
-from raftfleet.analysis.outages import SHORTEST_SEEN
 from raftfleet.analysis.spans import joined, total
 from raftfleet.journal import events as ev
-from raftfleet.journal.agreement import behind, group_disagreements, watermarks
 from raftfleet.journal.dynamic_groups import is_fragile, needed_to_write, some_of
 from raftfleet.journal.membership import has_explicit_members, never_started
 from raftfleet.journal.values import MemberState
 from raftfleet.record import Record
 
 from .changes import memberships
+from .lag import certain_absences, lagging_periods, poll_tolerance
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Sequence
 
-    from raftfleet.analysis.absences import Absence
     from raftfleet.analysis.drill import DrillFacts
     from raftfleet.analysis.spans import TimeSpan
     from raftfleet.analysis.window import Step
-    from raftfleet.journal.cluster_state import ClusterState
 
 __all__ = ["Margin", "Overlap", "margin_of"]
 
@@ -100,17 +96,12 @@ def margin_of(drill: DrillFacts) -> Margin | None:
     return Margin(spare, tuple(joined(by_spare[spare])), missing, tuple(nodes.overlaps()))
 
 
-def _tolerance(drill: DrillFacts) -> float:
-    """Return the seconds by which the polls of two nodes can misrepresent the order of events."""
-    return max(SHORTEST_SEEN, 2 * drill.cluster.poll_period if drill.cluster else 0.0)
-
-
 def _has_quorum(drill: DrillFacts, lo: float, hi: float) -> bool:
     """Return whether a period is too short to prove a loss of the quorum, or writes disprove it."""
     acknowledged = () if drill.after.dynamic else drill.acknowledged
     times = [lo, *acknowledged[bisect_left(acknowledged, lo) : bisect_right(acknowledged, hi)], hi]
-    return max(after - t for t, after in pairwise(times)) < 2 * _tolerance(drill) and (
-        hi - lo < _tolerance(drill) or len(times) > 2
+    return max(after - t for t, after in pairwise(times)) < 2 * poll_tolerance(drill) and (
+        hi - lo < poll_tolerance(drill) or len(times) > 2
     )
 
 
@@ -123,8 +114,8 @@ class _Nodes:
 
     def __init__(self, drill: DrillFacts) -> None:
         self._drill = drill
-        self._absences = [absence for absence in drill.observed_absences if not absence.only_slow]
-        self._lagging = _lagging(drill, self._absences)
+        self._absences = certain_absences(drill)
+        self._lagging = drill.derived(lagging_periods)
         self._is_explicit = has_explicit_members(drill.before)
         self._listings = drill.derived(memberships)
         self._replica_sets = {
@@ -171,7 +162,7 @@ class _Nodes:
         return running - needed if running < needed else max(0, states.count("") - needed)
 
     def overlaps(self) -> Iterator[Overlap]:
-        tolerance = _tolerance(self._drill)
+        tolerance = poll_tolerance(self._drill)
         # A node that keeps running can be unavailable by itself, for example after a switchover.
         for absence in (a for a in self._absences if a.known and a.kind != UNAVAILABILITY):
             t = absence.lo
@@ -185,56 +176,3 @@ class _Nodes:
 def _at_start(drill: DrillFacts) -> Iterator[Step]:
     """Yield the step in which the procedure started. The test's own partitions exist by then."""
     return (step for step in drill.steps if isinstance(step.event, ev.ProcedureStarted))
-
-
-def _lagging(drill: DrillFacts, absences: Sequence[Absence]) -> Mapping[str, list[TimeSpan]]:
-    """Return when each running node did not follow its leader, or had not caught up with it."""
-    returns = {
-        node: sorted((a.hi for a in absences if a.node == node), reverse=True)
-        for node in drill.after.nodes
-    }
-    targets: dict[str, dict[str, int]] = {}
-    since: dict[str, float] = {}
-    spans: dict[str, list[TimeSpan]] = {}
-    returned: set[str] = set()
-    for event, _, after, news in drill.steps:
-        node = event.node if isinstance(event, ev.StatusSeen) else ""
-        while (due := returns.get(node)) and due[-1] <= event.t:
-            targets[node] = {}
-            since.setdefault(node, due.pop())
-            returned.add(node)
-        is_due = (node and (news or since)) or isinstance(event, ev.CoverageSampled)
-        if not (is_due and all(map(after.leader, after.fixed_groups))):
-            continue
-        lagging = _not_in_sync(after, targets)
-        for node in lagging:
-            since.setdefault(node, event.t)
-        for node in since.keys() - lagging:
-            lo = since.pop(node)
-            # Followers learn of each election a moment later than the leader.
-            if node in returned or event.t - lo > 2 * _tolerance(drill):
-                spans.setdefault(node, []).append((lo, event.t))
-            returned.discard(node)
-    for node, lo in since.items():
-        spans.setdefault(node, []).append((lo, math.inf))
-    return spans
-
-
-def _not_in_sync(state: ClusterState, targets: dict[str, dict[str, int]]) -> set[str]:
-    """Return the responding nodes that are not in sync with their leaders.
-
-    ``targets`` holds the indexes that each returned node still has to reach, and is updated.
-    """
-    responding = state.answering()
-    marks = watermarks(state) if targets else {}
-    for node, target in list(targets.items()):
-        target.update({group: min(mark, target.get(group, mark)) for group, mark in marks.items()})
-        if node not in responding or not behind(state, target, [node]):
-            del targets[node]
-    disagreeing = (
-        node
-        for group in state.groups
-        for disagreement in group_disagreements(state, group, responding)
-        for node in disagreement.nodes
-    )
-    return {*targets, *disagreeing}
