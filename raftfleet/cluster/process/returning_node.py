@@ -96,10 +96,11 @@ class ReturningNode:
         if self._readiness is None:
             ports = [port for port in cluster.system.ports(process.shell.node) if not port.beside]
             status = look(process.shell, ports)
-            found = status.process
+            # A sealed node opens only some of its ports.
+            found, listens = status.process, status.held if self._step() else not status.missing
             if (
                 not (found and found.alive)
-                or status.missing
+                or not listens
                 or same_process(found.incarnation, self._started)
             ):
                 return False
@@ -114,6 +115,12 @@ class ReturningNode:
         except NodeError:
             self._readiness = None
         return self.ready is not None
+
+    def _step(self) -> str:
+        """Return the name of the step that the node needs after a start, such as "unseal", or ""."""
+        step = self.cluster.system.after_start
+        is_needed = step and step.is_needed(self.cluster.settings.as_running(self.name))
+        return step.name if step and is_needed else ""
 
     def _unit_state(self) -> Reply:
         return self.process.shell.ask("not_back.sh", timeout=_TIMEOUT)
@@ -150,14 +157,14 @@ class ReturningNode:
 
     def _why_not_back(self, unit: Reply) -> tuple[str, str]:
         """Return the cause and its remedy, or two empty strings if the node is back."""
-        name, step = plain(unit.last("Id")), self.cluster.system.after_start
+        name = plain(unit.last("Id"))
         if self.ready is not None:
             down = ", ".join(map(plain, unit.all("dependent")))
             hint = f"add `Upholds=` for it to {name}, or change its dependency to `Wants=`"
             return (f"{down} stopped with it, and stayed down", hint) if down else ("", "")
         if self._readiness:
-            if step and step.is_needed(self.cluster.settings.as_running(self.name)):
-                hint = f"automate the step `{step.name}`, so that a start needs no operator"
+            if step := self._step():
+                hint = f"automate the step `{step}`, so that a start needs no operator"
             else:
                 hint = "if the node needs more time, raise `raft_start_timeout`"
             return self._readiness.unmet, hint
