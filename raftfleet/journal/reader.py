@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gzip
+import io
 import os
 import re
 import zlib
@@ -381,7 +382,7 @@ def parse_journal(data: bytes, file: Path, *, live: bool = False) -> Journal:
             hint=f"convert it with `jq -c '.[]' {file}`",
         )
     lines = _Lines(file)
-    return lines.journal(lines.events(data.split(b"\n")), live=live)
+    return lines.journal(lines.events(io.BytesIO(data)), live=live)
 
 
 def _is_plain(head: bytes) -> bool:

@@ -6,6 +6,8 @@ product's counter of changes to its data.
 
 from __future__ import annotations
 
+import sys
+
 import msgspec
 
 from raftfleet.journal.events import Event
@@ -43,6 +45,11 @@ class Delivery(msgspec.Struct, frozen=True, array_like=True, gc=False):
     key: str
     value: str | None
     age: int
+
+    def __post_init__(self) -> None:
+        """Share the strings, which every watch client receives, to save memory in a long run."""
+        msgspec.structs.force_setattr(self, "key", sys.intern(self.key))
+        msgspec.structs.force_setattr(self, "value", self.value and sys.intern(self.value))
 
 
 class WatchReceived(Event, frozen=True, kw_only=True, tag="watch.received"):
