@@ -223,8 +223,8 @@ def _run(argv: list[str], caller: Caller) -> int:
 
 def _show_error(error: RaftfleetError, lines: JsonLines | None, argv: Sequence[str]) -> ExitCode:
     """Print an error, or all errors of a failed validation, and return the exit code."""
-    from raftfleet.report.suggestions import runnable
     from raftfleet.session.errors import all_errors
+    from raftfleet.suggestions import runnable
 
     errors = all_errors(error)
     for problem in errors:

@@ -214,7 +214,7 @@ def _show_next(output: OutputOptions, lines: tuple[str, ...]) -> None:
     """Print a suggestion. ``lines`` holds its text, followed by raftfleet commands' arguments."""
     if output.lines is not None:
         return
-    from raftfleet.report.suggestions import program
+    from raftfleet.suggestions import program
 
     terminal = output.terminal()
     terminal.parts((f"{'next':<10}", "dim"), (lines[0], ""))

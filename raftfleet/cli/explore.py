@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from raftfleet.clock import SystemClock
 from raftfleet.errors import ExitCode, JournalError, TaskError, UsageError, nearest
 from raftfleet.report.finding_labels import check_name
-from raftfleet.report.suggestions import program
+from raftfleet.suggestions import program
 
 from .messaging_options import messaging_options
 from .options import shared_options

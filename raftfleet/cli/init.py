@@ -149,7 +149,7 @@ def _show_next_steps(
     raftfleet command ``first`` with `--plan`.
     """
     from raftfleet.cluster.inspection.sudoers import sudoers_text
-    from raftfleet.report.suggestions import program
+    from raftfleet.suggestions import program
 
     if secrets:
         click.echo(

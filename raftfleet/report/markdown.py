@@ -7,9 +7,9 @@ import shlex
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.checks import Verdict
+from raftfleet.suggestions import runnable
 
 from .finding_labels import check_name
-from .suggestions import runnable
 from .text import one_line
 from .verdict_lines import headline, result_rows, table_cells
 

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 from raftfleet.checks import Outcome, Severity, Verdict
 from raftfleet.journal import phrases
 from raftfleet.journal.values import Interval
+from raftfleet.suggestions import program, runnable
 
 from .feature_report import feature_reports
 from .finding_labels import check_tag
 from .many_failovers import describe_dynamic, notable
 from .scope_text import scope_text
-from .suggestions import program, runnable
 from .summary_footer import show_closing
 from .terminal import Terminal
 from .text import aligned, duration_range, one_line, seconds

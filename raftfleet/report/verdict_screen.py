@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from raftfleet.checks import Severity, Verdict
+from raftfleet.suggestions import program, runnable
 
 from .feature_report import feature_reports
 from .finding_labels import FINDING_LABELS, check_tag
 from .rows import ResultRow
-from .suggestions import program, runnable
 from .summary import show_judgement
 from .terminal import Terminal
 from .text import aligned, cells, one_line, shortened, wrapped

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import ExitCode
 from raftfleet.journal import ProcessState
-from raftfleet.report.suggestions import runnable
+from raftfleet.suggestions import runnable
 
 from .messages import say
 

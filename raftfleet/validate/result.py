@@ -13,9 +13,9 @@ from raftfleet.errors import ExitCode, JournalError
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import RunEnded, RunError
 from raftfleet.journal.run_folder import REPORT
-from raftfleet.report.suggestions import runnable
 from raftfleet.report.verdict_lines import result_rows
 from raftfleet.report.verdict_summary import summarize_verdict
+from raftfleet.suggestions import runnable
 
 from .baseline import changes_since
 from .outcomes import (

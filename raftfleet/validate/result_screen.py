@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from raftfleet.checks import Verdict
 from raftfleet.journal.run_folder import REPORT
 from raftfleet.report import Terminal
-from raftfleet.report.suggestions import program
 from raftfleet.report.text import aligned, one_line
+from raftfleet.suggestions import program
 
 from . import wording
 from .baseline import REGRESSED

@@ -13,8 +13,8 @@ from raftfleet.report.feature_report import FeatureReport
 from raftfleet.report.json_values import Seconds, json_interval, json_number
 from raftfleet.report.marks import Lane, Mark, in_rows
 from raftfleet.report.rows import ResultRow
-from raftfleet.report.suggestions import program
 from raftfleet.report.text import one_line
+from raftfleet.suggestions import program
 
 from .result import Procedures
 

@@ -12,8 +12,8 @@ from jinja2 import Environment, FunctionLoader
 from markupsafe import Markup, escape
 
 from raftfleet.report.finding_labels import check_name
-from raftfleet.report.suggestions import runnable
 from raftfleet.report.text import seconds
+from raftfleet.suggestions import runnable
 
 __all__ = ["render", "render_section"]
 

@@ -6,8 +6,8 @@ import pytest
 
 from raftfleet.checks import judge
 from raftfleet.report.page import run_page
-from raftfleet.report.suggestions import runnable
 from raftfleet.report.text import wrapped
+from raftfleet.suggestions import runnable
 from raftfleet.testing.journal import Story
 
 ARGV = ("drill", "crash", "-i", "a b.yml", "--cluster=db", "-e", "victim=n1", "--runs", "out")
