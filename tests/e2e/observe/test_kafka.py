@@ -10,7 +10,7 @@ import pytest
 from tests.e2e.conftest import only_in_soak
 from tests.e2e.kafka import Application, client_config, kafka_fleet
 
-from .independent_client import check_outage
+from .independent_client import AGREEMENT
 from .workstation import Workstation
 
 if TYPE_CHECKING:
@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.hosts, only_in_soak]
 
+RETRY_BACKOFF = 1.0
+"""The default `retry.backoff.max.ms`, by which the stalls of any two producers can differ."""
 AWAIT_IN_SYNC = """\
 import json, sys, time
 from confluent_kafka.admin import AdminClient
@@ -48,4 +50,6 @@ def test_a_careful_rolling_restart_passes_and_a_hasty_one_does_not(tmp_path: Pat
         with application.running():
             hasty = station.observe_script(HASTY, "--max-outage 2s", code=3)
         assert hasty.margin["spare_nodes"] < 0
-        check_outage(hasty, application.longest_stall("producer"))
+        shortest, longest = hasty.drill["messaging"][0]["producer_stall"]
+        margin = AGREEMENT + RETRY_BACKOFF
+        assert shortest - margin <= application.longest_stall("producer") <= longest + margin
