@@ -167,6 +167,7 @@ def test_an_unprivileged_user_runs_a_drill_with_the_documented_privileges(attach
     }
 
 
+@only_in_soak
 def test_a_missing_privilege_is_reported_by_the_plan_and_blocks_the_drill(attached: Fleet) -> None:
     lines = documented_rights().splitlines(keepends=True)
     allow(attached, "".join(line for line in lines if " start " not in line))
@@ -203,6 +204,7 @@ EVERY_FAULT = """
 """
 
 
+@only_in_soak
 def test_an_unprivileged_user_injects_every_fault_with_the_documented_privileges(
     attached: Fleet,
 ) -> None:
@@ -315,16 +317,15 @@ timeout 10 sh -c 'until ss -Hltn sport = :22 | grep -q .; do sleep 0.05; done'
 """
 
 
+@only_in_soak
 @pytest.mark.parametrize(
     ("settings", "killed"),
     [
         ("KillUserProcesses=yes", True),
-        pytest.param("KillUserProcesses=no", False, marks=only_in_soak),
-        pytest.param(
-            "KillUserProcesses=yes\\nKillExcludeUsers=root ops", False, marks=only_in_soak
-        ),
-        pytest.param("KillUserProcesses=yes\\nKillOnlyUsers=ops2", False, marks=only_in_soak),
-        pytest.param("KillUserProcesses=no\\nKillOnlyUsers=ops", True, marks=only_in_soak),
+        ("KillUserProcesses=no", False),
+        ("KillUserProcesses=yes\\nKillExcludeUsers=root ops", False),
+        ("KillUserProcesses=yes\\nKillOnlyUsers=ops2", False),
+        ("KillUserProcesses=no\\nKillOnlyUsers=ops", True),
     ],
 )
 def test_a_host_that_would_kill_the_undo_at_logout_causes_a_warning(

@@ -18,6 +18,7 @@ import pytest
 
 from raftfleet.sandbox import state
 
+from .conftest import only_in_soak
 from .test_cut_deploy import processes
 from .test_drills import events, new_run, run_names, until_event
 
@@ -149,6 +150,7 @@ def test_the_cluster_recovers_after_the_controller_of_a_drill_was_signalled(
     assert judged["verdict"] == ("pass" if step == "drill.ended" else "inconclusive"), judged
 
 
+@only_in_soak
 @pytest.mark.parametrize(("step", "ending"), strikes(UP_STEPS))
 def test_an_interrupted_deploy_is_completed_by_the_next_run(
     fleet: Fleet, step: str, ending: str

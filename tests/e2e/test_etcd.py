@@ -140,11 +140,12 @@ def test_without_a_quorum_nothing_is_acknowledged(etcd: Fleet) -> None:
     assert output.code == 0, output.text
 
 
+@only_in_soak
 @pytest.mark.parametrize(
     ("setting", "reason"),
     [
         ("compare_data_max_size=1kB", "exceed compare_data_max_size (1 kB)"),
-        pytest.param("compare_data=false", "compare_data is false", marks=only_in_soak),
+        ("compare_data=false", "compare_data is false"),
     ],
 )
 def test_hashing_is_planned_and_can_be_limited_or_switched_off(

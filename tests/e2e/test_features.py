@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from .conftest import REPOSITORY, Output, shipped_fleet
+from .conftest import REPOSITORY, Output, only_in_soak, shipped_fleet
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -68,6 +68,7 @@ def test_crash_passes_and_every_report_shows_the_new_feature(etcd: Fleet) -> Non
     assert 'raftfleet_heartbeats{cluster="raft",drill="crash"} 2' in metrics
 
 
+@only_in_soak
 def test_validate_reports_the_check_and_the_line_of_a_new_feature(etcd: Fleet) -> None:
     output = run(etcd, "validate", "-i", "hosts.yml", "--drill", "crash", "-e", "raft_heartbeats=3")
     assert output.code == 3, output.text

@@ -9,7 +9,7 @@ import pytest
 
 from tests.portability.macos import AS_MACOS
 
-from .conftest import Fleet, Output
+from .conftest import Fleet, Output, only_in_soak
 from .daemon import serving, until
 from .test_existing_cluster import THREE_LINES, existing_etcd
 from .test_heal import killed_drill
@@ -73,6 +73,7 @@ def test_serve_publishes_metrics_and_stops_on_sigterm(mac: FromMacos) -> None:
         assert daemon.end() == 0
 
 
+@only_in_soak
 def test_heal_takes_the_lock_of_a_killed_controller(mac: FromMacos) -> None:
     killed_drill(mac)
     assert "released the cluster lock of " in mac.succeeds("heal", "-i", mac.inventory)

@@ -94,7 +94,8 @@ def test_a_drill_works_and_leaks_no_secret(protected: Fleet) -> None:
     assert [path.name for path in files if has_secret(path.read_bytes())] == ["vault-password"]
 
 
-@pytest.mark.parametrize("drill", ["isolate-leader", pytest.param("crash", marks=only_in_soak)])
+@only_in_soak
+@pytest.mark.parametrize("drill", ["isolate-leader", "crash"])
 def test_hosts_undo_a_fault_after_the_controller_is_killed(protected: Fleet, drill: str) -> None:
     hosts = sandbox.load(protected.name).hosts
 

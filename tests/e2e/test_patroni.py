@@ -190,6 +190,7 @@ def test_two_leaders_are_found_when_patroni_alone_is_killed(patroni: Fleet) -> N
     assert "split-brain" in checks
 
 
+@only_in_soak
 def test_postgresql_that_is_killed_alone_is_started_again(patroni: Fleet) -> None:
     output = patroni.run("drill", "crash-process", "-i", patroni.inventory)
     assert output.code == 0, output.text

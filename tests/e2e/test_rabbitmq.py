@@ -121,6 +121,7 @@ def test_a_purge_loses_messages_and_a_failover_does_not(rabbitmq: Fleet) -> None
     assert "metadata" in {failover["group"] for failover in rabbitmq.summary()["failovers"]}
 
 
+@only_in_soak
 def test_messages_that_a_policy_drops_do_not_fail_the_drill(rabbitmq: Fleet) -> None:
     policy = json.dumps({"delivery-limit": 1, "message-ttl": 3_600_000})
     operator_policy = json.dumps({"max-length": 100_000})

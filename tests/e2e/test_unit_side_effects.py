@@ -140,6 +140,7 @@ def test_a_stop_lists_the_active_dependents_and_restarts_them(fleet: Fleet) -> N
     assert "nothing to heal" in fleet.run("heal", "-i", fleet.inventory).text
 
 
+@only_in_soak
 def test_a_kill_stops_only_the_dependents_that_a_crash_would_stop(fleet: Fleet) -> None:
     pids = f"systemctl show -P MainPID {ACTIVE}"
     shop, cart, sidecar = on(fleet, "n2", pids).split()
@@ -152,6 +153,7 @@ def test_a_kill_stops_only_the_dependents_that_a_crash_would_stop(fleet: Fleet) 
     assert after[2] not in {sidecar, "0"}
 
 
+@only_in_soak
 def test_a_login_that_could_not_restart_a_dependent_is_refused(fleet: Fleet) -> None:
     allow(fleet, sudoers(*NODE_COMMANDS))
     before = everywhere(fleet, "systemctl show -P MainPID etcd")
@@ -175,6 +177,7 @@ def test_a_transient_dependent_is_refused_because_it_would_be_gone(fleet: Fleet)
         on(fleet, "n2", "systemctl stop job")
 
 
+@only_in_soak
 def test_a_dependent_that_does_not_start_prevents_a_pass_until_heal(fleet: Fleet) -> None:
     on(fleet, "n2", "touch /run/broken-cart")
     output = drill(fleet, ["raft_stop: {node: n2}"])
@@ -219,12 +222,13 @@ def test_a_start_limit_is_reset_or_the_stop_is_refused(fleet: Fleet) -> None:
     assert output.code == 0, output.text
 
 
+@only_in_soak
 @pytest.mark.parametrize(
     ("fault", "restart"),
     [
         ("raft_pause", "no"),
-        pytest.param("raft_pause", "on-abnormal", marks=only_in_soak),
-        pytest.param("raft_disk", "no", marks=only_in_soak),
+        ("raft_pause", "on-abnormal"),
+        ("raft_disk", "no"),
     ],
 )
 def test_a_kill_by_the_watchdog_is_reported_as_such(fleet: Fleet, fault: str, restart: str) -> None:

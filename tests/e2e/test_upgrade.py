@@ -142,6 +142,7 @@ def test_a_node_that_cannot_be_rolled_back_is_upgraded_again(cluster: Fleet) -> 
     assert cluster.run("status", "-i", cluster.inventory).code == 0
 
 
+@only_in_soak
 def test_a_failing_upgrade_command_fails_the_upgrade(cluster: Fleet) -> None:
     script = cluster.write("one.sh", "echo planted on $1\nexit 1\n")
     way = f"upgrade='sh {script} {{{{ inventory_hostname }}}}'"

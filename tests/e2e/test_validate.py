@@ -20,7 +20,7 @@ from raftfleet import sandbox
 from tests.requirements import need
 from tests.validate.sample_jobs import is_running
 
-from .conftest import sandbox_hosts
+from .conftest import only_in_soak, sandbox_hosts
 from .leftovers import left_on
 from .test_cut_deploy import eventually
 
@@ -152,6 +152,7 @@ def holding(fleet: Fleet, *more: str) -> Iterator[Popen[str]]:
             process.kill()
 
 
+@only_in_soak
 def test_a_validation_survives_ctrl_c_and_a_killed_controller(staging: Fleet) -> None:
     hosts = sandbox.load(staging.name).hosts
 

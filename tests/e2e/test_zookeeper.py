@@ -52,6 +52,7 @@ def test_failover_times_agree_with_an_independent_client(zookeeper: Fleet) -> No
     check_many_kills(zookeeper, ZooKeeperServer, FAILOVERS)
 
 
+@only_in_soak
 def test_a_server_with_changed_data_is_found(zookeeper: Fleet) -> None:
     """The modified znode was not written by raftfleet."""
     written, changed = "written-by-others", "changed-by-others"

@@ -20,6 +20,7 @@ from raftfleet.errors import SandboxError
 from raftfleet.sandbox import remove, state
 from raftfleet.sandbox.model import HOME, link_prefix
 from raftfleet.sandbox.processes import Process, identify
+from tests.e2e.conftest import only_in_soak
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -130,6 +131,7 @@ def test_hosts_are_recorded_before_they_are_set_up(fresh: str) -> None:
     assert all(host.init and host.keeper for host in record.hosts)
 
 
+@only_in_soak
 def test_down_cleans_up_after_up_is_killed_at_random_times(fresh: str, remains: Remains) -> None:
     seen = set()
     for step, seconds in moments(UP_STEPS, RANDOM_KILLS, seed=77):
@@ -140,6 +142,7 @@ def test_down_cleans_up_after_up_is_killed_at_random_times(fresh: str, remains: 
     assert len(seen) > 3, "the kills hit too few different steps to prove anything"
 
 
+@only_in_soak
 def test_up_succeeds_after_up_is_killed_at_random_times(fresh: str) -> None:
     for step, seconds in moments(["namespaces", "bridge", "cables", "go", "sshd"], 10, seed=78):
         if kill_after("up", fresh, step, seconds) == "done":
@@ -159,6 +162,7 @@ def test_after_a_down_killed_at_any_step_down_leaves_nothing(
     assert remains(fresh) == []
 
 
+@only_in_soak
 def test_after_a_down_killed_at_random_moments_down_leaves_nothing(
     fresh: str, remains: Remains
 ) -> None:

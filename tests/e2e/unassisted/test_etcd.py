@@ -100,6 +100,7 @@ def test_a_reboot_finds_a_unit_that_is_not_enabled(hosts: Hosts) -> None:
     ]
 
 
+@only_in_soak
 def test_a_reboot_finds_a_data_mount_that_fstab_lacks(hosts: Hosts) -> None:
     move = f"mv {DATA} /opt/disk; install -d -o etcd {DATA}; mount --bind /opt/disk {DATA}"
     hosts.on("n2", f"systemctl stop etcd; {move}; systemctl start etcd")
