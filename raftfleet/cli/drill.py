@@ -176,7 +176,7 @@ def series_options(options: RunOptions) -> dict[str, str]:
 
 
 def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) -> int:
-    from raftfleet.plan.dry_run import dry_run, inspect_cluster
+    from raftfleet.plan.dry_run import dry_run, inspect_cluster, query_settings
     from raftfleet.session import Session
     from raftfleet.session.privileges import by_reason
 
@@ -202,7 +202,8 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
             if seen and all(session.control().view.leaders.values()):
                 view = session.control().view
             say(_initial_state(session, view))
-            _report_settings(session, say)
+            for warning in query_settings(session):
+                say(f"warning: {warning}")
         codes += session.features.describe(say, rehearse=rehearse)
         codes += _report_privileges(session, playbooks, say)
         for refusal in session.refusals() if rehearse or session.fleet.externally_managed else ():
@@ -219,17 +220,6 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
         for line in step_table(plans, nodes) if options.verbose else summary_lines(plans, printed):
             click.echo(line)
         return worst([*codes, *(plan.exit_code for plan in plans)])
-
-
-def _report_settings(session: Session, say: Callable[[str], None]) -> None:
-    """Print the settings that differ from the inventory, and why the timeouts are unknown."""
-    from raftfleet.plan.dry_run import query_timing
-
-    # A plan for nodes that raftfleet deploys also has to work before their hosts exist.
-    is_running = session.fleet.externally_managed
-    differences = session.control().cluster.settings.compare_running() if is_running else ()
-    for warning in filter(None, dict.fromkeys((*differences, query_timing(session)))):
-        say(f"warning: {warning}")
 
 
 def _report_findings(session: Session, steps: Sequence[Step], say: Callable[[str], None]) -> None:

@@ -46,7 +46,7 @@ if TYPE_CHECKING:
     from raftfleet.workload.participants import Participants
 
 
-__all__ = ["DryRun", "dry_run", "inspect_cluster", "query_timing"]
+__all__ = ["DryRun", "dry_run", "inspect_cluster", "query_settings"]
 
 
 class Step(Protocol):
@@ -191,17 +191,19 @@ def inspect_cluster(
     return view, codes
 
 
-def query_timing(session: Session) -> str:
-    """Read the election timeouts from the nodes, unless the inventory already specifies them.
+def query_settings(session: Session) -> list[str]:
+    """Read the nodes' settings, and return warnings about differences and unknown timeouts.
 
-    The timeouts are stored in the session. Returns "" on success, or else a hint that tells the
-    user how to specify them.
+    The election timeouts are stored in the session. A plan for nodes that raftfleet deploys also has
+    to work before their hosts exist, so they are queried only if the inventory omits the timeouts.
     """
-    if not missing_timing_hint(session.fleet.system, session.fleet.nodes[0]):
-        return ""
+    fleet = session.fleet
+    if not (fleet.externally_managed or missing_timing_hint(fleet.system, fleet.nodes[0])):
+        return []
     settings = session.control().cluster.settings
-    settings.compare_running()
-    return settings.missing_timing_hint
+    differences = settings.compare_running()
+    warnings = (*(differences if fleet.externally_managed else ()), settings.missing_timing_hint)
+    return [*filter(None, dict.fromkeys(warnings))]
 
 
 def dry_run(

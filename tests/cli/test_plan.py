@@ -6,13 +6,14 @@ import re
 import socket
 from random import Random
 from types import SimpleNamespace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from raftfleet.cli import run
 from raftfleet.explore.sequence_playbook import playbook
 from raftfleet.explore.sequences import KINDS, OPERATIONS, Limits, describe, random_sequence
+from raftfleet.plan.dry_run import query_settings
 from raftfleet.report.text import cells
 from raftfleet.session import Session
 from raftfleet.session.shipped_drills import FULL, drills
@@ -207,6 +208,16 @@ def test_a_plan_queries_the_election_timing_if_the_inventory_omits_it(
     printed = capsys.readouterr().out
     assert "warning: say robustmq_era" in printed
     assert "at worst 45 s without a write" in printed
+
+
+def test_a_plan_reads_the_settings_of_externally_managed_nodes_once() -> None:
+    responses = [("n1 differs",)]
+    settings = SimpleNamespace(compare_running=responses.pop, missing_timing_hint="no timeouts")
+    session: Any = SimpleNamespace(
+        fleet=SimpleNamespace(externally_managed=True),
+        control=lambda: SimpleNamespace(cluster=SimpleNamespace(settings=settings)),
+    )
+    assert query_settings(session) == ["n1 differs", "no timeouts"]
 
 
 def test_a_plan_names_the_steps_that_a_host_cannot_do_and_what_to_install(
