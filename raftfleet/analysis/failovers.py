@@ -22,7 +22,7 @@ from raftfleet.record import Record
 
 from .departures import Departure, departures
 from .host_timing import failover_seconds
-from .observed_absences import UNAVAILABILITY
+from .observed_absences import HOST_LOSS, UNAVAILABILITY
 from .operations import SWITCHOVER
 from .spans import overlapping, within
 
@@ -65,7 +65,7 @@ CAUSES = (
     SWITCHOVER,
     "crash",
     "gone",
-    "host loss",
+    HOST_LOSS,
     UNAVAILABILITY,
     LOST,
     *sorted(ISOLATING),

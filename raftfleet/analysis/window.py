@@ -479,7 +479,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
         """Return the seconds from ``lo`` to ``hi`` in which the drill's faults left no quorum.
 
         Faults in ``tolerated`` are ignored, because the cluster is configured to survive them.
-        An observed procedure is answerable for its own loss of the quorum, so its result is 0.
+        An observed procedure is responsible for its own loss of the quorum, so its result is 0.
         """
         if self.drill.observes:
             return 0.0

@@ -27,5 +27,5 @@ def exceeded_loss_limit(drill: DrillStarted, writes: int, seconds: float) -> str
     if (limit := drill.budget.get(LOST_WRITES)) is not None and writes > limit:
         return drill.stated.get(LOST_WRITES, f"limit {limit:g} writes")
     if (limit := drill.budget.get("data_loss")) is not None and (limit == 0 or seconds > limit):
-        return drill.stated.get("data_loss", f"limit {limit:g} s")
+        return drill.limit_source("data_loss", limit)
     return ""

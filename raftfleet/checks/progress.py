@@ -92,7 +92,7 @@ def _is_too_long(window: DrillFacts, outage: Outage, budget: float) -> bool:
 
 def _finding(window: DrillFacts, outage: Outage, budget: float) -> Finding:
     stated = "outage" in window.drill.stated
-    limit = window.drill.stated.get("outage", f"limit {budget:g} s")
+    limit = window.drill.limit_source("outage", budget)
     if _election_never_completed(window, outage):
         limit = "no leader was elected within the expected range"
     text = _described(outage, limit)
@@ -159,7 +159,7 @@ def _undecided(window: DrillFacts, outage: Outage, budget: float) -> Finding | N
         return None
     if outage.ended and (_may_take_any_time(window, outage) or not _has_limit(window)):
         return None
-    limit = window.drill.stated.get("outage", f"limit {budget:g} s")
+    limit = window.drill.limit_source("outage", budget)
     text = f"{_described(outage, limit)}; it is unknown whether the outage exceeded the limit"
     hint = HINT_COPY if window.holes else HINT_GAP if outage.gaps else HINT_WRITES_PAUSED
     return Finding(

@@ -67,7 +67,7 @@ def overview() -> Iterator[Builder[Panel]]:
     # The step is shorter than Prometheus's lookback, and the offset includes the newest run.
     yield rows(
         "Failover time against the limit",
-        "The slowest failover of each product version in the displayed range. A share above 100% means that a drill exceeded its limit. Drills without a failover limit have no limit.",
+        "The slowest failover of each product version in the displayed range. A share above 100% means that a drill exceeded its limit. It is empty for drills without a failover limit.",
         {
             name: (
                 f"{function}_over_time({_by_version(function, query, last)}[$__range:4m] offset -4m)",

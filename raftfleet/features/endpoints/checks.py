@@ -130,7 +130,7 @@ def _outage(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
     if counted is None or endpoint.outage is None:
         return
     if limit is not None and counted.hi > limit:
-        source = window.drill.stated.get("outage", f"limit {limit:g} s")
+        source = window.drill.limit_source("outage", limit)
         worst = max(endpoint.outages, key=lambda outage: outage.counted.lo, default=None)
         if worst and counted.lo > limit and not window.holes:
             text = (

@@ -36,7 +36,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     limit = window.drill.budget.get("latency")
     if limit is None:
         return
-    source = window.drill.stated.get("latency", f"limit {limit:g} s")
+    source = window.drill.limit_source("latency", limit)
     measurements = sorted(window.derived(measurements_of), key=lambda measured: -measured.p99.lo)
     began = window.fault_periods[0].start if window.fault_periods else window.start
     wrote = any(s.ended > began for path in window.write_paths for s in path.samples)

@@ -67,7 +67,7 @@ def _limit(window: DrillFacts, incident: Incident) -> Iterator[Finding]:
     limit, took = window.drill.budget.get("time_to_redundancy"), incident.redundant
     if limit is None or took.hi <= limit:
         return
-    source = window.drill.stated.get("time_to_redundancy", f"limit {limit:g} s")
+    source = window.drill.limit_source("time_to_redundancy", limit)
     text = f"full redundancy took at least {took.lo:.1f} s after the {incident.name} ({source})"
     if took.lo > limit:
         hint = "shorten the supervisor's restart delay or the boot, or raise the limit"

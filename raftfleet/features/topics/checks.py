@@ -40,7 +40,8 @@ def _judge(drill: DrillFacts) -> Iterator[Finding]:
         yield Finding(_NAME, unknown, text, stated=limit is not None, hint="run the drill again")
     if not topics.outages:
         return
-    budget, source = outage_budget(drill), drill.drill.stated.get("outage", f"limit {limit} s")
+    budget = outage_budget(drill)
+    source = "" if limit is None else drill.drill.limit_source("outage", limit)
 
     def severity_of(outage: TopicOutage) -> Severity | None:
         if limit is not None and outage.counted.lo > limit:

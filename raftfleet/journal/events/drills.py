@@ -40,6 +40,10 @@ class DrillStarted(Event, frozen=True, kw_only=True, tag="drill.started"):
     stated: dict[str, str] = {}
     observes: bool = False
 
+    def limit_source(self, key: str, seconds: float) -> str:
+        """Return how the user set a time limit, or only its ``seconds`` if that is not recorded."""
+        return self.stated.get(key, f"limit {seconds:g} s")
+
 
 class DrillEnded(Event, frozen=True, kw_only=True, tag="drill.ended"):
     """A drill ended. If it was aborted, ``aborted`` gives the reason."""

@@ -107,7 +107,7 @@ def _outage(window: DrillFacts, result: MessagingResult) -> Iterator[Finding]:
     limit, counted = window.drill.budget.get("outage"), result.counted
     if limit is None or counted is None or counted.hi <= limit:
         return
-    source = window.drill.stated.get("outage", f"limit {limit:g} s")
+    source = window.drill.limit_source("outage", limit)
     healthy = [stall for stall in result.stalls if not stall.on_faulty_node]
     worst = max(healthy, key=lambda stall: stall.counted.lo, default=None)
     if counted.lo > limit:
