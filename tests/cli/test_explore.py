@@ -7,11 +7,13 @@ import shutil
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+import click
 import pytest
 
 from raftfleet.checks import judge
 from raftfleet.checks.evidence import EVIDENCE
 from raftfleet.cli import run
+from raftfleet.cli.explore import _kinds
 from raftfleet.errors import ExitCode
 from raftfleet.explore.sequences import Limits
 from raftfleet.journal import list_runs, read_journal
@@ -98,6 +100,13 @@ def test_it_ends_when_a_node_stays_down(
     assert run(words) not in {ExitCode.PASSED, ExitCode.INTERRUPTED}
     assert "only 2 of its 3 nodes responded" in capsys.readouterr().err
     assert runs.made == 2
+
+
+def test_fault_kinds_are_accepted_under_both_names() -> None:
+    option = click.Option(["--kinds"])
+    context = click.Context(click.Command("explore"))
+    for names in ("freeze,cut off,lose store", "pause, partition,lose-store"):
+        assert _kinds(context, option, names) == ("freeze", "cut off", "lose store")
 
 
 def test_its_drills_forbid_what_is_asked(words: list[str], monkeypatch: pytest.MonkeyPatch) -> None:

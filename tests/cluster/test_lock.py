@@ -8,6 +8,7 @@ import sys
 import threading
 import time
 from dataclasses import dataclass, field
+from itertools import pairwise
 from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
@@ -31,6 +32,7 @@ from raftfleet.journal.events import (
 )
 from raftfleet.systems.protocol import Node
 from raftfleet.testing.system import toy_node
+from raftfleet.testing.transport import FakeTransport
 from raftfleet.transport import Command, Exited, LocalOptions, Lost, make_transport
 from tests.cluster.bench import events_of, until
 
@@ -463,3 +465,29 @@ def test_a_holder_that_renews_as_often_as_healing_looks_is_seen_to_live() -> Non
     with pytest.raises(LockHeldError):
         take_over(SimpleNamespace(ttl=30.0, acquire=refuse, look=look), clock)  # type: ignore[arg-type]
     assert clock.monotonic() - before < 5
+
+
+@pytest.mark.parametrize(("configured", "timeout"), [(None, 5), (2, 5), (7, 7), (90, 9)])
+def test_a_slow_host_gets_a_longer_but_limited_timeout(
+    tmp_path: Path, configured: int | None, timeout: int
+) -> None:
+    node, transport = toy_node("n1", 1, tmp_path, 1), FakeTransport("n1")
+    node.variables["raft_script_timeout"] = configured
+    transport.freeze()
+    (error,) = lock_module.LockHosts([HostShell(node, "c", transport)], Fence()).look().values()
+    assert f"no answer within {timeout} s" in str(error)
+
+
+def test_a_slow_renewal_does_not_stretch_the_period(monkeypatch: pytest.MonkeyPatch) -> None:
+    clock, began = FakeClock(), []
+    lock = ClusterLock([], Fence(), Holder.ourselves("run", 0), Recorder(None, clock), clock)
+
+    def renew() -> int:
+        began.append(clock.monotonic())
+        clock.advance(3)
+        lock._granted, lock._ending = clock.boottime(), len(began) == 3
+        return 1
+
+    monkeypatch.setattr(lock, "_renew", renew)
+    lock._renew_until_released()
+    assert [later - t for t, later in pairwise(began)] == pytest.approx([5, 5])

@@ -142,6 +142,9 @@ def comparable(name: str, derived: dict[str, Any]) -> dict[str, Any]:
     return derived
 
 
+PROSE = re.compile(r"/(message|hint|recommendations/\d+/evidence)$")
+
+
 def changed(released: Any, now: Any, at: str = "") -> Iterator[str]:
     """Yield the path of every released value that differs. New keys are allowed."""
     if isinstance(released, dict) and isinstance(now, dict):
@@ -150,7 +153,7 @@ def changed(released: Any, now: Any, at: str = "") -> Iterator[str]:
     elif isinstance(released, list) and isinstance(now, list) and len(released) == len(now):
         for index, pair in enumerate(zip(released, now, strict=True)):
             yield from changed(*pair, f"{at}/{index}")
-    elif released != now and not at.endswith(("/message", "/hint", "/evidence")):
+    elif released != now and not PROSE.search(at):
         yield f"{at} was {released}, is {now}"
 
 

@@ -12,7 +12,15 @@ import pytest
 
 from raftfleet.clock import FakeClock
 from raftfleet.errors import JournalError
-from raftfleet.journal import find_run, list_runs, make_run_folder, write_file, write_summary
+from raftfleet.journal import (
+    Recorder,
+    find_run,
+    finished_runs,
+    list_runs,
+    make_run_folder,
+    write_file,
+    write_summary,
+)
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -85,3 +93,12 @@ def test_a_file_that_cannot_be_written_leaves_nothing_behind(tmp_path: Path) -> 
     with pytest.raises(JournalError, match="cannot write"):
         write_file(tmp_path / "taken", b"x")
     assert [p.name for p in tmp_path.iterdir()] == ["taken"]
+
+
+def test_a_run_that_is_marked_as_in_progress_is_finished_when_it_closes(tmp_path: Path) -> None:
+    folder = make_run_folder(tmp_path, "observe", FakeClock())
+    recorder = Recorder(folder, FakeClock())
+    recorder.mark_in_progress()
+    while_open = finished_runs(tmp_path)
+    recorder.close()
+    assert (while_open, finished_runs(tmp_path)) == ([], [folder])

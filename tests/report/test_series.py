@@ -15,6 +15,7 @@ from raftfleet.journal import read_journal
 from raftfleet.journal.values import Interval
 from raftfleet.report.junit import series_junit_xml
 from raftfleet.report.series import show_run_of_series, show_series
+from raftfleet.report.series_results import series_rows
 from raftfleet.report.terminal import Terminal
 
 RUN = Path(__file__).parents[1] / "compatibility/run"
@@ -51,6 +52,8 @@ def test_the_result_is_a_verdict_the_percentiles_and_the_worst_run(series: Serie
     assert " ".join(lines[5].split()) == "worst 1.49 s in run-49"
     assert lines[6] == "outage    none was measured"
     assert not any(line.startswith("latency ") for line in lines)
+    (latency,) = (row for row in series_rows(series) if row.about == "latency")
+    assert "(the worst of 50 measurements)" in latency.text
     assert "lost      none of 3100 acknowledged writes" in lines
     assert any(line.startswith("measured  directly on the nodes") for line in lines)
     finding = "in 2 runs, first in run-7: a write is <lost> [check: writes-survive]"

@@ -15,6 +15,8 @@ from raftfleet.journal.events import Event, RunStarted
 from raftfleet.journal.values import Interval
 from raftfleet.report import show_end
 from raftfleet.report.text import cells, duration_range
+from raftfleet.report.verdict_lines import result_rows
+from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story, with_changes
 
 if TYPE_CHECKING:
@@ -89,7 +91,10 @@ def test_the_verdict_of_a_drill_that_passed(show: Show) -> None:
 
 
 def test_results_that_show_no_problem_are_left_to_the_report(show: Show) -> None:
-    screen = show(failover(Story().running().drill("leader-moves")))
+    journal = failover(Story().running().drill("leader-moves")).journal()
+    rows = {row.about: row.text for row in result_rows(summarize_verdict(judge(journal), journal))}
+    assert rows["exits"] == "n1 exited cleanly in 0.20 s"
+    screen = show(journal)
     labels = [line.split()[0] for line in screen.splitlines()[2:] if line[0] != " "]
     assert labels == ["failover", "outage", "lost", "measured", "report", "again"]
 

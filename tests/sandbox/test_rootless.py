@@ -249,9 +249,9 @@ def test_an_ordinary_user_sees_the_whole_demo_pass(user: OrdinaryUser) -> None:
     done = user.raftfleet("demo", "--name", NAME)
     assert done.returncode == 0, done.stdout + done.stderr
     assert "verdict: PASS" in done.stdout
-    assert re.search(r"^failover  (\d|handover)", done.stdout, re.MULTILINE), (
-        "no failover was timed"
-    )
+    (report,) = re.findall(r"^report +(\S+)", done.stdout, re.MULTILINE)
+    markdown = user.raftfleet("report", "--markdown", report.removesuffix("/report.html")).stdout
+    assert "from the configuration: within range" in markdown, "no failover was timed"
     assert residue(user) == []
 
 

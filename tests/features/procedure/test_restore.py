@@ -62,6 +62,21 @@ def test_an_exceeded_limit_fails(limit: str) -> None:
     assert restored(range(50), **{limit: 4}).found()["restores"].endswith("(the limit)")  # type: ignore[arg-type]
 
 
+def test_writes_after_the_incident_do_not_count_against_a_number_of_writes() -> None:
+    assert restored(range(40), marked=True, data_loss_writes=10).verdict is Verdict.PASS
+    message = restored(range(40), marked=True, data_loss_writes=9).found()["restores"]
+    assert message.endswith("is missing 10 writes (the limit)")
+
+
+def test_a_restore_that_damages_its_source_fails() -> None:
+    story = ObservedStory().begin("restores", read_from="copy")
+    story.record(
+        ev.RestoreAwaited(cluster="copy", timeout=60, healthy=Interval(story.now, story.now))
+    )
+    del story.stored["n2"]["key-3"]
+    assert story.finish().found()["restores"].startswith("the source lost data")
+
+
 def test_a_cluster_that_does_not_start_fails() -> None:
     assert restored((), problem="r1 is down").found()["restores"].endswith("r1 is down")
 
