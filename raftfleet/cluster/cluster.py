@@ -170,7 +170,7 @@ class Cluster:
         recorder: Writes the journal.
         clock: The controller's clock.
         period: The seconds between two status polls of a node. `raft_poll_period` can raise it.
-        timeout: The timeout of a status poll, in seconds.
+        timeout: The seconds that a status poll is given at least.
         root: Overrides the directory in which the hosts store the nodes' PIDs.
         holder: Identifies this controller. If set, every change requires the cluster lock.
         lock_ttl: The seconds after which the cluster lock expires unless it is renewed.
@@ -237,7 +237,7 @@ class Cluster:
             clock,
             reconcile=lambda name: self._processes[name].reconcile(),
             period=self._period,
-            timeout=timeout,
+            timeout=max(timeout, 2 * period),
             on_status=elections.saw,
         )
         self.clock = clock
@@ -358,14 +358,18 @@ class Cluster:
     # --- processes -------------------------------------------------------------------------
 
     def find(self) -> dict[str, RaftfleetError]:
-        """Record which node processes are running, and read the hosts' clocks, all in parallel.
+        """Record which node processes are running, on all hosts in parallel.
 
+        A host's clock is read once, and again if the process has changed, which a reboot can cause.
         Returns the errors of nodes whose hosts did not respond.
         """
 
         def ask(name: str) -> None:
+            shell, before = self._shells[name], self.recorder.cluster_state.node(name).incarnation
             self._processes[name].found()
-            self.clocks.fresh(self._shells[name])
+            has_changed = self.recorder.cluster_state.node(name).incarnation != before
+            if has_changed or not self.clocks.is_known(shell.host):
+                self.clocks.read(shell, precise=False)
 
         failed = on_each(self.names, ask)
         for error in failed.values():

@@ -26,8 +26,8 @@ CLUSTER: Final = {
     "raft_port_offset": ("`0`", "A number that is added to every port of a node that raftfleet deploys, to run several nodes on one machine."),
     "raft_role": ("", "A role that `raftfleet up` applies to set up the nodes."),
     "raft_start_timeout": ("from the product, or three elections and at least 60 s", "The seconds that a started node is given to come up."),
-    "raft_script_timeout": ("depends on the script, usually 10 s", "The minimum seconds that each of raftfleet's scripts is given on the node's host. Raise it for a very slow host. Requests for the cluster lock get at most 9 s."),
-    "raft_poll_period": ("`0.02`, or more for some products", "The minimum seconds between two status polls of each node. A longer period loads the hosts less, and widens the measured ranges."),
+    "raft_script_timeout": ("usually 10 s, and more on a slow host", "The minimum seconds that each of raftfleet's scripts is given on the node's host. Raise it if they time out. Requests for the cluster lock get at most 9 s."),
+    "raft_poll_period": ("`0.02`, or more for some products and on a slow host", "The minimum seconds between two status polls of each node. A longer period loads the hosts less, and widens the measured ranges."),
 }
 """The cluster and its nodes"""
 

@@ -68,6 +68,8 @@ class Command:
         label: A text that the debug log shows instead of ``line``, such as a script's name.
         sudo: Supplies the password if sudo asks for one. The transport sets it.
         max_output: The bytes of stdout to keep, instead of the default of 4 MiB.
+        longest_timeout: The seconds to which the timeout is extended at most, if the host has been
+            slow to start commands.
     """
 
     line: str
@@ -81,6 +83,7 @@ class Command:
     label: str = field(default="", compare=False)
     sudo: SudoPrompt | None = field(default=None, compare=False, repr=False)
     max_output: int | None = None
+    longest_timeout: float = field(default=0.0, compare=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -46,7 +46,6 @@ MAX_COMMAND_BYTES = (
 _HASH = "hash() { openssl dgst -sha256 -r 2>/dev/null || sha256sum; }"
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*\Z")
 _RISKY = re.compile(r"[\\\n!]")
-_QUOTED_RISKY = re.compile(r"[\\\n!']")
 
 
 def wrapper_script(command: Command, prelude: str = "") -> str:
@@ -199,7 +198,9 @@ def _for_any_shell(script: str, line: str) -> str:
 
 
 def _octal(text: str) -> str:
-    return _QUOTED_RISKY.sub(lambda match: f"\\0{ord(match.group()):03o}", text)
+    for character in "\\\n!'":  # the backslash first, because each replacement adds one
+        text = text.replace(character, f"\\0{ord(character):03o}")
+    return text
 
 
 def kill_script(group: int) -> str:

@@ -26,6 +26,7 @@ from raftfleet.transport.retry import CLOSED, CONNECTION_HINT, NO_SESSION
 from raftfleet.transport.running_command import ConnectionLostError, Prohibited, Refused
 from raftfleet.transport.ssh_command import SshCommand
 from raftfleet.transport.ssh_connection import GRACE
+from raftfleet.transport.start_latency import StartLatency
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -43,6 +44,8 @@ _log = logging.getLogger(__name__)
 
 _CLOCK = SystemClock()
 _SESSION_ATTEMPTS = 3
+_PROCESSES_PER_SCRIPT = 50
+"""How many times the start latency a script is given on a slow host."""
 
 
 class SshTransport(CommandTransport):
@@ -62,6 +65,7 @@ class SshTransport(CommandTransport):
         self._link: SshConnection | None = None
         self._close_count = 0
         self._forwarders: set[Forwarder] = set()
+        self._latency = StartLatency()
         self._records = ResumableRunner(self._run_once)
 
     @property
@@ -74,6 +78,9 @@ class SshTransport(CommandTransport):
 
         If ``command.resumable`` is set, its result is recovered even if the connection breaks.
         """
+        timeout = self._latency.extend(
+            timeout, factor=_PROCESSES_PER_SCRIPT, longest=command.longest_timeout
+        )
         command = self._prepared(command, timeout)  # before the command is wrapped in a script
         run = self._records.run if command.resumable else super().run
         return run(command, timeout=timeout, stdin=stdin)
@@ -138,7 +145,7 @@ class SshTransport(CommandTransport):
         for _ in range(_SESSION_ATTEMPTS):
             link = self._connected(deadline)
             try:
-                return SshCommand(link, command, out, deadline)
+                return SshCommand(link, command, out, deadline, self._latency)
             except Refused as error:
                 raise self._no_session(error) from error
             except ConnectionLostError as error:

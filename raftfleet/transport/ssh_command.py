@@ -11,6 +11,7 @@ import math
 import secrets
 import threading
 import time
+from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
 import paramiko
@@ -35,11 +36,13 @@ if TYPE_CHECKING:
     from raftfleet.transport.capture import Sink
     from raftfleet.transport.running_command import Feed
     from raftfleet.transport.ssh_connection import SshConnection
+    from raftfleet.transport.start_latency import StartLatency
 
 __all__ = ["SshCommand"]
 
 RESPONSE_TIMEOUT = 2.0  # seconds for the host to start the script that kills a command
 END_TIMEOUT = 5.0  # seconds for that script: SIGTERM, 0.5 s, SIGKILL, plus a margin for a busy host
+_LONGEST_END = 60.0  # seconds to which both are extended for a slow host
 T = TypeVar("T")
 _CLOCK = SystemClock()
 _READ_SIZE = (
@@ -82,6 +85,7 @@ class SshCommand:
         command: Command,
         out: Sink,
         deadline: Deadline,
+        latency: StartLatency,
         *,
         spare: bool = False,
     ) -> None:
@@ -92,6 +96,7 @@ class SshCommand:
         self._may_leave = command.may_leave_children
         self._detached = False
         self._link = link
+        self._latency = latency
         self._spare = spare
         self._err = Capture()
         self._streams = [StartMarkerFilter(shell.mark(token), sink) for sink in (out, self._err)]
@@ -175,8 +180,11 @@ class SshCommand:
 
     def _receive(self) -> None:
         channel, (out, err) = self._channel, self._streams
+        was_started = self.started
         while channel.recv_ready():
             out.feed(self._guarded(lambda: channel.recv(_READ_SIZE), b""))
+        if self.started and not was_started:
+            self._latency.add(time.monotonic() - self._began)
         while channel.recv_stderr_ready():
             err.feed(self._guarded(lambda: channel.recv_stderr(_READ_SIZE), b""))
 
@@ -295,11 +303,15 @@ class SshCommand:
     def _run_ending(self, command: Command, output: Capture) -> None:
         """Run the script that kills this command's process group, in a second SSH session.
 
-        Raises TimeoutError if the script does not start within 2 s or finish within 5 s.
+        Raises TimeoutError if the script does not start within 2 s or finish within 5 s. A slow
+        host gets more time, because the new login after a timeout would add to its load.
         """
-        deadline = Deadline.after(END_TIMEOUT, _CLOCK)
-        response_deadline = Deadline.after(RESPONSE_TIMEOUT, _CLOCK)
-        ending = SshCommand(self._link, command, output, response_deadline, spare=True)
+        extend = partial(self._latency.extend, longest=_LONGEST_END)
+        deadline = Deadline.after(extend(END_TIMEOUT, factor=20), _CLOCK)
+        response_deadline = Deadline.after(extend(RESPONSE_TIMEOUT, factor=4), _CLOCK)
+        ending = SshCommand(
+            self._link, command, output, response_deadline, self._latency, spare=True
+        )
         try:
             ending.start(None, response_deadline)
             if self._sudo:

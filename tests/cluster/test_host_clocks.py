@@ -79,6 +79,14 @@ def test_a_slow_host_is_read_only_once_after_its_first_measurement(tmp_path: Pat
     assert slow.clock.monotonic() - began == pytest.approx(slow.there + slow.back)
 
 
+def test_an_imprecise_reading_does_not_replace_a_precise_one(host: FakeHost) -> None:
+    host.clocks.read(host.shell, precise=False)
+    assert len(host.transport.lines()) == 1
+    host.there = 0.005
+    host.clocks.fresh(host.shell)
+    assert host.clocks.to_controller_time(host.shell, Interval(host.boot, host.boot)).width < 0.008
+
+
 def test_processing_time_on_the_host_adds_no_uncertainty(tmp_path: Path) -> None:
     slow = FakeHost(tmp_path, work=3.0)
     slow.clocks.read(slow.shell)
@@ -106,7 +114,7 @@ def test_readings_end_when_they_are_narrow_enough(tmp_path: Path) -> None:
     slow, quick = FakeHost(tmp_path, there=0.5), FakeHost(tmp_path, there=0.001)
     slow.clocks.read(slow.shell)
     quick.clocks.read(quick.shell)
-    assert len(slow.transport.lines()) == 3
+    assert len(slow.transport.lines()) == 2  # the second reading is no better than the first
     assert len(quick.transport.lines()) == 1
 
 

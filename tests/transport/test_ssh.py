@@ -21,6 +21,7 @@ from raftfleet.errors import (
 from raftfleet.transport import Command, Exited, Signalled, TimedOut
 from raftfleet.transport.ssh import SshTransport
 from raftfleet.transport.ssh_connection import SshConnection
+from raftfleet.transport.start_latency import StartLatency
 from tests.transport.lab import assert_ended_since, concurrently
 
 if TYPE_CHECKING:
@@ -53,6 +54,28 @@ def test_one_connection_serves_more_threads_than_it_has_sessions(ssh: MakeTransp
         return transport.run(Command(f"sleep 0.1; echo {number}"), timeout=60).stdout
 
     assert concurrently(24, work) == [f"{number}\n".encode() for number in range(24)]
+
+
+def test_a_timeout_is_extended_for_a_host_that_is_slow_to_start_commands(
+    ssh: MakeTransport, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    add = StartLatency.add
+    monkeypatch.setattr(StartLatency, "add", lambda self, seconds: add(self, seconds + 1))
+    transport = ssh()
+    transport.run(TRUE, timeout=TIMEOUT)
+    patient = Command("sleep 1", longest_timeout=TIMEOUT)
+    assert isinstance(transport.run(patient, timeout=0.5), Exited)
+    assert isinstance(transport.run(Command("sleep 30"), timeout=0.5), TimedOut)
+
+
+@pytest.mark.parametrize(
+    ("latencies", "timeout"), [((), 10), ((0.01, 9, 0.01), 10), ((1, 1, 0.01), 50), ((9,), 120)]
+)
+def test_a_timeout_follows_the_usual_start_latency(latencies: tuple[float], timeout: float) -> None:
+    latency = StartLatency()
+    for seconds in latencies:
+        latency.add(seconds)
+    assert latency.extend(10, factor=50, longest=120) == timeout
 
 
 def test_several_threads_transfer_files_concurrently(ssh: MakeTransport, folder: Path) -> None:

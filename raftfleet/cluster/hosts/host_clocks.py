@@ -7,6 +7,7 @@ several round trips are intersected for better precision.
 
 from __future__ import annotations
 
+import math
 import threading
 from collections import deque
 from typing import TYPE_CHECKING
@@ -48,7 +49,8 @@ _ANOTHER_BOOT = 2.0
 _FRESH = 5.0
 _ATTEMPTS = 3
 _ENOUGH = 0.004
-_SLOW = 0.5
+_WORTHWHILE = 0.8
+"""A measurement is repeated only if it has narrowed the offset to this share of its width."""
 _KEPT = 200
 _TIMEOUT = 10.0
 
@@ -111,24 +113,28 @@ class HostClocks:
         self._lock = threading.Lock()
         self._samples: dict[str, deque[HostClock]] = {}
         self._readings: dict[str, list[tuple[HostClock, float]]] = {}
+        self._refined: dict[str, float] = {}
 
-    def read(self, shell: HostShell) -> HostClock:
+    def read(self, shell: HostShell, *, precise: bool = True) -> HostClock:
         """Measure and record the offset between a host's clock and the controller's clock.
 
-        The measurement is repeated a few times if it is imprecise. A slow host whose offset is
-        already known is not given that additional load.
+        With ``precise``, the measurement is repeated a few times while that narrows the offset.
         """
-        is_known = shell.host in self._readings
-        for _ in range(_ATTEMPTS):
+        for _ in range(_ATTEMPTS if precise else 1):
             reply = shell.ask("clock.sh", timeout=_TIMEOUT, methods=self._methods)
+            began = float(reply.last("began"))
+            before = self._at(shell.host, began) if shell.host in self._samples else None
             self.learn(shell, reply)
-            latest = self._at(shell.host, float(reply.last("began")))
-            is_slow = reply.received - reply.sent > _SLOW
-            if latest.received - latest.sent <= _ENOUGH or (is_known and is_slow):
+            latest = self._at(shell.host, began)
+            if _width(latest) <= _ENOUGH or (
+                before and _width(latest) > _WORTHWHILE * _width(before)
+            ):
                 break
         wall = number(reply.last("wall"))
         with self._lock:
             self._readings.setdefault(shell.host, []).append((latest, wall))
+            if precise:
+                self._refined[shell.host] = reply.received
         self._recorder.record(
             HostClockRead(
                 host=shell.host,
@@ -167,11 +173,13 @@ class HostClocks:
         return converted
 
     def fresh(self, shell: HostShell) -> None:
-        """Measure a host's clock offset, unless it was measured in the last few seconds."""
-        with self._lock:
-            known = self._readings.get(shell.host)
-        if not known or self._clock.monotonic() - known[-1][0].received >= _FRESH:
+        """Measure a host's clock offset precisely, unless that was done in the last few seconds."""
+        if self._clock.monotonic() - self._refined.get(shell.host, -math.inf) >= _FRESH:
             self.read(shell)
+
+    def is_known(self, host: str) -> bool:
+        """Return whether a host's clock has been read."""
+        return host in self._readings
 
     def to_controller_time(self, shell: HostShell, host_time: Interval) -> Interval:
         """Convert an interval on a host's boot clock to the controller's clock."""
@@ -215,6 +223,10 @@ class HostClocks:
         return Interval(
             min(candidate.lo for candidate in counting), max(candidate.hi for candidate in counting)
         )
+
+
+def _width(mapping: HostClock) -> float:
+    return mapping.received - mapping.sent
 
 
 def _booted(sample: HostClock) -> float:

@@ -53,6 +53,9 @@ _RUN_ONCE = frozenset(
 """Scripts that are not idempotent. After a broken connection they are not run again."""
 _LOCK = "lock.sh"
 """`HostShell` does not retry this script, because `ClusterLock` has its own retries."""
+_LONGEST_TIMEOUT = 120.0
+_LONGEST_LOCK_TIMEOUT = 9.0
+"""Three renewals have to fit into the lifetime of the lock for a host to accept commands."""
 _SLACK = 65536
 _LONGEST_LINE = 80_000
 """A longer script is sent on standard input, because Linux limits an argument to 128 KiB."""
@@ -238,13 +241,17 @@ class HostShell(Record, frozen=True):
         max_output: int | None = None,
     ) -> Outcome:
         once = script in _RUN_ONCE
+        configured = configured_seconds(self.node, SCRIPT_TIMEOUT)
+        longest = _LONGEST_LOCK_TIMEOUT if script == _LOCK else max(configured, _LONGEST_TIMEOUT)
+        timeout = max(timeout, min(configured, longest))
         command = replace(
-            self._command(script, words, variables), resumable=once, max_output=max_output
+            self._command(script, words, variables),
+            resumable=once,
+            max_output=max_output,
+            longest_timeout=longest,
         )
         if not stdin and len(quote(command.line)) > _LONGEST_LINE:
             command, stdin = replace(command, line='eval "$(cat)"'), command.line.encode()
-        if script != _LOCK:
-            timeout = max(timeout, configured_seconds(self.node, SCRIPT_TIMEOUT))
         deadline = Deadline.after(timeout, SystemClock())
         for attempt in attempts(deadline):
             seconds = timeout if attempt == 1 else deadline.left

@@ -1,4 +1,4 @@
-"""Inventory variables that give a slow host more time, and their validation."""
+"""The pace at which raftfleet queries a slow host, and the inventory variables that set it."""
 
 from __future__ import annotations
 
@@ -11,11 +11,20 @@ from raftfleet.systems.setting_errors import mark_at, setting_error
 if TYPE_CHECKING:
     from raftfleet.systems.protocol import Node
 
-__all__ = ["POLL_PERIOD", "SCRIPT_TIMEOUT", "START_TIMEOUT", "configured_seconds"]
+__all__ = ["POLL_PERIOD", "SCRIPT_TIMEOUT", "START_TIMEOUT", "back_off", "configured_seconds"]
 
 POLL_PERIOD: Final = "raft_poll_period"
 SCRIPT_TIMEOUT: Final = "raft_script_timeout"
 START_TIMEOUT: Final = "raft_start_timeout"
+_LONGEST_PAUSE: Final = 3.0
+
+
+def back_off(pause: float, took: float) -> float:
+    """Return the seconds to wait before repeating a script that ``took`` that long on its host.
+
+    The result is at least ``pause``. On a slow host, the script runs for a third of the time.
+    """
+    return max(pause, min(2 * took, _LONGEST_PAUSE))
 
 
 def configured_seconds(node: Node, variable: str) -> float:

@@ -27,7 +27,6 @@ from typing import TYPE_CHECKING
 
 from raftfleet.clock import Deadline
 from raftfleet.cluster.hosts.host_shell import number
-from raftfleet.cluster.hosts.pace import SCRIPT_TIMEOUT, configured_seconds
 from raftfleet.errors import LockHeldError, RaftfleetError, TaskError, UnreachableError
 from raftfleet.journal import events as ev
 from raftfleet.journal import phrases
@@ -363,8 +362,6 @@ def _ticks(seconds: float) -> int:
 
 
 _TIMEOUT = 5.0
-_LONGEST_TIMEOUT = 9.0
-"""The timeout for a slow host. Three renewals have to fit into `TTL` for it to accept commands."""
 
 
 class LockHosts:
@@ -403,11 +400,8 @@ class LockHosts:
 
         def run_on(host: str) -> Reply | RaftfleetError:
             variables = {"token": self._fence.token, **variables_for(host)}
-            shell = self._shells[host]
-            configured = configured_seconds(shell.node, SCRIPT_TIMEOUT)
-            timeout = max(_TIMEOUT, min(configured, _LONGEST_TIMEOUT))
             try:
-                return shell.ask("lock.sh", timeout=timeout, stdin=b"", **variables)
+                return self._shells[host].ask("lock.sh", timeout=_TIMEOUT, stdin=b"", **variables)
             except RaftfleetError as error:
                 _log.debug("a request for the cluster lock failed: %s", error.message)
                 return error

@@ -264,7 +264,7 @@ class NodeLogs:
             reason = f"the adapter of {self._system.name} does not implement `logs`"
             self._recorder.record(ev.LogMissing(node=self._node, path="(unknown)", reason=reason))
         try:
-            self._clocks.read(self._shell)
+            self._clocks.read(self._shell, precise=False)
             listing = self._list()
         except RaftfleetError as error:
             for pattern in self._patterns:

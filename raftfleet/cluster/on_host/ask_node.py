@@ -659,7 +659,7 @@ def watch(node: Node, order: Any) -> None:
             unreported = times
         # Poll less often if the node is slow, or if its client program keeps failing to start.
         failed = any(response.get("unsent") for response in answers)
-        pause = min(1.0, 10 * took) if failed else min(0.25, 2 * took)
+        pause = min(1.0, 10 * took) if failed else min(0.5, 2 * took)
         size = sum(len(response.get("text", "")) for response in answers)
         pause = max(pause, min(0.25, size / BYTES_PER_SECOND))
         due = max(due + order["every"], began + pause, now())

@@ -107,7 +107,7 @@ class ReturningNode:
             process.record_external_start()
             self._started, process.unassisted = found.incarnation, False
             self._readiness = Readiness(
-                process, cluster.system, cluster.recorder, cluster.after_start
+                process, cluster.system, cluster.recorder, cluster.after_start, cluster.clock
             )
         try:
             if self._readiness.look():

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import threading
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
@@ -9,6 +10,7 @@ from typing import TYPE_CHECKING
 from msgspec import field
 
 from raftfleet.clock import Deadline
+from raftfleet.cluster.hosts.pace import back_off
 from raftfleet.errors import InterruptedRun, NodeError, RaftfleetError
 from raftfleet.journal import phrases
 from raftfleet.journal.agreement import awaits_quorum
@@ -49,18 +51,24 @@ class Readiness(Record):
     system: System
     recorder: Recorder
     steps: AfterStartSteps
+    clock: Clock
     unmet: str = "its state is not known yet"
     _last_not_listening: float | None = None
+    _due: float = -math.inf
     _looking: threading.Lock = field(default_factory=threading.Lock)
 
     def look(self) -> bool:
         """Check once whether the node is up. If so, record that and return True.
 
         If its process has exited, raises `NodeError` with the exit status, the last output and any
-        other processes that occupy its ports.
+        other processes that occupy its ports. On a slow host, calls in quick succession are skipped.
         """
         with self._looking:
-            return not self.unmet or self._look()
+            began = self.clock.monotonic()
+            if self.unmet and began >= self._due and not self._look():
+                now = self.clock.monotonic()
+                self._due = now + back_off(0.0, now - began)
+            return not self.unmet
 
     def _look(self) -> bool:
         incarnation = self.recorder.cluster_state.node(self.process.name).incarnation
@@ -286,7 +294,7 @@ class Starter:
             self._steps.request(process.name)
         if started or not self._is_up(process.name):
             self._pending[process.name] = self._watched[process.name] = Readiness(
-                process, self._system, self._recorder, self._steps
+                process, self._system, self._recorder, self._steps, self._clock
             )
         return started
 

@@ -10,6 +10,7 @@ import logging
 import threading
 from typing import TYPE_CHECKING
 
+from raftfleet.cluster.concurrently import on_each
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.events import NodeBusy
 from raftfleet.journal.values import Incarnation
@@ -62,10 +63,9 @@ class CpuTimeSampler:
         """Stop sampling CPU time, and end the commands that report it from the hosts."""
         with self._wakeup:
             self._stopping = True
-            streams = list(self._streams.values())
+            streams = dict(self._streams)
             self._wakeup.notify_all()
-        for stream in streams:
-            stream.close()
+        on_each(streams, lambda name: streams[name].close())
         for thread in self._threads:
             thread.join(_JOIN)
         self._threads = []

@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import logging
 import threading
+from contextlib import suppress
 from typing import TYPE_CHECKING, Self
 
+from raftfleet.cluster.hosts.pace import back_off
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal import phrases
 from raftfleet.journal.events import CoverageSampled
@@ -66,7 +68,6 @@ class Observer:
         self._recorder = recorder
         self._clock = clock
         self._reconcile = reconcile
-        self._timeout = timeout
         self._recheck_after = max(_RECHECK_AFTER, _RECHECK_PERIODS * period)
         self._wakeup = threading.Condition()
         self._observing = threading.Lock()  # held until `stop`; the cheapest object to sleep on
@@ -144,7 +145,8 @@ class Observer:
     def await_fresh_status(self) -> None:
         """Wait until every responsive node has responded to a poll sent after this call."""
         called = self._clock.monotonic()
-        deadline = called + 2 * self._timeout  # a poll may already be in flight
+        timeout = max(poller.timeout for poller in self._pollers.values())
+        deadline = called + 2 * timeout  # a poll may already be in flight
         while not all(
             poller.missing or poller.answered_since(called) for poller in self._pollers.values()
         ):
@@ -229,15 +231,14 @@ class Observer:
         """Keep checking on the hosts whether nodes have crashed or started unexpectedly.
 
         A node is checked if it should be running but does not respond, or should be down but
-        responds. Each node is checked at most twice per second.
+        responds. Each node is checked at most twice per second, and less often on a slow host.
         """
         while (name := self._next_suspect()) is not None:
-            try:
+            began, pause = self._clock.monotonic(), self._recheck_after
+            with suppress(RaftfleetError):  # the unreachable host is already recorded
                 self._reconcile(name)
-            except RaftfleetError:
-                continue  # the unreachable host is already recorded
-            finally:
-                self._postpone(name)
+                pause = back_off(pause, self._clock.monotonic() - began)
+            self._postpone(name, pause)
 
     def _next_suspect(self) -> str | None:
         with self._wakeup:
@@ -249,9 +250,9 @@ class Observer:
                 self._clock.wait(self._wakeup, min(self._suspects.values(), default=now + 1) - now)
         return None
 
-    def _postpone(self, name: str) -> None:
+    def _postpone(self, name: str, pause: float) -> None:
         with self._wakeup:
             if self._pollers[name].suspicious:
-                self._suspects[name] = self._clock.monotonic() + self._recheck_after
+                self._suspects[name] = self._clock.monotonic() + pause
             else:
                 del self._suspects[name]

@@ -24,7 +24,10 @@ if TYPE_CHECKING:
 __all__ = ["Poller", "Tally", "with_node_names"]
 
 _log = logging.getLogger(__name__)
-_SLOWEST = 0.25
+_SLOWEST = 1.0
+"""The longest period to which the polls of a slow node back off."""
+_LONGEST_TIMEOUT = 2.5
+"""The longest timeout for a slow node. After 3 s without a response, its state counts as unknown."""
 _DOWN = 0.05
 _LONG_DOWN = 0.1
 _LONG = 2.0
@@ -137,6 +140,11 @@ class Poller:
         """Whether the latest poll failed."""
         return self._missing_since is not None
 
+    @property
+    def timeout(self) -> float:
+        """The timeout of the next poll, which is longer if the node has been responding slowly."""
+        return max(self._timeout, min(5 * self._mean_latency, _LONGEST_TIMEOUT))
+
     def answered_since(self, t: float) -> bool:
         """Whether the node has responded to a status poll that was sent after the time ``t``."""
         return self._last_request > t
@@ -194,12 +202,13 @@ class Poller:
                 self._access.renew()
 
     def _ask(self, began: float) -> SeenStatus:
+        timeout = self.timeout
         if self._period <= _HOST_REPORT_PERIOD:
-            reported = self._system.latest_status(self._access, timeout=self._timeout)
+            reported = self._system.latest_status(self._access, timeout=timeout)
             if reported is not None:
                 self._polled_by_host = True
                 return reported
-        groups = self._system.status(self._access, timeout=self._timeout)
+        groups = self._system.status(self._access, timeout=timeout)
         return SeenStatus(groups, began, self._clock.monotonic())
 
     def _record_answer(self, seen: SeenStatus) -> None:
