@@ -4,8 +4,13 @@
 [ -z "$life_pid" ] || life_pid=$(behind "$life_pid")
 node_user= node_root= login_uid=$(id -u)
 if [ -n "$life_pid" ]; then
-  node_uid=$(awk '/^Uid:/ {print $3}' "/proc/$life_pid/status")
-  node_groups=$(awk '/^Gid:/ {printf "%s", $3} /^Groups:/ {for (i = 2; i <= NF; i++) printf ",%s", $i}' "/proc/$life_pid/status")
+  while read -r key first second others; do
+    case $key in
+      Uid:) node_uid=$second ;;
+      Gid:) node_groups=$second ;;
+      Groups:) for group in $first $second $others; do node_groups=$node_groups,$group; done; break ;;
+    esac
+  done <"/proc/$life_pid/status"
   node_user=$(id -un "$node_uid" 2>/dev/null) || node_user=$node_uid
 else
   [ -z "$node_unit" ] || node_user=$(systemctl show --property=User --value -- "$node_unit")

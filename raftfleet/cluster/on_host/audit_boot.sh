@@ -3,22 +3,12 @@
 lasting_units='/etc/systemd/system /lib/systemd/system /usr/lib/systemd/system /usr/local/lib/systemd/system
   /run/systemd/generator /run/systemd/generator.early /run/systemd/generator.late'
 
-# load_unit UNIT: sets a variable u_PROPERTY for each property that the audit uses. Values that repeat are joined by newlines.
+# load_unit UNIT: reads the properties that the audit uses.
 load_unit() {
-  set -- "$1" Id Names LoadState FragmentPath SourcePath Transient NeedDaemonReload Restart RestartUSec RestartPreventExitStatus \
+  read_unit "$1" Id Names LoadState FragmentPath SourcePath Transient NeedDaemonReload Restart RestartUSec RestartPreventExitStatus \
     SuccessExitStatus ExecStartPre ExecStart EnvironmentFiles WorkingDirectory RootDirectory RootImage Requires After \
     TriggeredBy WantedBy RequiredBy BoundBy UpheldBy InactiveExitTimestampMonotonic ActiveEnterTimestampMonotonic
-  loaded=$1 wanted=
-  shift
-  for property; do eval "u_$property="; wanted=$wanted,$property; done
-  while IFS='=' read -r property value; do
-    case ,$wanted, in *,"$property",*) [ -z "$property" ] || eval "u_$property=\${u_$property:+\$u_$property\$newline}\$value" ;; esac
-  done <<END
-$(systemctl show --property="${wanted#,}" -- "$loaded" 2>/dev/null | sed 's/"//g; s/\\\\/\\/g')
-END
 }
-newline='
-'
 
 # is_masked: tests whether the loaded unit is masked on disk, which systemd notices only at the next reload.
 is_masked() { [ "/etc/systemd/system/$u_Id" -ef /dev/null ]; }

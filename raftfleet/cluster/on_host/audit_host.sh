@@ -39,7 +39,7 @@ print_unit() {
   echo "restart Restart=$u_Restart"
   echo "restart_prevented RestartPreventExitStatus $u_RestartPreventExitStatus"
   [ "$u_Restart" = always ] || echo "restart_prevented SuccessExitStatus $u_SuccessExitStatus"
-  echo "restart_delay $(echo "$u_RestartUSec" | in_seconds)"
+  print_seconds restart_delay "$u_RestartUSec"
   echo "needs_reload $u_NeedDaemonReload"
   if is_masked || [ "$u_LoadState" = masked ]; then echo "start_error $u_Id is masked"
   elif [ "$u_LoadState" != loaded ]; then echo "start_error systemd cannot load $u_Id ($u_LoadState)"

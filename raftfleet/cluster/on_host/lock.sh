@@ -6,7 +6,7 @@
 # Times are hundredths of a second on this host's boot clock. Until `holds`, no other controller can take the lock.
 # Until `acts`, the holder's commands are accepted. lock.py explains why they differ.
 command -v flock >/dev/null || { echo "there is no flock on this host (util-linux)" >&2; exit 1; }
-(umask 077 && mkdir -p "$lock") || exit 1
+private_directory "$lock" || exit 1
 exec 8>>"$lock/guard"
 flock -w 3 8 || { echo "busy another step of the lock is running"; exit 0; }
 now
@@ -60,7 +60,11 @@ case $act in
   renew)
     if [ "$its_token" = "$token" ] && [ "$its_boot" = "$boot" ] && [ "$its_holds" -gt "$now" ]; then
       [ "$acts" -gt "$its_acts" ] || acts=$its_acts
-      write "$acts" "$(grep -Ev '^(token|epoch|boot|holds|ttl|acts) ' "$lock/held")"
+      holder=
+      while IFS= read -r line; do
+        case ${line%% *} in token | epoch | boot | holds | ttl | acts) ;; *) holder=${holder:+$holder$newline}$line ;; esac
+      done <"$lock/held"
+      write "$acts" "$holder"
       echo renewed
     else
       echo "refused gone"

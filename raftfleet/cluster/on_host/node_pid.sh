@@ -1,5 +1,5 @@
 # Sets $life_pid to the PID of the node's process, or to "" if it is not running. It writes no record.
-encoded() { base64 | tr -d '\n'; }
+encoded() { base64 -w 0; }
 life_pid=
 if command -v planned_setup >/dev/null; then # externally managed
   record_life() { life_pid=$1; }

@@ -12,16 +12,14 @@ print_record exit "$state/exit-$counter"
 
 # Field 2 is the local address, 4 the state, 10 the inode; 0A is LISTEN, 07 an unconnected UDP socket.
 # A shell reads byte by byte, and a busy host has thousands of connections, so grep filters them first.
-listening() {
-  { grep " $2 " "/proc/$pid/net/$3" || [ $? = 1 ] || cat "/proc/$pid/net/$3"; } 2>/dev/null |
-    while read -r _ local _ state _ _ _ _ _ inode _; do
-      if [ "$state" = "$2" ]; then echo "socket $1 ${local##*:} $inode"; fi
-    done
-}
-listening tcp 0A tcp
-listening tcp 0A tcp6
-listening udp 07 udp
-listening udp 07 udp6
+net=/proc/$pid/net
+grep -s -e ' 0A ' -e ' 07 ' "$net/tcp" "$net/tcp6" "$net/udp" "$net/udp6" | while IFS=: read -r table socket; do
+  set -- $socket
+  case ${table##*/}/$4 in
+    tcp*/0A) echo "socket tcp ${2##*:} ${10}" ;;
+    udp*/07) echo "socket udp ${2##*:} ${10}" ;;
+  esac
+done
 if [ "$pid" != self ] && [ -r "/proc/$pid/fd" ]; then
   echo "owners known"
   ls -l "/proc/$pid/fd" 2>/dev/null | while read -r line; do

@@ -14,16 +14,17 @@ digest_of() {
 # A script's path is early on the command line; /proc/PID/exe is its interpreter.
 script_of() {
   tr '\0' '\n' <"/proc/$pid/cmdline" | head -n 6 | tail -n +2 | while IFS= read -r word; do
-    case $word in /*) ;; *) word=$(readlink "/proc/$pid/cwd")/$word ;; esac
+    case $word in /*) ;; *) word=/proc/$pid/cwd/$word ;; esac
     [ -f "$word" ] && [ "$(head -c 2 -- "$word")" = '#!' ] || continue
+    case $word in "/proc/$pid/cwd/"*) word=$(readlink "/proc/$pid/cwd")/${word#/proc/*/cwd/} ;; esac
     echo "$word"
     break
   done 2>/dev/null
 }
 
 # The process may exec several wrappers first. The node's binary is the first that is below $home or that stays
-# unchanged for about 0.1 s.
-unchanged=0 before=
+# unchanged for 0.1 s.
+before=
 while same_process "$pid" "$start"; do
   program=$(readlink "/proc/$pid/exe")
   script=
@@ -32,12 +33,10 @@ while same_process "$pid" "$start"; do
   esac
   script=$(script_of)
   case ${script:-$program} in
-    "$home"/*) break ;;
-    "$before") unchanged=$((unchanged + 1)) ;;
-    *) unchanged=0 before=${script:-$program} ;;
+    "$home"/* | "$before") break ;;
   esac
-  [ "$unchanged" -lt 10 ] || break
-  sleep 0.01
+  before=${script:-$program}
+  sleep 0.1
 done
 same_process "$pid" "$start" || exit 0
 if [ -n "$script" ]; then

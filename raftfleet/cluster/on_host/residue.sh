@@ -1,7 +1,7 @@
 # Prints the residue of runs on this node: which run stopped it without restarting it, which run removed it from the
 # cluster, and each armed fault with its run. Input: $home.
 # include unit.sh
-recorded_dependents | sed 's/^/dependent /'
+[ ! -f "$state/dependents" ] || recorded_dependents | sed 's/^/dependent /'
 print_record undo "$state/undo"
 if [ "$home" = / ]; then print_record removed "$state/removed"; else print_record removed "$home/config/removed"; fi
 now

@@ -4,7 +4,7 @@
 # cluster/supervisors/), and waiter.sh on standard input. "$@" are the data directories, in which $marker is ignored.
 # Output: `found` (already running), `refused` or `begun`; `held` (whether there was data); and the process records.
 # include unit.sh
-(umask 077 && mkdir -p "$state") || exit 1
+private_directory "$state" || exit 1
 [ -z "$home" ] || { cat >"$state/waiter.part" && mv -f "$state/waiter.part" "$state/waiter"; } || exit 1
 exec 9>"$state/lock"
 flock -w 5 9 || { echo "refused another start of $node is in progress"; exit 0; }

@@ -8,6 +8,8 @@ else root=$HOME/.raftfleet
 fi
 state=$root/clusters/$cluster/$node
 lock=$root/locks/$cluster
+newline='
+'
 
 # now: sets $now to the boot clock in hundredths of a second, and $boot to the boot ID.
 now() {
@@ -80,6 +82,9 @@ count() {
   { read -r counter <"$state/counter"; } 2>/dev/null
 }
 
+# private_directory PATH: creates a directory that only this user can access.
+private_directory() { [ -d "$1" ] || (umask 077 && mkdir -p "$1"); }
+
 # print_record PREFIX FILE: prints a record, line by line.
 print_record() {
   [ -f "$2" ] || return 0
@@ -110,7 +115,7 @@ is_alive() {
 # that is not enabled.
 arm() {
   [ -n "$undo_script" ] || return 0
-  (umask 077 && mkdir -p "$state/armed") || return 1
+  private_directory "$state/armed" || return 1
   now
   part=$state/$$.part # several faults may be armed at the same time
   printf '%s\n' "# boot $boot" "$undo_script" >"$part" && mv -f "$part" "$state/armed/$1" || return 1

@@ -20,12 +20,11 @@ logind_property() {
 }
 ! killed_at_logout || echo "killed_at_logout yes"
 
-[ -n "$node_unit" ] && [ "$(unit_property LoadState "$node_unit")" = loaded ] || exit 0
-echo "unit $(unit_property Id "$node_unit")"
-echo "watchdog $(unit_seconds WatchdogUSec "$node_unit")"
-echo "restart_delay $(unit_seconds RestartUSec "$node_unit")"
-echo "burst $(unit_property StartLimitBurst "$node_unit")"
-echo "interval $(unit_seconds StartLimitIntervalUSec "$node_unit")"
+[ -n "$node_unit" ] || exit 0
+read_unit "$node_unit" LoadState Id WatchdogUSec RestartUSec StartLimitBurst StartLimitIntervalUSec
+[ "$u_LoadState" = loaded ] || exit 0
+printf '%s\n' "unit $u_Id" "burst $u_StartLimitBurst"
+print_seconds watchdog "$u_WatchdogUSec" restart_delay "$u_RestartUSec" interval "$u_StartLimitIntervalUSec"
 find_dependents
 for name in $dependents; do printf '%s\n' "dependent $name"; done
 for name in $bound; do printf '%s\n' "bound $name"; done

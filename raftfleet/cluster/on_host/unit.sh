@@ -3,15 +3,28 @@
 
 unit_property() { systemctl show --property="$1" --value -- "$2" 2>/dev/null; }
 
-# unit_seconds PROPERTY UNIT: prints a duration such as "1min 30s" in seconds, or "inf".
-unit_seconds() { unit_property "$1" "$2" | in_seconds; }
-in_seconds() {
-  awk '
+# read_unit UNIT PROPERTY...: sets a variable u_PROPERTY for each property, with one query. Values that repeat are
+# joined by newlines.
+read_unit() {
+  loaded=$1 wanted=
+  shift
+  for property; do eval "u_$property="; wanted=$wanted,$property; done
+  while IFS='=' read -r property value; do
+    case ,$wanted, in *,"$property",*) [ -z "$property" ] || eval "u_$property=\${u_$property:+\$u_$property\$newline}\$value" ;; esac
+  done <<END
+$(systemctl show --property="${wanted#,}" -- "$loaded" 2>/dev/null | sed 's/"//g; s/\\\\/\\/g')
+END
+}
+
+# print_seconds KEY DURATION...: prints each key with its duration, such as "1min 30s", in seconds or as "inf".
+print_seconds() {
+  printf '%s %s\n' "$@" | awk '
     BEGIN { split("us 0.000001 ms 0.001 s 1 min 60 h 3600 d 86400 w 604800 month 2629800 y 31557600", words)
             for (i = 1; i < 18; i += 2) factor[words[i]] = words[i + 1] }
-    /infinity/ { print "inf"; next }
-    { for (i = 1; i <= NF; i++) { suffix = $i; sub(/^[0-9.]+/, "", suffix); sum += $i * factor[suffix] }
-      printf "%.3f\n", sum }'
+    /infinity/ { print $1, "inf"; next }
+    { sum = 0
+      for (i = 2; i <= NF; i++) { suffix = $i; sub(/^[0-9.]+/, "", suffix); sum += $i * factor[suffix] }
+      printf "%s %.3f\n", $1, sum }'
 }
 
 # units_reached UNIT...: prints these units, and all units to which systemd propagates their stop.
@@ -151,8 +164,9 @@ reset_start_limit() {
 # start_limit_reached: whether the recorded starts have used up the node's StartLimitBurst=. Sets $burst, $interval
 # (seconds), and $limit_ends (hundredths on the boot clock).
 start_limit_reached() {
-  burst=$(unit_property StartLimitBurst "$node_unit")
-  interval=$(unit_seconds StartLimitIntervalUSec "$node_unit")
+  read_unit "$node_unit" StartLimitBurst StartLimitIntervalUSec
+  burst=$u_StartLimitBurst interval=$(print_seconds interval "$u_StartLimitIntervalUSec")
+  interval=${interval#* }
   case $interval in inf) interval=999999999 ;; *) interval=${interval%.*} ;; esac
   [ "${burst:-0}" -gt 0 ] && [ "${interval:-0}" -gt 0 ] || return 1
   latest

@@ -13,7 +13,7 @@ with_right() {
   if [ -n "$sudo" ] && [ -n "$right" ]; then eval "$sudo$by_right" '"$@"'; else "$@"; fi
 }
 
-put() { (umask 077 && mkdir -p "$state") && cat >"$state/$1.part" && mv -f "$state/$1.part" "$state/$1"; }
+put() { private_directory "$state" && cat >"$state/$1.part" && mv -f "$state/$1.part" "$state/$1"; }
 
 # latest: sets $number to the sequence number of the node's latest process.
 latest() {
@@ -21,10 +21,16 @@ latest() {
   { read -r number <"$state/counter"; } 2>/dev/null
 }
 
+# has_line LINE FILE: like `grep -qxF`, without starting a process.
+has_line() {
+  while read -r its_line; do [ "$its_line" != "$1" ] || return 0; done <"$2"
+  false
+} 2>/dev/null
+
 # record_life PID START: writes the record of a process, unless it is the latest one already.
 record_life() {
   latest
-  ! { grep -qx "pid $1" "$state/life-$number" && grep -qx "start $2" "$state/life-$number"; } 2>/dev/null || return 0
+  ! { has_line "pid $1" "$state/life-$number" && has_line "start $2" "$state/life-$number"; } || return 0
   number=$((number + 1)) old=$((number - 32))
   read -r boot </proc/sys/kernel/random/boot_id
   ignored=$(cat "/proc/$1/status" 2>/dev/null)

@@ -18,16 +18,27 @@ $(systemctl show --property=MainPID,ExecMainPID,ExecMainStartTimestampMonotonic,
 END
 }
 
+# has_same_main: tests whether the process that was the main process of the active unit still runs. A unit can replace
+# its main process while it starts, but afterwards only by ending it, so systemd does not have to be queried.
+has_same_main() {
+  { read -r main main_start main_boot main_unit <"$state/main"; } 2>/dev/null || return 1
+  read -r boot </proc/sys/kernel/random/boot_id
+  [ "$main_boot $main_unit" = "$boot $unit" ] && same_process "$main" "$main_start"
+}
+
 update_record() {
+  ! has_same_main || { record_life "$main" "$main_start"; return; }
   read_unit_state
-  if [ "$main" != 0 ] && start=$(start_time "$main"); then
-    record_life "$main" "$start"
-    return
+  if [ "$main" != 0 ] && main_start=$(start_time "$main"); then
+    record_life "$main" "$main_start"
+    read -r boot </proc/sys/kernel/random/boot_id
+    [ "$active" != active ] || printf '%s\n' "$main $main_start $boot $unit" | put main
+    return 0
   fi
   latest
   [ "$last" != 0 ] && [ "$code" != 0 ] && [ ! -f "$state/exit-$number" ] || return 0
   # A process that exited before its start was recorded has no record yet.
-  if ! grep -qx "pid $last" "$state/life-$number" 2>/dev/null; then
+  if ! has_line "pid $last" "$state/life-$number"; then
     [ -z "$expected" ] && return
     record_life "$last" "$((began / 10000))"
   fi

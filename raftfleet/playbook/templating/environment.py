@@ -8,6 +8,7 @@ in conditionals, Jinja's escapes apply.
 from __future__ import annotations
 
 import functools
+import threading
 import types
 from collections.abc import Iterator
 from contextvars import ContextVar
@@ -122,6 +123,7 @@ def evaluated(context: Context, text: str) -> Any:
     return variables.evaluate(MarkedStr(text))
 
 
+_COMPILING = threading.RLock()
 _CACHED = 4096
 _BITWISE = frozenset({"__and__", "__lshift__", "__or__", "__rshift__", "__xor__"})
 _HANDLE_UNDEFINED = frozenset(
@@ -388,9 +390,14 @@ def environment_of(kind: str, syntax: Syntax = ()) -> _Environment:
     return _prepared(_KINDS[kind](**{**_OPTIONS, **dict(syntax)}))
 
 
-@functools.lru_cache(maxsize=_CACHED)
 def compiled(text: str, kind: str, syntax: Syntax = ()) -> Template:
     """Compile a template, with caching."""
+    with _COMPILING:  # the threads of all hosts need the same template at the same time
+        return _compiled(text, kind, syntax)
+
+
+@functools.lru_cache(maxsize=_CACHED)
+def _compiled(text: str, kind: str, syntax: Syntax) -> Template:
     return environment_of(kind, syntax).from_string(text)
 
 
