@@ -151,12 +151,20 @@ class DrillWrites:
         with suppress(NodeError, UnreachableError):  # the checks report a node that is not up
             self._waits.ready()
         before = self.traffic.acknowledged() if self.traffic else {}
+        began = self._cluster.clock.monotonic()
         self._waits.sleep_for(seconds, "delayed effects of the faults")
         live = self._cluster.recorder.cluster_state.live()  # a drill can leave every node down
         if self.traffic and self.traffic.under_way:
             if live:
                 self.traffic.await_acknowledged(_BASELINE, _LAST_WRITES, before)
             self._await_end_of_late_outage(self.traffic, before)
+            if (
+                self._cluster.system.drops_writes
+                and not self._cluster.recorder.cluster_state.faults
+            ):
+                counts = self.traffic.acknowledged()
+                serving = [name for name in counts if counts[name] - before[name] >= _BASELINE]
+                self.traffic.abandon(serving, began)
         self._waits.raise_if_interrupted()
 
     def _await_end_of_late_outage(self, traffic: Traffic, at_start: Mapping[str, int]) -> None:

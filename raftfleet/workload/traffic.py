@@ -34,7 +34,7 @@ from .reader import Reader
 from .verification import Verification
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
     from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
@@ -181,6 +181,12 @@ class Traffic:
         self._reader.end()
         if self._error is not None:
             raise self._error
+
+    def abandon(self, vias: Collection[str], sent_before: float) -> None:
+        """Stop waiting for the writes through these nodes that were sent before this time."""
+        for writer in self._writers:
+            if writer.via in vias:
+                writer.abandon(sent_before)
 
     @contextmanager
     def paused(self) -> Iterator[None]:

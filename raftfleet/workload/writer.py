@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Generic, NamedTuple, TypeVar
 
 from raftfleet.record import Record
 from raftfleet.systems.client import Client
-from raftfleet.systems.protocol import Ack, Refused
+from raftfleet.systems.protocol import Ack, Refused, Unknown
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -29,6 +29,7 @@ C = TypeVar("C", bound=Client)
 
 _REPORT_AFTER = 1.0
 """While writes are being skipped, the journal is updated after at most this many seconds."""
+_ABANDONED = Unknown("no response until the end of the drill")
 
 
 def outcome_name(outcome: WriteOutcome) -> str:
@@ -152,6 +153,7 @@ class Writer(ABC, Generic[C]):
         self._schedule: Schedule | None = None
         self._clients: list[C] = []
         self._idle: list[int] = []  # a heap of indexes into `_clients`
+        self._in_flight: dict[int, Write] = {}  # by the same index
 
     @abstractmethod
     def _new_client(self) -> C:
@@ -199,6 +201,20 @@ class Writer(ABC, Generic[C]):
         if self.defect is not None:
             raise self.defect
 
+    def abandon(self, sent_before: float) -> None:
+        """Record the writes in flight that were sent before this time as unknown.
+
+        `end` does not wait for them, and their responses are ignored.
+        """
+        with self._wakeup:
+            for index, write in list(self._in_flight.items()):
+                if write.sent < sent_before and self._schedule is not None:
+                    del self._in_flight[index]
+                    self._ended(self._new_client(), write, _ABANDONED)
+                    self._keys.release(write.key, outcome_name(_ABANDONED))
+                    self._schedule.done()
+            self._wakeup.notify_all()
+
     def write_extra(self, idle: float) -> None:
         """Send a write now, outside the schedule, unless one was sent in the last ``idle`` seconds."""
         with self._wakeup:
@@ -208,12 +224,13 @@ class Writer(ABC, Generic[C]):
 
     def _run(self, period: float, after: float) -> None:
         schedule = self._schedule = Schedule(self._clock.monotonic() + after, period, self._most)
-        with ThreadPoolExecutor(self._most, self.name) as pool:
-            while not self._ending:
-                self._send_due(schedule, pool)
-            with self._wakeup:
-                while schedule.under_way:
-                    self._clock.wait(self._wakeup, _REPORT_AFTER)
+        pool = ThreadPoolExecutor(self._most, self.name)
+        while not self._ending:
+            self._send_due(schedule, pool)
+        with self._wakeup:
+            while schedule.under_way:
+                self._clock.wait(self._wakeup, _REPORT_AFTER)
+        pool.shutdown(wait=False)  # an abandoned write ends when its connection is closed
         self._record_missed(schedule.end())
         self._stopped()
 
@@ -229,14 +246,16 @@ class Writer(ABC, Generic[C]):
                 self._clock.wait(self._wakeup, left)
 
     def _send(self, schedule: Schedule, slot: float) -> None:
+        outcome = None
         try:
-            self._write(slot)
+            outcome = self._write(slot)
         except Exception as error:  # noqa: BLE001 - kept, and raised by `end`
             _log.exception("a writer failed")
             self.defect = self.defect or error
         finally:
             with self._wakeup:
-                schedule.done()
+                if outcome is not _ABANDONED:
+                    schedule.done()
                 self._wakeup.notify_all()
 
     def _write(self, slot: float) -> WriteOutcome | None:
@@ -254,12 +273,17 @@ class Writer(ABC, Generic[C]):
             index = heapq.heappop(self._idle) if self._idle else len(self._clients)
             if index == len(self._clients):
                 self._clients.append(self._new_client())
+            client = self._clients[index]
+            write = self._in_flight[index] = Write(key, value, slot, self._clock.monotonic())
         try:
-            client, write = self._clients[index], Write(key, value, slot, self._clock.monotonic())
             outcome = client.write(key, value)
+            with self._wakeup:
+                if self._in_flight.pop(index, None) is None:
+                    return _ABANDONED
             self._ended(client, write, outcome)
         finally:
             with self._wakeup:
+                self._in_flight.pop(index, None)
                 heapq.heappush(self._idle, index)
         self._keys.release(key, outcome_name(outcome))
         return outcome

@@ -152,6 +152,26 @@ def test_slots_keep_their_schedule_while_responses_hang(scene: Scene) -> None:
         assert abs((slot - first) / period - round((slot - first) / period)) < 0.01
 
 
+def test_an_abandoned_write_is_unknown_and_does_not_delay_the_end(scene: Scene) -> None:
+    hanging, released = [], threading.Event()
+
+    def hang_once(node: str, kind: str, key: str, *_: str) -> None:
+        if (node, kind) == ("n3", "create") and not hanging:
+            hanging.append((key, threading.current_thread()))
+            released.wait(SECONDS)
+
+    scene.system.on_write = hang_once
+    scene.traffic.start()
+    scene.until(lambda: hanging, "a write hangs")
+    ((key, thread),) = hanging
+    scene.traffic.abandon(["n3"], time.monotonic())
+    scene.traffic.end()
+    assert thread.is_alive()
+    released.set()
+    scene.until(lambda: not any(t.name.startswith("write") for t in threading.enumerate()), "ended")
+    assert [write.outcome for write in scene.all(ev.WriteEnded) if write.key == key] == ["unknown"]
+
+
 def test_reading_back_finds_missing_keys(scene: Scene) -> None:
     scene.traffic.start()
     assert scene.traffic.await_acknowledged(5, SECONDS) is None

@@ -43,6 +43,11 @@ class StatusCapability(Protocol):
     """Whether a node can roll back already applied entries when it follows a new leader."""
     discards_late: bool = False
     """Whether a follower can report a new leader's term first, and roll entries back afterwards."""
+    drops_writes: bool = False
+    """Whether a write that a node has forwarded to a failed leader is never retried.
+
+    A drill then does not wait for its response, once that node has acknowledged later writes.
+    """
     leadership: Leadership | None = None
 
     def latest_status(self, at: Access, *, timeout: float) -> SeenStatus | None:

@@ -63,6 +63,7 @@ class Etcd(System):
     logs_when_idle = False
     says_when_stuck = True
     driver = "etcd"
+    drops_writes = True
     keeps_learners = True
     learners_serve_clients = False
     secret_variables = ("etcd_password",)
