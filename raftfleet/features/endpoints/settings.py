@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import re
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
@@ -29,10 +30,13 @@ if TYPE_CHECKING:
 __all__ = ["VARIABLE", "Endpoint", "parse_endpoints"]
 
 VARIABLE: Final = "raft_endpoints"
-_KEYS: Final = ("address", "options", "client", "via", "timeout", "recovery_timeout")
+_KEYS: Final = ("address", "options", "client", "via", "timeout", "recovery_timeout", "write_rate")
 _NAME: Final = re.compile(r"[A-Za-z][A-Za-z0-9_-]{0,31}")
 _EXAMPLE: Final = f'for example `{VARIABLE}: {{app: {{address: "db.example:5000"}}}}`'
 _TIMEOUT: Final = 2.0
+_WRITE_RATE: Final = 10.0
+_LOWEST_RATE: Final = 1
+_HIGHEST_RATE: Final = 100
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -43,6 +47,7 @@ class Endpoint:
         via: The inventory host through which clients connect, or "" for the controller.
         recovery_timeout: How long a drill waits for the endpoint to work, in seconds. None means
             the cluster's default timeout for waits.
+        write_rate: The writes per second of each writer. It sets the resolution of an outage.
         transport: The SSH connection to the host ``via``, which is opened on first use.
     """
 
@@ -50,6 +55,7 @@ class Endpoint:
     client: type[Client]
     via: str = ""
     recovery_timeout: float | None = None
+    write_rate: float = _WRITE_RATE
     transport: Transport | None = None
 
     @property
@@ -126,6 +132,15 @@ class _Settings:
             self.reject(key, problem, "write it as 500ms, 5s or 2m")
         return seconds
 
+    def write_rate(self) -> float:
+        if (value := self.values.get("write_rate")) is None:
+            return _WRITE_RATE
+        with suppress(ValueError):
+            if _LOWEST_RATE <= (rate := float(str(value))) <= _HIGHEST_RATE:
+                return rate
+        problem = f"`write_rate` must be from {_LOWEST_RATE} to {_HIGHEST_RATE}, not {value!r}"
+        return self.reject("write_rate", problem, "give the writes per second of each writer")
+
 
 def _endpoint(settings: _Settings, system: System, hosts: Collection[str], base: Path) -> Endpoint:
     if not (address := settings.text("address")):
@@ -150,6 +165,7 @@ def _endpoint(settings: _Settings, system: System, hosts: Collection[str], base:
         client=_client(settings, target, system, base),
         via=via,
         recovery_timeout=settings.duration("recovery_timeout"),
+        write_rate=settings.write_rate(),
     )
 
 

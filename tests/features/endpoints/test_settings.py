@@ -47,11 +47,12 @@ def test_settings_are_read_and_a_client_file_is_relative_to_the_inventory(tmp_pa
     plain, mine = parse(
         tmp_path,
         "{plain: {address: '127.0.0.1:1'}, mine: {address: x, client: 'mine.py:Mine', via: app1,"
-        " options: {table: t}, timeout: 500ms, recovery_timeout: 2m}}",
+        " options: {table: t}, timeout: 500ms, recovery_timeout: 2m, write_rate: 2.5}}",
     )
     assert (plain.client.__name__, plain.target.timeout) == ("EtcdClient", 2)
     assert (mine.client.__name__, mine.via, mine.target.options) == ("Mine", "app1", {"table": "t"})
     assert (mine.target.timeout, mine.recovery_timeout) == (0.5, 120)
+    assert (plain.write_rate, mine.write_rate) == (10, 2.5)
 
 
 @pytest.mark.parametrize(
@@ -66,6 +67,8 @@ def test_settings_are_read_and_a_client_file_is_relative_to_the_inventory(tmp_pa
         ("{app: {address: db, options: hunter22}}", "`options` must be a mapping"),
         ("{app: {address: db, via: app2}}", "app2, which is not a host"),
         ("{app: {address: db, timeout: 0}}", "`timeout` must be a positive duration"),
+        ("{app: {address: db, write_rate: 0}}", "`write_rate` must be from 1 to 100, not 0"),
+        ("{app: {address: db, write_rate: fast}}", "`write_rate` must be from 1 to 100"),
         ("{app: {address: db, client: etdc}}", "no driver named 'etdc'"),
         ("{app: {address: 'http://u:hunter22@db:port'}}", "endpoint app: "),
         ("{app: {address: db, client: 'mine.py:Mine'}}", "mine.py:5"),

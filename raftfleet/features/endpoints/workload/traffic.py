@@ -26,8 +26,6 @@ if TYPE_CHECKING:
 
 __all__ = ["EndpointTraffic", "remove_keys"]
 
-_PERIOD: Final = 0.1
-"""The seconds between two writes of one writer. This is the resolution of an endpoint's outage."""
 _START_TIMEOUT: Final = 20.0
 _READ_BACK_TIMEOUT: Final = 5.0
 """For how long missing keys are read again, because a lagging replica may serve the reads."""
@@ -153,7 +151,7 @@ class EndpointTraffic:
                     for writer in self._writers:
                         writer.stop_sending()
                 for writer in self._writers:
-                    writer.end() if paused else writer.begin(_PERIOD)
+                    writer.end() if paused else writer.begin(1 / self._endpoint.write_rate)
 
     def await_recovery(self, without: str = "") -> None:
         """Wait until the client endpoint works again or its timeout expires, and record the wait.
