@@ -80,7 +80,7 @@ class _Activity(Record):
 class Runner:
     """Runs the ``drills`` of `raftfleet validate` on each cluster, in worker processes.
 
-    At most ``parallel`` clusters are worked on at the same time.
+    At most ``parallel`` clusters are worked on at the same time. The caller closes ``workers``.
     """
 
     def __init__(
@@ -244,18 +244,15 @@ class Runner:
     ) -> dict[str, Finished | Failure]:
         """Run each cluster's job in a worker process, and return the results by cluster name."""
         waiting, replies = list(jobs), dict[str, Finished | Failure]()
-        try:
-            while len(replies) < len(jobs):
-                while waiting and len(jobs) - len(waiting) - len(replies) < self._parallel:
-                    name = waiting.pop(0)
-                    self._workers.start(name, jobs[name], options)
-                cluster, message = self._workers.receive(_TICK) or ("", None)
-                if isinstance(message, str):
-                    self._listener.message(cluster, message)
-                elif isinstance(message, Finished | Failure):
-                    replies[cluster] = message
-        finally:
-            self._workers.close()
+        while len(replies) < len(jobs):
+            while waiting and len(jobs) - len(waiting) - len(replies) < self._parallel:
+                name = waiting.pop(0)
+                self._workers.start(name, jobs[name], options)
+            cluster, message = self._workers.receive(_TICK) or ("", None)
+            if isinstance(message, str):
+                self._listener.message(cluster, message)
+            elif isinstance(message, Finished | Failure):
+                replies[cluster] = message
         return replies
 
 

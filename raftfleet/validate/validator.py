@@ -89,13 +89,14 @@ class Validator:
                 "the clusters are drilled one at a time, because only one drill can use `--metrics-port`"
             )
             self._parallel = 1
+        self._workers = Workers()
         self._runner = Runner(
-            options, self._selection.drills, Workers(), listener, self._clock, self._parallel
+            options, self._selection.drills, self._workers, listener, self._clock, self._parallel
         )
 
     def show_plan(self, terminal: Terminal, lines: JsonLines | None) -> bool:
         """Print the plan as text or JSON, and return whether every planned drill can run."""
-        with signals_as_ctrl_c():
+        with closing(self._workers), signals_as_ctrl_c():
             plans = self._runner.survey(self._clusters, predict_refusals=True)
             audits = {plan.name: plan.audit for plan in plans if plan.audit}
             points = single_points(self._options, audits.values())
@@ -122,18 +123,21 @@ class Validator:
         its unfinished drills are run.
         """
         check_free_space(self._options.runs)
-        with signals_as_ctrl_c():
-            if resume:
-                folder, validation = resume_validation(self._options.runs, self._fixed_options())
-                self._runner.resume(folder, validation, self._clusters)
-            else:
-                folder, validation = self._begin()
-        self._announce(validation, resumed=resume)
-        validation.baseline = self._baseline or validation.baseline
-        write_validation(folder, validation)
-        set_latest(folder)
-        evaluate = Attempts(folder)
-        self._runner.run(folder, validation, evaluate, self._drill_command)
+        with closing(self._workers):
+            with signals_as_ctrl_c():
+                if resume:
+                    folder, validation = resume_validation(
+                        self._options.runs, self._fixed_options()
+                    )
+                    self._runner.resume(folder, validation, self._clusters)
+                else:
+                    folder, validation = self._begin()
+            self._announce(validation, resumed=resume)
+            validation.baseline = self._baseline or validation.baseline
+            write_validation(folder, validation)
+            set_latest(folder)
+            evaluate = Attempts(folder)
+            self._runner.run(folder, validation, evaluate, self._drill_command)
         return folder, result_of(folder.name, validation, evaluate)
 
     def _begin(self) -> tuple[Path, Validation]:

@@ -1,6 +1,6 @@
-"""The worker process of a validation, which carries out one job and exits.
+"""The worker process of a validation, which carries out the jobs of one cluster in turn.
 
-The worker reads its pickled job from standard input. A further byte there requests a clean stop.
+The worker reads each job as a line from standard input. An empty line requests a clean stop.
 If standard input is closed, the parent has died and the worker exits immediately. The hosts then
 undo its faults by themselves, as they do when any other raftfleet process is killed.
 
@@ -11,18 +11,25 @@ text for the user.
 from __future__ import annotations
 
 import base64
+import gc
 import os
 import pickle
+import queue
 import signal
 import sys
 import threading
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from raftfleet.debug_log import internal_error_text, start_debug
+from raftfleet.debug_log import debug_handler, internal_error_text, start_debug
 from raftfleet.errors import ExitCode, RaftfleetError
 from raftfleet.record import Record
 
 from .jobs import Context
+
+if TYPE_CHECKING:
+    from raftfleet.session import RunOptions
+
+    from .jobs import Job
 
 __all__ = ["REPLY", "Failure", "Finished", "RunCreated", "main"]
 
@@ -53,33 +60,42 @@ class Failure(Record, frozen=True):
 
 
 def main() -> None:
-    """Read a job from standard input, carry it out and print its result."""
+    """Read jobs from standard input, carry them out and print their results."""
+    requests: queue.SimpleQueue[tuple[bytes, threading.Event]] = queue.SimpleQueue()
     stop = threading.Event()
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: stop.set())
+    threading.Thread(target=_follow_parent, args=(requests,), daemon=True).start()
+    while True:
+        request, stop = requests.get()
+        job, options, debug = pickle.loads(request)  # noqa: S301 - from the parent process
+        if debug and debug_handler() is None:
+            start_debug(sys.stderr)
+        _reply(_run(job, options, Context(stop, lambda run: _reply(RunCreated(run)))))
+        stop.set()  # ends the threads that wait for it
+        gc.collect()  # a finished run leaves reference cycles, and automatic collection is rare
+
+
+def _run(job: Job, options: RunOptions, context: Context) -> Finished | Failure:
     try:
-        job, options, debug = pickle.load(sys.stdin.buffer)  # noqa: S301 - from the parent process
-    except (EOFError, pickle.UnpicklingError):
-        sys.exit(ExitCode.INTERRUPTED)
-    threading.Thread(target=_follow_parent, args=(stop,), daemon=True).start()
-    if debug:
-        start_debug(sys.stderr)
-    try:
-        _reply(Finished(job.run(options, Context(stop, lambda run: _reply(RunCreated(run))))))
+        return Finished(job.run(options, context))
     except RaftfleetError as error:
-        _reply(Failure(str(error), error.exit_code))
+        return Failure(str(error), error.exit_code)
     except Exception as error:  # noqa: BLE001 - the parent reports it, and the other clusters continue
-        _reply(
-            Failure(
-                internal_error_text(f"internal error in raftfleet: {type(error).__name__}: {error}")
-            )
-        )
-    os._exit(0)  # a normal exit would wait for the lock on standard input
+        what = f"internal error in raftfleet: {type(error).__name__}: {error}"
+        return Failure(internal_error_text(what))
 
 
-def _follow_parent(stop: threading.Event) -> None:
-    while sys.stdin.buffer.read(1):
-        stop.set()
+def _follow_parent(requests: queue.SimpleQueue[tuple[bytes, threading.Event]]) -> None:
+    stop = threading.Event()
+    for line in sys.stdin.buffer:
+        if not line.endswith(b"\n"):
+            break
+        if line.strip():
+            stop = threading.Event()
+            requests.put((base64.b64decode(line), stop))
+        else:
+            stop.set()
     os._exit(ExitCode.INTERRUPTED)
 
 

@@ -1,8 +1,9 @@
 """Starts the worker processes of a validation and collects their replies.
 
-Each job gets a new interpreter, so that the drills of different clusters do not compete for one
-interpreter lock, and so that a crash affects only one drill. Options and passwords are sent through
-pipes. They never appear in a command line or a file.
+Each cluster gets its own interpreter, so that the drills of different clusters do not compete for one
+interpreter lock, and so that a crash affects only one drill. A worker is kept for its cluster's next
+job, because starting one takes a second of CPU time. Options and passwords are sent through pipes.
+They never appear in a command line or a file.
 """
 
 from __future__ import annotations
@@ -42,23 +43,21 @@ class Workers:
 
     def __init__(self) -> None:
         self._processes: dict[str, subprocess.Popen[bytes]] = {}
+        self._idle: dict[str, subprocess.Popen[bytes]] = {}
         self._messages: queue.SimpleQueue[tuple[str, Message] | None] = queue.SimpleQueue()
 
     def start(self, cluster: str, job: Job, options: RunOptions) -> None:
-        """Start a process that carries out a job on a cluster."""
+        """Have a worker process carry out a job on a cluster."""
         options = replace(options, cluster=cluster, junit=None, transports={})
         request = pickle.dumps((job, options, debug_handler() is not None))
-        # In its own session, a worker does not receive the terminal's Ctrl-C a second time.
-        process = subprocess.Popen(
-            [sys.executable, "-P", "-c", _PROGRAM, *sys.path],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            start_new_session=True,
-        )
+        process = self._idle.pop(cluster, None)
+        if process is None or process.poll() is not None:
+            if process or self._idle:  # so there are never more workers than parallel jobs
+                _close(process or self._idle.pop(next(iter(self._idle))))
+            process = _new_worker()
         self._processes[cluster] = process
         threading.Thread(target=self._read, args=(cluster, process), daemon=True).start()
-        _send(process.stdin, request)
+        _send(process.stdin, base64.b64encode(request) + b"\n")
 
     def receive(self, timeout: float) -> tuple[str, Message] | None:
         """Wait for a message from any worker process, and return (its cluster's name, the message).
@@ -69,7 +68,9 @@ class Workers:
             received = self._messages.get(timeout=timeout)
         except queue.Empty:
             return None
-        if received and isinstance(received[1], Finished | Failure):
+        if received and isinstance(received[1], Finished):
+            self._idle[received[0]] = self._processes.pop(received[0])
+        elif received and isinstance(received[1], Failure):
             _close(self._processes.pop(received[0]))
         return received
 
@@ -84,22 +85,35 @@ class Workers:
     def close(self) -> None:
         """End all workers immediately, and wait until they have exited."""
         while self._processes:
-            _close(self._processes.popitem()[1])
+            _close(self._processes.popitem()[1], is_read=True)
+        while self._idle:
+            _close(self._idle.popitem()[1])
 
     def _read(self, cluster: str, process: subprocess.Popen[bytes]) -> None:
         assert process.stdout is not None  # noqa: S101 - it is a pipe
-        with process.stdout as lines:
-            for line in lines:
-                if line.startswith(REPLY) and line.endswith(b"\n"):
-                    reply = _decoded(line[1:])
-                    self._messages.put((cluster, reply))
-                    if not isinstance(reply, RunCreated):
-                        return
-                elif text := line.decode(errors="replace").rstrip():
-                    self._messages.put((cluster, text))
+        for line in process.stdout:
+            if line.startswith(REPLY) and line.endswith(b"\n"):
+                reply = _decoded(line[1:])
+                self._messages.put((cluster, reply))
+                if not isinstance(reply, RunCreated):
+                    return
+            elif text := line.decode(errors="replace").rstrip():
+                self._messages.put((cluster, text))
+        process.stdout.close()
         status = process.wait()
         how = f"was killed by signal {-status}" if status < 0 else f"exited with status {status}"
         self._messages.put((cluster, Failure(f"raftfleet's worker process {how}")))
+
+
+def _new_worker() -> subprocess.Popen[bytes]:
+    # In its own session, a worker does not receive the terminal's Ctrl-C a second time.
+    return subprocess.Popen(
+        [sys.executable, "-P", "-c", _PROGRAM, *sys.path],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        start_new_session=True,
+    )
 
 
 def _decoded(line: bytes) -> Message:
@@ -120,9 +134,10 @@ def _send(pipe: IO[bytes] | None, data: bytes) -> None:
         pipe.flush()
 
 
-def _close(process: subprocess.Popen[bytes]) -> None:
+def _close(process: subprocess.Popen[bytes], *, is_read: bool = False) -> None:
     process.kill()
     process.wait()
-    with suppress(BrokenPipeError):
-        if process.stdin:
-            process.stdin.close()
+    # Closing a pipe would block while another thread reads it.
+    for pipe in filter(None, (process.stdin, None if is_read else process.stdout)):
+        with suppress(BrokenPipeError):
+            pipe.close()

@@ -50,6 +50,25 @@ def test_a_worker_stops_cleanly_on_request(workers: Workers) -> None:
     assert receive(workers) == Finished("east stopped")
 
 
+def run_and_stop(workers: Workers, cluster: str) -> int:
+    workers.start(cluster, sample_jobs.AwaitStop(), RunOptions())
+    pid = int(str(receive(workers)).split()[1])
+    assert workers.receive(0.2) is None, "the request to stop the previous job has ended this job"
+    workers.stop(cluster)
+    assert receive(workers) == Finished(f"{cluster} stopped")
+    return pid
+
+
+def test_a_worker_is_kept_for_its_cluster_until_another_cluster_needs_one(workers: Workers) -> None:
+    east = run_and_stop(workers, "east")
+    assert run_and_stop(workers, "east") == east
+    west = run_and_stop(workers, "west")
+    assert not sample_jobs.is_running(east)
+    os.kill(west, signal.SIGKILL)
+    until(lambda: not sample_jobs.is_running(west), "the idle worker has exited")
+    assert run_and_stop(workers, "west") != west
+
+
 def test_a_worker_that_dies_is_reported(workers: Workers) -> None:
     workers.start("east", sample_jobs.AwaitStop(), RunOptions())
     os.kill(int(str(receive(workers)).split()[1]), signal.SIGKILL)
