@@ -11,7 +11,6 @@ from datetime import UTC, datetime
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.cpu_waits import describe_cpu_wait
 from raftfleet.analysis.data_resets import was_member
 from raftfleet.analysis.departures import departures
 from raftfleet.analysis.exits import ExitClass
@@ -19,26 +18,22 @@ from raftfleet.analysis.failovers import Outcome
 from raftfleet.analysis.member_changes import replacements
 from raftfleet.analysis.observation_gaps import TICKS_LATE
 from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
-from raftfleet.analysis.spans import total, within
-from raftfleet.analysis.takeover_stalls import expected_stall
+from raftfleet.analysis.spans import within
 from raftfleet.features import provided
 from raftfleet.journal import events as ev
 from raftfleet.journal import phrases
-from raftfleet.journal.cluster_state import FREEZING
 from raftfleet.journal.values import describe_group
 from raftfleet.lazy_mapping import LazyMapping
 
 from .damaged_journal import HINT_COPY
 from .finding import Counter, Finding, Severity
-from .missing_evidence import HINT_CONTROLLER, HINT_STATUS, HINT_VERSION, shortfall, silence_hint
+from .missing_evidence import HINT_CONTROLLER, HINT_STATUS, HINT_VERSION, shortfall
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
-    from raftfleet.analysis.absences import Absence
     from raftfleet.analysis.departures import Departure
     from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.analysis.processes import NodeProcess
     from raftfleet.journal.events import ClusterDescribed
     from raftfleet.journal.reader import Journal
 
@@ -47,7 +42,6 @@ __all__ = [
     "NEEDS",
     "adds_up",
     "counted",
-    "coverage_gaps",
     "damage",
     "emptied_notes",
     "evidence_gaps",
@@ -553,123 +547,6 @@ def _watch(window: DrillFacts) -> Iterator[Finding]:
 
 def _gap(text: str, hint: str, group: str | None = None) -> Finding:
     return Finding(_NAME, Severity.GAP, text, group=group, hint=hint)
-
-
-_PERIODS = 50
-_AT_LEAST = 1.0
-"""A node is allowed to miss `_PERIODS` polls in a row, or to be silent for this many seconds."""
-_WAKES = 3.0
-"""Seconds that a node may need to respond again after a pause."""
-_STATES = {"D": "waiting for a device", "T": "stopped", "t": "traced", "Z": "a zombie"}
-
-
-def coverage_gaps(window: DrillFacts) -> Iterator[Finding]:
-    """Yield a finding for each long period in which a running node could not be observed.
-
-    Either the node did not respond to status polls, or the controller was stalled. Such findings
-    make the drill inconclusive.
-    """
-    yield from _missing_ticks(window)
-    worst: dict[str, tuple[float, float]] = {}
-    stalled: dict[str, float] = {}
-    period = window.cluster.poll_period if window.cluster else 0.0
-    limit = max(_PERIODS * period, _AT_LEAST)
-    processes = {
-        name: [process for process in processes if process.index <= window.last]
-        for name, processes in window.processes.items()
-    }
-    pauses = [a for a in window.absences if a.kind in FREEZING or window.drill.observes]
-    for event, _, after, _ in window.notable_steps:
-        if not isinstance(event, ev.CoverageSampled):
-            continue
-        for name, node in after.nodes.items():
-            silent = event.gap.get(name, 0.0)
-            if node.silent_since is not None:
-                silent = max(silent, event.t - node.silent_since)
-            if name not in event.polls:
-                silent = event.t - (window.start if node.heard is None else node.heard)
-            accountable = _accountable(processes.get(name, []), event.t - silent, event.t)
-            accountable -= _paused(pauses, name, event.t - silent, event.t)
-            accountable -= _operating(window, name, event.t - silent, event.t)
-            stall = (
-                expected_stall(window, name, event.t - silent, event.t)
-                if accountable > limit
-                else 0.0
-            )
-            if stall and accountable - stall <= limit:
-                stalled[name] = max(accountable, stalled.get(name, 0.0))
-            elif accountable > max(limit, worst.get(name, (0.0, 0.0))[0]):
-                worst[name] = (accountable, event.t)
-    for name in sorted(stalled.keys() - worst.keys()):
-        text = f"{name} gave no status response for {stalled[name]:.1f} s while a new leader took over, which is known behaviour of this product"
-        yield Finding(_NAME, Severity.NOTE, text, name)
-    for name, (seconds, t) in sorted(worst.items()):
-        text = f"{name} gave no status response for {seconds:.1f} s{_state(window, name, t - seconds, t)}"
-        hint = silence_hint(window, name, t - seconds, t)
-        yield Finding(_NAME, Severity.GAP, text, name, t=t, hint=hint)
-
-
-def _state(window: DrillFacts, node: str, since: float, until: float) -> str:
-    """Return a message suffix that explains why a process did not respond, or "" if unknown.
-
-    For example, it was stopped by a signal or was waiting for a disk or a CPU.
-    """
-    for sample in window.of(ev.NodeBusy):
-        if sample.node == node and since < sample.t <= until and sample.state in _STATES:
-            return f": its process was {_STATES[sample.state]}"
-    waited = describe_cpu_wait(window, [node], since, until, least=(until - since) / 2)
-    return f": {waited}" if waited else ""
-
-
-def _accountable(processes: list[NodeProcess], since: float, until: float) -> float:
-    """Return the longest stretch from ``since`` to ``until`` in which a node should have responded.
-
-    The result is in seconds. A node should respond to status polls from the moment that it is ready
-    until it is signalled or exits.
-    """
-    longest = 0.0
-    for process in reversed(processes):
-        begin = _ready_at(process)
-        end = min(
-            [signal.sent.at.lo for signal in process.signals]
-            + ([process.exited.at.lo] if process.exited else [])
-            + [t for t in (process.vanished, process.wiped_at) if t is not None],
-            default=float("inf"),
-        )
-        longest = max(longest, min(until, end) - max(since, begin))
-        if end <= since:
-            break  # all earlier processes had ended by then too
-    return longest
-
-
-def _paused(pauses: list[Absence], node: str, since: float, until: float) -> float:
-    """Return for how many seconds of a period the node was paused or waking from a pause."""
-    paused = [absence for absence in pauses if absence.node == node]
-    return sum(
-        max(0.0, min(until, absence.hi + _WAKES) - max(since, absence.lo)) for absence in paused
-    )
-
-
-def _operating(window: DrillFacts, node: str, since: float, until: float) -> float:
-    """Return for how many seconds of a period a switchover or maintenance command ran on a node."""
-    spans = [(each.lo, each.hi) for each in window.operations if each.node == node]
-    return total(within(spans, since, until))
-
-
-def _ready_at(process: NodeProcess) -> float:
-    if process.ready is not None:
-        return process.ready.t
-    return float("inf") if process.started is not None else float("-inf")
-
-
-def _missing_ticks(window: DrillFacts) -> Iterator[Finding]:
-    if not any(processes for processes in window.processes.values()):
-        return
-    ticks = [window.start, *(event.t for event in window.of(ev.CoverageSampled)), window.end]
-    for before, after in pairwise(ticks):
-        if after - before > TICKS_LATE:
-            text = f"raftfleet recorded no observations of the nodes for {after - before:.1f} s"
-            yield Finding(_NAME, Severity.GAP, text, t=before, hint=HINT_CONTROLLER)
 
 
 def damage(journal: Journal) -> Iterator[Finding]:

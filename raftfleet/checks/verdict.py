@@ -29,11 +29,11 @@ from raftfleet.journal.events import ClusterDescribed
 from raftfleet.record import Record
 
 from .all_checks import CHECKS, OF_OWN_ACTIONS
+from .coverage import coverage_gaps
 from .damaged_journal import discounted_for_damage
 from .early_end import ended_by_probe, without_gaps_of_early_end
 from .evidence import (
     counted,
-    coverage_gaps,
     damage,
     emptied_notes,
     evidence_gaps,

@@ -190,6 +190,69 @@ def test_a_writer_that_cannot_be_ended_in_time_is_no_outage() -> None:
     assert [outage for outage in drill.outages if not outage.via] == []
 
 
+# --- late statuses ---------------------------------------------------------------------------
+
+
+def late(
+    node: str, seconds: float, meanwhile: Callable[[Drilled], object] = id, state: str = "S"
+) -> Journal:
+    """A node misses its status polls after a failover, while its host keeps reporting."""
+    cluster = begun()
+    cluster.stop("n1")
+    cluster.go(4.8, led=False).elect("n2", term=2)
+    cluster.go(3).back("n1", "n2", 2).everybody_listed()
+    cluster.go(3).silent.add(node)
+    cluster.record(ev.StatusMissed(node=node, since=cluster.now, reason="timed out"))
+    for _ in range(round(seconds)):
+        since, process = cluster.now, cluster.lives[node]
+        cluster.let(1)
+        cluster.record(ev.NodeBusy(node=node, incarnation=process, since=since, cpu=0, state=state))
+    cluster.silent.discard(node)
+    meanwhile(cluster)
+    return ended(cluster.say(node).go(8))
+
+
+@pytest.mark.parametrize("node", NODES)
+def test_a_late_status_that_hides_nothing_is_only_a_note(node: str) -> None:
+    (drill,) = judge(late(node, 3)).drills
+    assert drill.verdict is Verdict.PASS, drill.findings
+    assert any(f"{node} gave no status response for " in f.message for f in drill.of(Severity.NOTE))
+
+
+@pytest.mark.parametrize(
+    ("node", "seconds", "meanwhile", "state"),
+    [
+        pytest.param("n3", 7, id, "S", id="too long"),
+        pytest.param("n3", 3, id, "T", id="stopped by a signal"),
+        pytest.param("n2", 3, lambda c: c.elect("n3", term=3), "S", id="a deposed leader"),
+        pytest.param("n3", 3, lambda c: c.elect("n2", term=4), "S", id="a skipped term"),
+    ],
+)
+def test_a_late_status_that_can_hide_a_violation_is_a_gap(
+    node: str, seconds: float, meanwhile: Callable[[Drilled], object], state: str
+) -> None:
+    (drill,) = judge(late(node, seconds, meanwhile, state)).drills
+    assert any(f"{node} gave no status response" in f.message for f in drill.of(Severity.GAP))
+
+
+def test_a_node_whose_host_was_not_seen_is_not_merely_late() -> None:
+    journal = leader_stopped()
+    back = next(event for event in journal.events if isinstance(event, ev.NodeReady))
+    (drill,) = judge(with_cut(journal, Cut(back.t + 2, back.t + 5, ("n3",)))).drills
+    assert any("n3 gave no status response" in f.message for f in drill.of(Severity.GAP))
+
+
+def test_a_coarse_resolution_is_reported_once() -> None:
+    def slow(event: ev.Event) -> ev.Event:
+        is_sample = isinstance(event, ev.CoverageSampled)
+        return replace(event, gap=dict.fromkeys(event.gap, 0.6)) if is_sample else event
+
+    for journal, count in ((leader_stopped(), 0), (with_changes(leader_stopped(), slow), 1)):
+        (drill,) = judge(journal).drills
+        assert drill.verdict is Verdict.PASS
+        assert sum("up to 0.60 s apart" in f.message for f in drill.findings) == count
+
+
 # --- what is seen all the same still fails ---------------------------------------------------
 
 

@@ -118,12 +118,12 @@ def test_a_single_stalled_node_is_blamed_and_not_the_controller() -> None:
 
 def test_a_node_is_not_blamed_for_responses_that_were_only_late() -> None:
     cluster = Story().running().drill("terms-monotonic").let(2)
-    for _ in range(5):
+    for _ in range(7):
         since = cluster.now
         cluster.let(1)
         cluster.record(ev.NodeBusy(node="n2", incarnation=cluster.lives["n2"], since=since, cpu=0))
     polls = dict.fromkeys(cluster.nodes, 1)
-    cluster.record(ev.CoverageSampled(polls=polls, misses={}, gap={"n2": 4.0}))
+    cluster.record(ev.CoverageSampled(polls=polls, misses={}, gap={"n2": 6.0}))
     (hint,) = hints(cluster.end().journal())
     assert hint.startswith("no request to n2 failed")
 

@@ -440,12 +440,12 @@ def test_a_node_left_out_of_the_ticks_is_a_gap() -> None:
 def test_a_long_gap_within_ticks_is_a_gap() -> None:
     def long_gap(event: ev.Event) -> ev.Event:
         if isinstance(event, ev.CoverageSampled) and event.t > 1005:
-            return replace(event, gap={**event.gap, "n3": 1.5})
+            return replace(event, gap={**event.gap, "n3": 5.5})
         return event
 
     cluster = Story().running().drill("terms-monotonic").let(6).say("n1").end()
     journal = with_changes(cluster.journal(), long_gap)
-    assert watched_in(journal) == ["n3 gave no status response for 1.5 s"]
+    assert watched_in(journal) == ["n3 gave no status response for 5.5 s"]
 
 
 def watched_in(journal: Journal) -> list[str]:

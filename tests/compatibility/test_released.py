@@ -127,6 +127,9 @@ def test_a_released_validation_has_the_same_verdict_and_figures(
 
 WITH_PINNED_WATCHES = {"etcd-endpoints", "etcd-probes"}
 """Journals with watch clients that stay on a partitioned node. 1.0.0 counts their wait as a stall."""
+WITH_LATE_STATUSES = {"etcd-endpoints", "nats-messaging"}
+"""Journals from a busy machine. 1.0.0 reports an observation gap for every late status."""
+LATE_STATUS = re.compile(r"gave no status response|responded slowly|check=.evidence")
 
 
 def comparable(name: str, derived: dict[str, Any]) -> dict[str, Any]:
@@ -139,6 +142,10 @@ def comparable(name: str, derived: dict[str, Any]) -> dict[str, Any]:
     ]
     for drill in summary["drills"] if name in WITH_PINNED_WATCHES else ():
         del drill["watches"]["longest_stall"], drill["watches"]["stalled_on"]
+    if name in WITH_LATE_STATUSES:
+        findings, metrics = summary["findings"], derived["metrics"]
+        summary["findings"] = [f for f in findings if not LATE_STATUS.search(f["message"])]
+        derived["metrics"] = {key: metrics[key] for key in metrics if not LATE_STATUS.search(key)}
     return derived
 
 
