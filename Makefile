@@ -35,7 +35,7 @@ help:
 	@echo "make soak         long test repetitions, then raftfleet serve on a live cluster: MINUTES=60"
 	@echo "make real-broker  drills on the real RobustMQ: BROKER=/path/to/broker-server DRILLS=\"crash mix\" TIMES=3"
 	@echo "make published    reproduce published defects of the products: NAMES=\"zookeeper_2332\""
-	@echo "make accuracy     check that measured intervals contain the true times: TRIALS=200"
+	@echo "make accuracy     check that measured intervals contain the true times: TRIALS=200 BUSY=1"
 	@echo "make bench        compare raftfleet's speed with that of other tools"
 
 # Sandbox hosts see only the etcd in the system's directories. It is looked up again after the installation.
@@ -98,7 +98,7 @@ published: packages-soak $(VENV)/.dev
 
 # Takes twelve minutes on an idle machine.
 accuracy: packages-test $(VENV)/.dev
-	@$(BIN)/python -m tests.accuracy --trials $(or $(TRIALS),200)
+	@$(BIN)/python -m tests.accuracy --trials $(or $(TRIALS),200) $(if $(BUSY),--busy)
 
 bench: packages-all $(VENV)/.dev
 	@missed=; for name in $(basename $(notdir $(wildcard tests/bench/bench_*.py))); do \

@@ -1,19 +1,22 @@
 """Check that raftfleet's measured intervals contain the true times, and report their widths.
 
-    python -m tests.accuracy [--trials 200] [--seed 1] [--bias 0.06]
+    python -m tests.accuracy [--trials 200] [--seed 1] [--bias 0.06] [--busy]
 
 Requires root. It runs simulated nodes with programmed delays on three sandbox hosts. The exit
-status is 1 if the intervals of any quantity miss the true value too often or are too wide.
+status is 1 if the intervals of any quantity miss the true value too often or are too wide. With
+`--busy`, each CPU also runs two busy loops, and the intervals can have any width.
 """
 
 # ruff: noqa: T201
 from __future__ import annotations
 
 import argparse
+import math
 import os
 import sys
 import tempfile
 import time
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -24,6 +27,7 @@ from tests.accuracy.evaluation import LEAST, QUANTITIES, Row, evaluate
 from tests.accuracy.kernel import Kernel, pid_of
 from tests.accuracy.trial import plan, run
 from tests.accuracy.truth import read_stamps, samples
+from tests.bench.busy_loops import busy_loops
 
 if TYPE_CHECKING:
     from raftfleet.journal.values import Incarnation
@@ -98,6 +102,7 @@ def main() -> int:
     parser.add_argument("--trials", type=int, default=200)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--bias", type=float, default=0.0, help="clock error to inject, in seconds")
+    parser.add_argument("--busy", action="store_true", help="overload the machine")
     parser.add_argument("--name", default=f"accuracy-{os.getpid()}")
     arguments = parser.parse_args()
     if os.geteuid() != 0:
@@ -107,8 +112,10 @@ def main() -> int:
     )
     with tempfile.TemporaryDirectory() as name, sandbox.running(arguments.name) as box:
         bench = Bench.of(box, Path(name), bias=arguments.bias)
-        with Kernel() as trace:
+        with Kernel() as trace, busy_loops(2 * (os.cpu_count() or 1) * arguments.busy):
             rows = evaluate(_trials(arguments, box, bench, trace))
+    if arguments.busy:
+        rows = [replace(row, limit=math.inf) for row in rows]
     _show(rows)
     print(f"load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} CPUs")
     print("outage widths exclude twice the interval between writes")

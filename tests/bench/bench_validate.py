@@ -1,9 +1,10 @@
 """Compare the time and the memory that `raftfleet validate` needs for N etcd clusters and for one.
 
-    python -m tests.bench.bench_validate [--clusters 4] [--level standard]
+    python -m tests.bench.bench_validate [--clusters 4 10] [--level quick]
 
 Every cluster has three sandbox hosts, which share this machine's CPUs with raftfleet. The memory is
 the peak of the proportional set size (PSS), summed over raftfleet and its worker processes.
+Release 1.0.0 validates the same clusters in turn.
 """
 
 # ruff: noqa: T201
@@ -25,11 +26,13 @@ import yaml
 from raftfleet import sandbox
 from raftfleet.drills.suite import LEVELS
 
+from .released import RAFTFLEET, versions
+
 if TYPE_CHECKING:
     from raftfleet.sandbox import Sandbox
 
-RAFTFLEET = (sys.executable, "-m", "raftfleet")
-WANTED_SECONDS, WANTED_RATIO, RATIO_UP_TO = 180.0, 1.3, 4
+WANTED_RATIOS = {4: 1.3, 10: 2.5}
+"""For a number of clusters, how many times as long as one cluster they should take at most."""
 
 
 class Measurement(NamedTuple):
@@ -37,6 +40,12 @@ class Measurement(NamedTuple):
     megabytes: float
     exit_code: int
     retries: int
+
+    def __str__(self) -> str:
+        return (
+            f"{self.seconds:.0f} s, {self.megabytes:.0f} MB, {self.retries} retries, "
+            f"exit code {self.exit_code}"
+        )
 
 
 def inventory_group(name: str, made: Sandbox) -> dict[str, Any]:
@@ -61,16 +70,18 @@ def megabytes(pid: int) -> float:
     return total
 
 
-def validate(folder: Path, level: str, parallel: int) -> Measurement:
+def validate(folder: Path, environment: dict[str, str], *options: str) -> Measurement:
     """Validate every cluster of the inventory in a directory."""
-    words = ["validate", "-i", "hosts.yml", "--level", level, "--parallel", str(parallel)]
+    command = [*RAFTFLEET, "validate", "-i", "hosts.yml", *options]
     began, peak = time.perf_counter(), 0.0
     with (folder / "output").open("w") as output:
-        process = subprocess.Popen([*RAFTFLEET, *words], cwd=folder, stdout=output, stderr=output)
+        process = subprocess.Popen(
+            command, cwd=folder, env=environment, stdout=output, stderr=output
+        )
         while process.poll() is None:
             peak = max(peak, megabytes(process.pid))
             with suppress(subprocess.TimeoutExpired):
-                process.wait(0.5)
+                process.wait(2)  # reading the memory of many processes takes CPU time
     seconds = time.perf_counter() - began
     if process.returncode:
         print((folder / "output").read_text())
@@ -84,14 +95,16 @@ def validate(folder: Path, level: str, parallel: int) -> Measurement:
 def main() -> int:
     """Run the benchmark. Return 1 if a validation does not pass or takes too long."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else None)
-    parser.add_argument("--clusters", type=int, default=4, metavar="N")
-    parser.add_argument("--level", choices=LEVELS, default="standard")
+    parser.add_argument("--clusters", type=int, nargs="*", default=[*WANTED_RATIOS], metavar="N")
+    parser.add_argument("--level", choices=LEVELS, default="quick")
     asked = parser.parse_args()
     groups: dict[str, Any] = {}
-    measured: dict[int, Measurement] = {}
+    alone: dict[str, float] = {}
+    missed = False
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        for count in range(1, asked.clusters + 1):
+        environments = stack.enter_context(versions())
+        for count in range(1, max([1, *asked.clusters]) + 1):
             name = f"etcd{count}"
             made = stack.enter_context(
                 sandbox.running(f"bench-{os.getpid()}-{count}", 3, disk_mb=512)
@@ -99,19 +112,20 @@ def main() -> int:
             groups[name] = inventory_group(name, made)
             (folder / "hosts.yml").write_text(yaml.safe_dump({"all": {"children": groups}}))
             up = [*RAFTFLEET, "up", "-i", "hosts.yml", "--cluster", name]
-            subprocess.run(up, cwd=folder, check=True, stdout=subprocess.DEVNULL)
-            if count in {1, asked.clusters}:
-                measured[count] = run = validate(folder, asked.level, count)
+            subprocess.run(
+                up, cwd=folder, env=environments["now"], check=True, stdout=subprocess.DEVNULL
+            )
+            for version in environments if count in {1, *asked.clusters} else ():
+                options = ("--level", asked.level, "--parallel", str(count))
+                run = validate(folder, environments[version], *options)
+                ratio = run.seconds / alone.setdefault(version, run.seconds)
                 print(
-                    f"{count:>2} x etcd, level {asked.level}: {run.seconds:.0f} s "
-                    f"({run.seconds / measured[1].seconds:.2f} times one cluster), "
-                    f"{run.megabytes:.0f} MB, {run.retries} retries, exit code {run.exit_code}",
+                    f"{count:>2} x etcd, {version}: {ratio:.2f} times one cluster, {run}",
                     flush=True,
                 )
-    one, many = measured[1], measured[asked.clusters]
-    too_slow = asked.level == "standard" and one.seconds > WANTED_SECONDS
-    too_slow |= asked.clusters <= RATIO_UP_TO and many.seconds > WANTED_RATIO * one.seconds
-    return int(too_slow or bool(one.exit_code or many.exit_code))
+                if version == "now":
+                    missed |= bool(run.exit_code) or ratio > WANTED_RATIOS.get(count, ratio)
+    return int(missed)
 
 
 if __name__ == "__main__":

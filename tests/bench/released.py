@@ -1,0 +1,32 @@
+"""Release 1.0.0 as the peer of a benchmark, exported from this repository's history."""
+
+from __future__ import annotations
+
+import compileall
+import os
+import subprocess
+import sys
+import tempfile
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from tests.e2e.conftest import REPOSITORY
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+RELEASE = "13ffa2df"
+RAFTFLEET = (sys.executable, "-P", "-m", "raftfleet")
+
+
+@contextmanager
+def versions() -> Iterator[dict[str, dict[str, str]]]:
+    """Yield the environments in which `RAFTFLEET` runs the release and the working tree, by name."""
+    with tempfile.TemporaryDirectory() as folder:
+        archive = subprocess.check_output(["git", "archive", RELEASE], cwd=REPOSITORY)
+        subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
+        trees = {RELEASE: Path(folder), "now": REPOSITORY}
+        for tree in trees.values():
+            compileall.compile_dir(tree / "raftfleet", quiet=1)
+        yield {name: {**os.environ, "PYTHONPATH": str(tree)} for name, tree in trees.items()}
