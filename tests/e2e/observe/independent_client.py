@@ -9,9 +9,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
-
-    from .workstation import Observed
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
 AGREEMENT = 0.3
 """The seconds by which the outages that two clients measure may differ."""
@@ -48,8 +46,8 @@ def longest_gap(times: list[float]) -> float:
     return max(after - t for t, after in pairwise(sorted(times)))
 
 
-def check_outage(observed: Observed, measured: float) -> None:
-    """Check that the longest outage in the verdict agrees with the one that was ``measured``."""
-    shortest, longest = observed.drill["longest_outage"]
+def check_outage(reported: Sequence[float], measured: float) -> None:
+    """Check that the range of an outage in the verdict agrees with the one that was ``measured``."""
+    shortest, longest = reported
     print(f"outage: {shortest:.2f}-{longest:.2f} s, independently {measured:.2f} s")  # noqa: T201
     assert shortest - AGREEMENT <= measured <= longest + AGREEMENT

@@ -113,7 +113,7 @@ def test_a_restart_that_does_not_wait_fails(station: Workstation) -> None:
     assert observed.checks() == {"progress"}
     assert observed.margin["spare_nodes"] == -1
     assert observed.margin["overlaps"] == ["n2 was stopped while n1 was still down"]
-    check_outage(observed, longest_gap(times))
+    check_outage(observed.drill["longest_outage"], longest_gap(times))
 
 
 @only_in_soak

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.e2e.conftest import only_in_soak
-from tests.e2e.kafka import Application, client_config, kafka_fleet
+from tests.e2e.kafka import TIMEOUTS, Application, client_config, kafka_fleet
 
-from .independent_client import AGREEMENT
+from .independent_client import check_outage
 from .workstation import Workstation
 
 if TYPE_CHECKING:
@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.hosts, only_in_soak]
 
-RETRY_BACKOFF = 1.0
-"""The default `retry.backoff.max.ms`, by which the stalls of any two producers can differ."""
+SHORT_BACKOFF = {"retry.backoff.max.ms": 100, "reconnect.backoff.max.ms": 100}
+"""By default, the backoff alone makes the stalls of two producers differ by a second or more."""
 AWAIT_IN_SYNC = """\
 import json, sys, time
 from confluent_kafka.admin import AdminClient
@@ -39,8 +39,8 @@ HASTY = "for host in n1 n2; do ssh $host systemctl restart kafka; done"
 
 
 def test_a_careful_rolling_restart_passes_and_a_hasty_one_does_not(tmp_path: Path) -> None:
-    with kafka_fleet(tmp_path) as fleet:
-        station, config = Workstation(fleet), client_config(fleet)
+    with kafka_fleet(tmp_path, raft_messaging={"kafka": TIMEOUTS | SHORT_BACKOFF}) as fleet:
+        station, config = Workstation(fleet), client_config(fleet) | SHORT_BACKOFF
         fleet.write("await_in_sync.py", AWAIT_IN_SYNC)
         fleet.write("client.json", json.dumps(config))
         careful = station.observe_script(CAREFUL)
@@ -50,6 +50,5 @@ def test_a_careful_rolling_restart_passes_and_a_hasty_one_does_not(tmp_path: Pat
         with application.running():
             hasty = station.observe_script(HASTY, "--max-outage 2s", code=3)
         assert hasty.margin["spare_nodes"] < 0
-        shortest, longest = hasty.drill["messaging"][0]["producer_stall"]
-        margin = AGREEMENT + RETRY_BACKOFF
-        assert shortest - margin <= application.longest_stall("producer") <= longest + margin
+        stall = hasty.drill["messaging"][0]["producer_stall"]
+        check_outage(stall, application.longest_stall("producer"))

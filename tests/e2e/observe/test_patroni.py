@@ -123,7 +123,7 @@ def test_a_careful_rolling_restart_passes_and_a_hasty_one_does_not(station: Work
         hasty = station.observe_script(HASTY, "--cluster live --max-outage 3s", code=3)
     assert hasty.checks() == {"progress"}
     assert hasty.margin["spare_nodes"] < 0
-    check_outage(hasty, longest_gap(times))
+    check_outage(hasty.drill["longest_outage"], longest_gap(times))
 
 
 def test_a_point_in_time_is_restored(station: Workstation) -> None:

@@ -45,4 +45,4 @@ def test_a_careful_rolling_restart_passes_and_a_hasty_one_does_not(hosts: Hosts)
         hasty = station.observe_script(HASTY, "--max-outage 1s", code=3)
     assert hasty.checks() == {"progress"}
     assert hasty.margin["spare_nodes"] < 0
-    check_outage(hasty, longest_gap(times))
+    check_outage(hasty.drill["longest_outage"], longest_gap(times))
