@@ -280,8 +280,9 @@ class _Deploy:
         variables = read_variables(node.name, node.variables)
         environment = {str(name): str(value) for name, value in variables.environment.items()}
         program = f"./{_PROGRAM}" if variables.binary else "etcd"
-        # Without `logger: zap`, etcd 3.4 logs local time without a time zone.
-        environment = {"TZ": "UTC", **environment}
+        # Without `logger: zap`, etcd 3.4 logs local time without a time zone, and it logs to the
+        # journal instead of its output if systemd started it.
+        environment = {"TZ": "UTC", variable_of("log-outputs"): "stderr", **environment}
         joins = f"[ ! -e {JOINS} ] || {variable_of('initial-cluster-state')}=existing"
         line = f"set -a; . ./{ENVIRONMENT_FILE}; {joins}; set +a; exec {program}"
         return Command(line, env=environment, cwd=node.home)
