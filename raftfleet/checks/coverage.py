@@ -6,6 +6,7 @@ the checks look for. Measured ranges include the silence in either case.
 
 from __future__ import annotations
 
+import math
 import statistics
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
@@ -27,7 +28,6 @@ if TYPE_CHECKING:
     from raftfleet.analysis.absences import Absence
     from raftfleet.analysis.drill import DrillFacts
     from raftfleet.analysis.processes import NodeProcess
-    from raftfleet.journal.values import GroupStatus
 
 __all__ = ["coverage_gaps"]
 
@@ -129,23 +129,32 @@ def _was_only_late(window: DrillFacts, node: str, sampled: float, silent: float)
     samples = [s for s in window.of(ev.NodeBusy) if s.node == node and since < s.t <= until]
     if len({s.incarnation for s in samples}) != 1 or any(s.state in _HALTED for s in samples):
         return False
-    statuses: dict[str, list[GroupStatus]] = {}
-    for view in (*window.opening, *window.status_changes):
-        if view.node == node and view.t <= until:
-            earlier = statuses.get(view.group, []) if view.t > since else []
-            statuses[view.group] = [*earlier, view.status]
-    return not any(_can_hide_leader(*pair) for seen in statuses.values() for pair in pairwise(seen))
+    return not _can_hide_leader(window, node, since, until)
 
 
-def _can_hide_leader(before: GroupStatus, after: GroupStatus) -> bool:
-    """Return whether a node can have been leader unnoticed between two of its statuses.
+def _can_hide_leader(window: DrillFacts, node: str, since: float, until: float) -> bool:
+    """Return whether a node can have been leader unnoticed between two of its statuses in a period.
 
     That is the case if it gave up the leadership at an unknown time, or if a whole term has passed.
     """
-    terms = (after.term or 0) - (before.term or 0)
-    if before.role is Role.LEADER:
-        return after.role is not Role.LEADER or terms != 0
-    return terms > 1
+    exits = (p.exited.at.hi for p in window.processes.get(node, ()) if p.exited)
+    restarted = max((t for t in exits if t < until), default=-math.inf)
+    terms: dict[str, int] = {}
+    leads: dict[str, int | None] = {}
+    for view in (*window.opening, *window.status_changes):
+        if view.t > until or (view.t > since and view.node != node):
+            continue
+        status, term = view.status, view.status.term or 0
+        known = terms.get(view.group, term)
+        still_leads = status.role is Role.LEADER and status.term == leads.get(view.group)
+        if view.t > since and (term > known + 1 or (view.group in leads and not still_leads)):
+            return True
+        terms[view.group] = max(known, term)
+        if view.node == node:
+            leads.pop(view.group, None)
+            if status.role is Role.LEADER and view.t > restarted:
+                leads[view.group] = status.term
+    return False
 
 
 def _coarse_resolution(window: DrillFacts) -> Iterator[Finding]:

@@ -235,6 +235,21 @@ def test_a_late_status_that_can_hide_a_violation_is_a_gap(
     assert any(f"{node} gave no status response" in f.message for f in drill.of(Severity.GAP))
 
 
+def test_terms_that_passed_before_a_late_status_hide_nothing() -> None:
+    cluster = begun()
+    cluster.stop("n1")
+    cluster.go(4.8, led=False).elect("n2", term=3)
+    cluster.go(3).back("n1", "n2", 1).silent.add("n1")
+    cluster.record(ev.StatusMissed(node="n1", since=cluster.now, reason="timed out"))
+    for _ in range(4):
+        since, process = cluster.now, cluster.lives["n1"]
+        cluster.let(1).record(ev.NodeBusy(node="n1", incarnation=process, since=since, cpu=0))
+    cluster.silent.clear()
+    (drill,) = judge(ended(cluster.elect("n2", term=3).everybody_listed().go(8))).drills
+    (finding,) = (f for f in drill.findings if "n1 gave no status response" in f.message)
+    assert finding.severity is Severity.NOTE
+
+
 def test_a_node_whose_host_was_not_seen_is_not_merely_late() -> None:
     journal = leader_stopped()
     back = next(event for event in journal.events if isinstance(event, ev.NodeReady))
