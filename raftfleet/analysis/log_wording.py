@@ -14,7 +14,7 @@ _ROOT_CAUSE: Final = re.compile(
     r"noauth|wrongpass|noperm|unauthori[sz]ed|auth\w* (?:failed|failure|required|violation|error)"
     r"|(?:access|permission) denied|not permitted|x509|(?:bad|expired|unknown) certificate"
     r"|no space|read-only file system|input/output error|no such file|too many open files"
-    r"|out ?of ?memory|address already in use|corrupt|mismatch|\bpanic|assertion",
+    r"|out ?of ?memory|address already in use|corrupt|mismatch|\bpanic|(?<!\.)assertion",
     re.IGNORECASE,
 )
 _NO_FAILURE: Final = re.compile(

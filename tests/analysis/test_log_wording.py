@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftfleet.analysis.log_wording import reports_failure
+from raftfleet.analysis.log_wording import names_root_cause, reports_failure
 
 
 @pytest.mark.parametrize(
@@ -17,3 +17,8 @@ from raftfleet.analysis.log_wording import reports_failure
 )
 def test_a_count_of_zero_is_no_failure(message: str, *, expected: bool) -> None:
     assert reports_failure(message) is expected
+
+
+def test_the_name_of_a_setting_is_no_failed_assertion() -> None:
+    assert names_root_cause("Assertion `index > 0' failed")
+    assert not names_root_cause("sasl.oauthbearer.assertion.algorithm = RS256")
