@@ -3,11 +3,11 @@
 #
 #   apt-get install --no-install-recommends postgresql-15 patroni python3-etcd etcd-server sudo
 #   raftfleet sandbox up --name patroni --init systemd --disk-mb 2048
-#   raftfleet up -i inventory/patroni-sandbox.yml -e raft_group=store
+#   raftfleet up -i inventory/patroni-sandbox.yml --cluster store
 #   raftfleet up -i inventory/patroni-sandbox.yml
 #   raftfleet drill crash -e victim=leader -i inventory/patroni-sandbox.yml
 #
-# With -e raft_group=store, drills inject faults into etcd instead. To run etcd on separate hosts, create five hosts (-n 5):
+# With --cluster store, drills inject faults into etcd instead. To run etcd on separate hosts, create five hosts (-n 5):
 # two in the inventory group raft and three in store. The leader then stays available when it loses its only replica.
 all:
   vars:

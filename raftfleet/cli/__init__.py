@@ -81,6 +81,7 @@ ALIASES = {
     "analyze": "`report --details`, except that it exits with the code of the verdict. It accepts `--json`, `--markdown` and `--runs`.",
     "drill --rehearse": "`drill --plan --live`",
     "explore --kinds": "`freeze` is `pause`, `cut off` is `partition`, `deaf` is `partition-in`, `mute` is `partition-out`, and `lose store` is `lose-store`. The first four also work in `kinds` of the drill `mix`.",
+    "--cluster raft": "the cluster in the inventory group `raft`, whatever its name. `--cluster store` is its DCS or its Sentinels. `-e raft_group=GROUP` selects a cluster in the same way.",
     "budget:": "`limits:` under `drill:` in a playbook",
 }
 """The released names that `--help` does not show, with their meanings for the reference."""

@@ -33,7 +33,14 @@ if TYPE_CHECKING:
     help="File to create, or - for standard output. "
     "[default: hosts.yml, or raftfleet.yml next to the inventory]",
 )
-def command(shared: SharedOptions, hosts: tuple[str, ...], output: Path | None) -> int:
+@click.option(
+    "--member-names",
+    is_flag=True,
+    help="Name the nodes as their product does, if it has names for them. [default: as their hosts]",
+)
+def command(
+    shared: SharedOptions, hosts: tuple[str, ...], output: Path | None, *, member_names: bool
+) -> int:
     """Discover the clusters that run on the given hosts, and write an inventory for drills.
 
     HOST is an ssh destination: a name from ~/.ssh/config, an address, user@host or host:port.
@@ -47,8 +54,8 @@ def command(shared: SharedOptions, hosts: tuple[str, ...], output: Path | None) 
     If the hosts run several clusters, each gets its own inventory group, and --cluster selects one.
     The exit code is 2 if a cluster had to be left out.
 
-    Variables from -e are written too, except for secrets. Nothing is changed on the hosts, and no
-    file is overwritten.
+    The login options and the variables from -e are written too, except for secrets. Nothing is
+    changed on the hosts, and no file is overwritten.
     """
     from raftfleet.discovery.attach import ClusterInitResult, attach
 
@@ -60,12 +67,19 @@ def command(shared: SharedOptions, hosts: tuple[str, ...], output: Path | None) 
             "no hosts were given",
             hint="name the cluster's hosts, as in `raftfleet init node1 node2 node3`, or pass -i INVENTORY",
         )
+    elif member_names:
+        raise UsageError(
+            "--member-names cannot rename the hosts of an existing inventory",
+            hint="omit -i, and name the cluster's hosts instead",
+        )
     path = output or _default_output(options.inventories)
     if path.exists():
         raise UsageError(
             f"{path} already exists and is not overwritten", hint="choose another file with -o FILE"
         )
-    attached = attach(options, hosts, path, shared.connection_variables())
+    attached = attach(
+        options, hosts, path, shared.connection_variables(), member_names=member_names
+    )
     secrets = [name for name in options.extra_vars if is_secret_name(name)]
     if str(path) == "-":
         click.echo(attached.text, nl=False)

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from .cluster import Cluster
 
-__all__ = ["RaftView", "in_words", "possible", "select", "view_of"]
+__all__ = ["SELECTORS", "RaftView", "in_words", "possible", "select", "view_of"]
 
 SELECTORS = (
     "all",

@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import dataclasses
 import shlex
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
+from msgspec.structs import replace
+
 from raftfleet.cluster import missing_privileges
+from raftfleet.cluster.selection import SELECTORS
 from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.record import Record
 from raftfleet.session.clusters import DEFAULT_GROUP
@@ -24,7 +28,13 @@ from .command_line import (
     with_login,
 )
 from .coordinator import STORE, FoundCoordinator, find_coordinator, with_sentinel_variables
-from .environment import name_clusters, without_coordinators
+from .environment import (
+    coordinator_name,
+    name_clusters,
+    with_added,
+    with_member_names,
+    without_coordinators,
+)
 from .inventory_file import environment_text, inventory_text
 from .proxies.search import with_endpoints
 from .search import unreachable
@@ -91,13 +101,19 @@ class EnvironmentInitResult(Record, frozen=True):
 
 
 def attach(
-    options: RunOptions, names: Sequence[str], output: Path, given: Mapping[str, Any]
+    options: RunOptions,
+    names: Sequence[str],
+    output: Path,
+    given: Mapping[str, Any],
+    *,
+    member_names: bool = False,
 ) -> ClusterInitResult | EnvironmentInitResult:
     """Discover the running clusters for `raftfleet init`, and generate the text of their inventory.
 
     ``names`` are SSH destinations, or host patterns if the user passed `-i`. ``output`` is the path
     where the caller will save the inventory. The inventory includes the `-e` variables and the SSH
-    settings from the command line (``given``).
+    settings from the command line (``given``). With ``member_names``, nodes are named as their
+    product names them.
 
     Raises `UnreachableError` if a node's host is unreachable, and `TaskError` if the hosts run no
     complete cluster. The inventory is tested on the clusters, and an error is also raised if no drill
@@ -120,25 +136,25 @@ def attach(
             hosts, [cluster for cluster, _ in pairs], keeps_hosts=not typed
         )
         pairs = [(cluster, used) for cluster, (_, used) in zip(proposed, pairs, strict=True)]
+        taken = {*session.inventory.hosts, *session.inventory.groups, *SELECTORS, group, STORE}
+
+        renamed = partial(with_member_names, taken=taken) if member_names else lambda found: found
         if len(pairs) > 1:
             named, advice = name_clusters(session, pairs)
+            taken |= {entry.name for entry in named}
             named = [
-                with_login(entry, options, given, session)
+                with_login(replace(entry, cluster=renamed(entry.cluster)), options, given, session)
                 for entry in select_clusters(named, wanted)
             ]
             return _attach_environment(named, options, output, [*advice, *proxies], left_out)
         ((cluster, _),) = pairs
         if wanted and not session.fleet.clusters:
             options.extra_vars = {**options.extra_vars, "raft_cluster": wanted}
-        store = find_coordinator(session, cluster)
-        if store.cluster:
-            cluster = with_sentinel_variables(cluster, store.cluster)
-            login = {k: v for k, v in options.extra_vars.items() if k.startswith("ansible_")}
-            store = FoundCoordinator(
-                with_command_line(login, given, store.cluster, session.inventory)
-            )
-        cluster = with_command_line(options.extra_vars, given, cluster, session.inventory)
+        cluster, store = _with_coordinator(session, cluster, options, given)
         missing = _missing_privileges(cluster, group)
+        cluster = renamed(cluster)
+        if store.cluster:
+            store = FoundCoordinator(renamed(store.cluster))
     complete = not (typed or store.cluster or any(member.added for member in cluster.nodes))
     words = _inventory_options(options.inventories, None if complete else output)
     if not complete and group != DEFAULT_GROUP and DEFAULT_GROUP in session.inventory.groups:
@@ -162,6 +178,27 @@ def attach(
     return ClusterInitResult(
         cluster, "" if complete else text, words, missing, store, checked, (*left_out,), (*proxies,)
     )
+
+
+def _with_coordinator(
+    session: Session, cluster: FoundCluster, options: RunOptions, given: Mapping[str, Any]
+) -> tuple[FoundCluster, FoundCoordinator]:
+    """Discover the coordinator of a single cluster, and add the command line's settings to both.
+
+    Both are named after the product, unless the user has an inventory or has chosen a name.
+    """
+    store, name = find_coordinator(session, cluster), cluster.system.name
+    configured = {*options.extra_vars, *cluster.nodes[0].host.variables}
+    is_unnamed = not options.inventories and "raft_cluster" not in configured
+    if is_unnamed:
+        cluster = with_added(cluster, raft_cluster=name)
+    if store.cluster:
+        cluster = with_sentinel_variables(cluster, store.cluster)
+        extra = {k: v for k, v in options.extra_vars.items() if k.startswith("ansible_")}
+        if is_unnamed:
+            extra["raft_cluster"] = coordinator_name(name, cluster, store.cluster)
+        store = FoundCoordinator(with_command_line(extra, given, store.cluster, session.inventory))
+    return with_command_line(options.extra_vars, given, cluster, session.inventory), store
 
 
 def _attach_environment(

@@ -23,10 +23,19 @@ if TYPE_CHECKING:
     from .cluster import FoundCluster
     from .node import FoundNode
 
-__all__ = ["NamedCluster", "coordinator_among", "name_clusters", "without_coordinators"]
+__all__ = [
+    "NamedCluster",
+    "coordinator_among",
+    "coordinator_name",
+    "name_clusters",
+    "with_added",
+    "with_member_names",
+    "without_coordinators",
+]
 
 _RESERVED: Final = ("raft", STORE)
 """Inventory groups that commands use by default, and that one of several clusters must not take."""
+_MEMBER_NAME: Final = re.compile(r"[A-Za-z][\w.-]*")
 
 
 class NamedCluster(Record, frozen=True):
@@ -120,15 +129,34 @@ def name_clusters(
             continue
         entry = next((entry for entry in named.values() if _is_same(entry.cluster, store)), None)
         if entry is None:
-            is_dcs = cluster.system.votes(cluster.nodes[0].node).chosen_by is Chooser.STORE
-            role = "dcs" if is_dcs else store.system.name.rpartition("-")[2]
-            entry = NamedCluster(_unused(f"{name}_{role}", {*taken, *named}), store)
+            wanted = coordinator_name(name, cluster, store)
+            entry = NamedCluster(_unused(wanted, {*taken, *named}), store)
         named[entry.name] = replace(entry, used_by=(*entry.used_by, name))
-        linked = _with_added(with_sentinel_variables(cluster, store), store_group=entry.name)
+        linked = with_added(with_sentinel_variables(cluster, store), store_group=entry.name)
         named[name] = NamedCluster(name, linked)
     nodes_on = Counter(node.host.name for entry in named.values() for node in entry.cluster.nodes)
     shared = [host for host, count in nodes_on.items() if count > 1]
     return [_with_names(entry, shared) for entry in named.values()], advice
+
+
+def coordinator_name(name: str, cluster: FoundCluster, store: FoundCluster) -> str:
+    """Return a name such as `patroni_dcs` for ``store``, which elects the leader of cluster ``name``."""
+    is_dcs = cluster.system.votes(cluster.nodes[0].node).chosen_by is Chooser.STORE
+    return f"{name}_{'dcs' if is_dcs else store.system.name.rpartition('-')[2]}"
+
+
+def with_member_names(cluster: FoundCluster, taken: set[str]) -> FoundCluster:
+    """Name the nodes as their product does, and add these names to ``taken``.
+
+    The cluster is unchanged if a member name is a number or an address, or is already taken.
+    """
+    names = [member.node.identity.id for member in cluster.nodes]
+    new = {*names} - {member.name for member in cluster.nodes}
+    if taken & new or not all(_MEMBER_NAME.fullmatch(name) for name in names):
+        return cluster
+    taken |= new
+    renamed = (replace(member, name=member.node.identity.id) for member in cluster.nodes)
+    return replace(cluster, nodes=tuple(renamed))
 
 
 def _unit(cluster: FoundCluster) -> str:
@@ -155,7 +183,8 @@ def _is_same(one: FoundCluster, other: FoundCluster) -> bool:
     return one.system.name == other.system.name and members(one) == members(other)
 
 
-def _with_added(cluster: FoundCluster, **variables: str) -> FoundCluster:
+def with_added(cluster: FoundCluster, **variables: str) -> FoundCluster:
+    """Return a cluster whose nodes all have these variables in their inventory entries."""
     return replace(cluster, nodes=tuple(with_variables(node, variables) for node in cluster.nodes))
 
 
@@ -178,4 +207,4 @@ def _with_names(entry: NamedCluster, shared_hosts: Collection[str]) -> NamedClus
         return replace(member, name=host if keeps_name else f"{host}-{entry.name}")
 
     cluster = replace(entry.cluster, nodes=tuple(map(renamed, nodes)))
-    return replace(entry, cluster=_with_added(cluster, raft_cluster=entry.name))
+    return replace(entry, cluster=with_added(cluster, raft_cluster=entry.name))

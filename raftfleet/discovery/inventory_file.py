@@ -39,7 +39,7 @@ _ENVIRONMENT = """\
 all:
   children:
 """
-_STORE = "# The coordinator that elects the leader. Some drills stop it. To drill it directly, pass --cluster store."
+_STORE = "# The coordinator that elects the leader. Some drills stop it. To drill it directly, pass --cluster {}."
 _SETUP = "# These values are read from the nodes on every run. Uncomment a line to override it:"
 _ENDPOINTS = "# Drills can also test these addresses of proxies. {}, and add {}:"
 _EXPECTED_RANGE = (
@@ -64,7 +64,8 @@ def inventory_text(
     text = _HEADING.format(system=_product(cluster), options=options)
     text += _group(cluster, group, with_hosts=with_hosts)
     if store:
-        text += _line(_STORE, 4) + _group(store, "store", with_hosts=with_hosts)
+        name = store.nodes[0].added.get("raft_cluster", "store")
+        text += _line(_STORE.format(name), 4) + _group(store, "store", with_hosts=with_hosts)
     return text
 
 

@@ -106,7 +106,7 @@ def read_rules(session: Session) -> tuple[RuleSet, tuple[AcceptedFinding, ...]]:
     rules = load_rules(session.fleet.system, session.fleet.system_folders)
     in_inventory = _variables(session).get(_FINDINGS.variable) or ()
     accepted = [*parse_accepted_findings(in_inventory, rules, None)]
-    if table := project_settings(Path()).clusters.get(session.related.selected_name):
+    if table := project_settings(Path()).table_of(session.fleet.cluster_names):
         accepted += parse_accepted_findings(table.accepted_findings, rules, table.mark)
     return rules, tuple(accepted)
 

@@ -214,6 +214,14 @@ class Fleet:
             for key, value in values.items()
         }
 
+    @property
+    def cluster_names(self) -> tuple[str, ...]:
+        """The selected cluster's name, and then its inventory group unless a cluster has that name."""
+        if self.cluster is None:
+            return (self.group,)
+        is_taken = any(cluster.name == self.group for cluster in self.clusters)
+        return (self.cluster.name,) if is_taken else (self.cluster.name, self.group)
+
     def no_cluster(self) -> UsageError:
         """Return the error to raise when a command needs a cluster and none is selected."""
         if len(self.clusters) > 1 and "raft_group" not in self._options.extra_vars:

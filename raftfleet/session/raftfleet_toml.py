@@ -76,12 +76,14 @@ class Settings(Record, frozen=True, kw_only=True):
         limits = {name: getattr(self, name) for name in LIMITS.values()}
         return {name: value for name, value in limits.items() if value is not None}
 
-    def limits_of(self, cluster: str) -> dict[str, TimeLimit]:
+    def table_of(self, names: Sequence[str]) -> ClusterSettings | None:
+        """Return the table for the first of a cluster's names that has one."""
+        return next((self.clusters[name] for name in names if name in self.clusters), None)
+
+    def limits_of(self, names: Sequence[str]) -> dict[str, TimeLimit]:
         """Return the limits for a cluster. Its own table overrides the limits for all clusters."""
-        return {
-            **self.limits,
-            **(self.clusters[cluster].limits if cluster in self.clusters else {}),
-        }
+        table = self.table_of(names)
+        return {**self.limits, **(table.limits if table else {})}
 
 
 def default_inventories(ansible: AnsibleSettings) -> tuple[Path, ...]:

@@ -545,5 +545,4 @@ class Session:
             for n in LIMITS.values()
             if n in extra_vars
         }
-        cluster = self.fleet.cluster.name if self.fleet.cluster else self.fleet.group
-        return {**stated, **self.options.limits}, project.limits_of(cluster)
+        return {**stated, **self.options.limits}, project.limits_of(self.fleet.cluster_names)

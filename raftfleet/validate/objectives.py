@@ -39,7 +39,7 @@ def accepted_failures(session: Session, drills: Collection[str]) -> tuple[Accept
     """
     variables = session.fleet.variables(next(iter(session.fleet.hosts.values())))
     accepted = list(parse_acceptances(variables.get("accepted_failures") or (), drills, None))
-    if table := project_settings(Path()).clusters.get(session.options.cluster or ""):
+    if table := project_settings(Path()).table_of(session.fleet.cluster_names):
         accepted += parse_acceptances(table.accepted_failures, drills, table.mark)
     return tuple(accepted)
 

@@ -193,7 +193,7 @@ def _selected_clusters(options: RunOptions) -> tuple[InventoryCluster, ...]:
     fleet = offline_fleet(options)
     names = [cluster.name for cluster in fleet.clusters]
     for name, table in project_settings(Path()).clusters.items():
-        if name not in names:
+        if name not in {*names, *(cluster.group for cluster in fleet.clusters)}:
             warn(
                 f"{table.mark}: the settings in [clusters.{name}] are not used, because the inventory "
                 f"has no cluster with that name. Its clusters are {', '.join(names)}"

@@ -15,6 +15,7 @@ from raftfleet.discovery.search import Search
 from raftfleet.errors import TaskError
 from raftfleet.session import RunOptions, list_clusters
 from raftfleet.session.fleet import offline_fleet
+from raftfleet.session.raftfleet_toml import project_settings
 from raftfleet.systems import system_named
 from raftfleet.testing.transport import FakeTransport
 
@@ -58,7 +59,7 @@ class Environment:
             ]
             for host in hosts
         }
-        systems = {system: system_named(system) for system, *_ in self.nodes.values()}
+        systems = {n.program: system_named(n.program) for nodes in running.values() for n in nodes}
         transports = {host.name: FakeTransport(host.name) for host in hosts}
         for transport in transports.values():
             transport.on("act=list;*")  # no proxy runs
@@ -168,11 +169,45 @@ def test_a_dcs_is_recognised_by_another_address_of_its_hosts(hosts: Environment)
     assert hosts.init()["patroni"][2] == ("patroni_dcs",)
 
 
-def test_a_single_cluster_is_written_as_the_group_raft(hosts: Environment) -> None:
+def test_a_single_cluster_is_named_after_its_product_and_keeps_the_alias_raft(
+    hosts: Environment,
+) -> None:
     hosts.add("etcd", "etcd", HOSTS[:3])
-    assert hosts.init() == {"raft": ("etcd", 3, ())}
-    variables = yaml.safe_load(hosts.path.read_text())["all"]["children"]["raft"]["vars"]
-    assert variables == {"raft_system": "etcd", "raft_service": "etcd.service"}
+    assert hosts.init() == {"etcd": ("etcd", 3, ())}
+    group = yaml.safe_load(hosts.path.read_text())["all"]["children"]["raft"]
+    assert list(group["hosts"]) == HOSTS[:3]
+    hosts.path.with_name("raftfleet.toml").write_text('[clusters.raft]\nmax_failover = "3s"\n')
+    for name in (None, "etcd", "raft"):
+        fleet = offline_fleet(RunOptions(inventories=[hosts.path], cluster=name))
+        assert fleet.cluster.name == "etcd"
+        assert list(project_settings(hosts.path.parent).limits_of(fleet.cluster_names)) == [
+            "max_failover"
+        ]
+
+
+def test_a_dcs_is_named_after_its_cluster_and_keeps_the_alias_store(
+    hosts: Environment, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("raftfleet.discovery.coordinator.chosen_on", chosen_on)
+    hosts.add("patroni", "patroni", HOSTS[3:])
+    hosts.add("etcd", "etcd", HOSTS[:3])
+    assert hosts.init("--member-names") == {
+        "patroni": ("patroni", 3, ("patroni_dcs",)),
+        "patroni_dcs": ("etcd", 3, ()),
+    }
+    fleet = offline_fleet(RunOptions(inventories=[hosts.path], cluster="store"))
+    assert list(fleet.hosts) == ["m0", "m1", "m2"]
+
+
+def test_member_names_replace_addresses_unless_they_are_addresses_or_taken(
+    staging: Environment,
+) -> None:
+    staging.init("--member-names")
+    nodes = {c.name: c.hosts for c in list_clusters(RunOptions(inventories=[staging.path]))}
+    assert nodes["etcd"] == ("m0", "m1", "m2")
+    assert nodes["patroni_dcs"] == nodes["redis"] == (*HOSTS[:3],)
+    fleet = offline_fleet(RunOptions(inventories=[staging.path], cluster="etcd"))
+    assert [host.variables["ansible_host"] for host in fleet.hosts.values()] == HOSTS[:3]
 
 
 @pytest.mark.parametrize("reported", [(), ("sentinel.example.test",), ("198.51.100.1",)])
@@ -183,7 +218,7 @@ def test_sentinels_at_unknown_addresses_are_not_a_second_cluster(
     monkeypatch.setattr("raftfleet.discovery.coordinator.chosen_on", lambda _: ("", ()))
     hosts.add("redis", "redis-server", HOSTS[:3])
     hosts.add("redis-sentinel", "redis-sentinel", HOSTS[:3], redis_sentinel_port=5000)
-    assert list(hosts.init()) == ["raft"]
+    assert list(hosts.init()) == ["redis"]
 
 
 def test_a_peer_that_was_listed_before_its_discovery_is_resolved(
