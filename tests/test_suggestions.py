@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+import io
+
 import pytest
 
 from raftfleet.checks import judge
+from raftfleet.journal import events as ev
+from raftfleet.report.console import LiveConsole
 from raftfleet.report.page import run_page
+from raftfleet.report.terminal import Terminal
 from raftfleet.report.text import wrapped
 from raftfleet.suggestions import runnable
 from raftfleet.testing.journal import Story
@@ -52,3 +57,11 @@ def test_the_html_report_shows_backticks_as_escaped_code() -> None:
     page = run_page(judge(journal), journal)
     assert "<code>&lt;b&gt;</code>" in page
     assert "<code>raft_endpoints</code>" in page
+
+
+def test_a_live_warning_suggests_a_command_with_the_inventory() -> None:
+    output = io.StringIO()
+    console = LiveConsole(Terminal(output))
+    console(ev.RunStarted(run="run", argv=ARGV, versions={}, seed=0))
+    console(ev.UndoIncomplete(text="run `raftfleet heal` later"))
+    assert f"`raftfleet heal {SELECTED}`" in output.getvalue()

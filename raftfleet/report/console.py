@@ -8,6 +8,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.cleanup_events import SetupReplaced
 from raftfleet.journal.feature_events import Alert
 from raftfleet.journal.values import REBOOT, Role
+from raftfleet.suggestions import runnable
 
 from .diffs import diff_lines
 from .event_warnings import warning_of
@@ -17,7 +18,7 @@ from .terminal import Terminal
 from .text import cells, one_line, seconds
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from raftfleet.playbook.recap import Recap
 
@@ -48,6 +49,7 @@ class LiveConsole:
 
         self._terminal = terminal or Terminal()
         self._verbose = verbose
+        self._argv: Sequence[str] = ()
         self._recap: Recap = Recap()
         self._tasks: dict[int, ev.TaskStarted] = {}
         self._placed: set[int] = set()
@@ -68,6 +70,8 @@ class LiveConsole:
     def __call__(self, event: ev.Event) -> None:
         """Print a journal event, if it is of a type that the terminal output shows."""
         self._recap.add(event)
+        if isinstance(event, ev.RunStarted):
+            self._argv = event.argv
         if self._included is not None and not self._same_inclusion(event):
             self._show_included()
         show = _VIEWS.get(type(event))
@@ -145,7 +149,8 @@ class LiveConsole:
         module = task.module.rpartition(".")[2] if task else ""
         where = self._position(task) if task and event.status == "failed" else ""
         for line in result_lines(event, module=module, where=where, verbose=self._verbose):
-            self._terminal.line(line, STYLES.get(outcome(event), ""))
+            text = runnable(line, self._argv) if event.status in {"failed", "unreachable"} else line
+            self._terminal.line(text, STYLES.get(outcome(event), ""))
 
     def _position(self, task: ev.TaskStarted) -> str:
         """Return a task's file and line, or "" if they were already printed for this task."""
@@ -166,7 +171,8 @@ class LiveConsole:
     def _warning(self, text: str) -> None:
         if text not in self._warned:
             self._warned.add(text)
-            self._terminal.line(f"[WARNING]: {one_line(text)}", "bright_magenta")
+            warning = one_line(runnable(text, self._argv))
+            self._terminal.line(f"[WARNING]: {warning}", "bright_magenta")
 
     # --- includes: one line for all hosts that include the same file ---------------------------
 

@@ -10,6 +10,7 @@ import logging
 import sys
 
 from raftfleet.redaction import escape_controls, mask_concealed
+from raftfleet.suggestions import runnable
 
 __all__ = ["say", "warn"]
 
@@ -25,4 +26,4 @@ def say(text: str) -> None:
 def warn(text: str) -> None:
     """Print a warning to standard error."""
     _log.warning("%s", text)
-    say(f"warning: {text}")
+    say(f"warning: {runnable(text, sys.argv)}")
