@@ -166,6 +166,8 @@ def test_a_missing_write_is_a_violation_and_a_failed_read_back_is_not(ask: Ask) 
     [
         (4, {}, Severity.WARNING),
         (4, {"data_loss": 0}, Severity.VIOLATION),
+        (4, {"data_loss_writes": 4}, Severity.WARNING),
+        (4, {"data_loss_writes": 3}, Severity.VIOLATION),
         (40, {}, Severity.VIOLATION),
     ],
 )

@@ -115,6 +115,8 @@ def test_a_message_with_an_unknown_outcome_may_be_missing() -> None:
         ({}, Severity.WARNING),
         ({"data_loss": 2}, Severity.WARNING),
         ({"data_loss": 0.5}, Severity.VIOLATION),
+        ({"data_loss_writes": 11}, Severity.WARNING),
+        ({"data_loss_writes": 10}, Severity.VIOLATION),
         ({"data_loss": 0}, Severity.VIOLATION),
     ],
 )
