@@ -272,7 +272,7 @@ def export_options(function: Callable[..., int]) -> Callable[..., int]:
 
 _LIMITED = {
     "max_failover": "time until a new leader is elected",
-    "max_outage": "time without a successful write",
+    "max_outage": "uninterrupted time without a successful write",
     "max_latency": "p99 latency of writes during and after each fault",
 }
 _MAX_DATA_LOSS = click.option(

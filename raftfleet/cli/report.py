@@ -51,9 +51,9 @@ def command(
 ) -> int:
     """Show a stored run, series or validation again, and regenerate its report.html.
 
-    RUN is the path or name of a run directory, or `latest`. The verdict is computed again from the
-    journal, the event log of the run. It is inconclusive if the journal is incomplete because
-    raftfleet was killed.
+    RUN is the path or name of a run directory, or `latest`, which is the default. The verdict is
+    computed again from the journal, the event log of the run. It is inconclusive if the journal is
+    incomplete because raftfleet was killed.
 
     By default the output is the same as during the run. With --output jsonl, the last line contains
     the run's exit code. This command itself exits with 0, whatever the verdict.

@@ -94,7 +94,7 @@ def _report_file(_: click.Context, option: click.Parameter, path: Path | None) -
 @click.option(
     "--plan",
     is_flag=True,
-    help="Show which drills would run, why the others would not, and the expected duration.",
+    help="Show which drills would run, why the others would not, and the expected duration. Changes nothing.",
 )
 @click.option(
     "--continue",
@@ -148,9 +148,10 @@ def command(
 ) -> int:
     """Run a suite of drills on every cluster of the inventory, and give one result.
 
-    The drills are chosen from each cluster's product, its topology and the available privileges.
-    Clusters that share no host and no dependency are drilled in parallel. An inconclusive drill is
-    retried once. The clusters are left running.
+    Each cluster is audited first, and a critical finding fails the validation. The drills are chosen
+    from each cluster's product, its topology and the available privileges. Clusters that share no
+    host and no dependency are drilled in parallel. An inconclusive drill is retried once. The
+    clusters are left running.
     """
     from raftfleet.session.exports import write_index
     from raftfleet.validate.screen import ProgressDisplay

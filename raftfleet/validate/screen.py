@@ -155,7 +155,8 @@ def show_plan(
     for line in opt_in_lines(selection.needs_opt_in):
         show_wrapped(terminal, line)
     for level, names in selection.higher_levels.items():
-        show_wrapped(terminal, f"--level {level} adds {', '.join(names)}")
+        added = ", ".join(names) if verbose else f"up to {len(names)} drills"
+        show_wrapped(terminal, f"--level {level} adds {added}")
     terminal.line(f"expected duration: about {duration(expected_seconds(plans, schedule))}", "bold")
 
 

@@ -22,7 +22,7 @@ MAKE_DEMO, MAKE_TEST, INSTALL, DEMO, AUDIT, INIT, PLAN, DRILL, VALIDATE, OBSERVE
     "README.md"
 )
 ACCEPTED = """
-[[clusters.raft.accepted_findings]]
+[[clusters.etcd.accepted_findings]]
 rule = "data-lost-at-reboot"
 reason = "the test's hosts keep their data on a tmpfs"
 expires = 2099-01-01

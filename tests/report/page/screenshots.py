@@ -77,11 +77,12 @@ def main() -> None:
         pages = dict(reports(Path(folder)))
         with offline_browser() as browser:
             for name, page in pages.items():
-                size = {"width": 1200, "height": 1130 if name == "report-failed" else 900}
+                size = {"width": 1200, "height": 900}
                 tab = browser.new_page(viewport=size, color_scheme="light", device_scale_factor=1.5)
                 tab.goto(page.as_uri())
-                tab.locator(".plot .leaderless").first.hover()
-                tab.screenshot(path=IMAGES / f"{name}.png")
+                legend = tab.locator("#timeline ~ .legend").last.bounding_box()
+                clip = {"x": 0, "y": 0, **size, "height": legend["y"] + legend["height"] + 6}
+                tab.screenshot(path=IMAGES / f"{name}.png", clip=clip, full_page=True)
 
 
 if __name__ == "__main__":
