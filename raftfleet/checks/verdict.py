@@ -9,6 +9,7 @@ from __future__ import annotations
 import enum
 import gc
 from contextlib import contextmanager
+from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING
 
@@ -26,6 +27,7 @@ from raftfleet.analysis.spans import longest_of
 from raftfleet.analysis.write_rate import WriteRate, write_rate
 from raftfleet.errors import ExitCode
 from raftfleet.journal.events import ClusterDescribed
+from raftfleet.journal.product_terms import in_product_terms
 from raftfleet.record import Record
 
 from .all_checks import CHECKS, OF_OWN_ACTIONS
@@ -47,7 +49,6 @@ from .log_hints import log_hints
 from .missing_evidence import HINT_VERSION
 from .nothing_to_check import nothing_to_check
 from .parallel import can_fork, in_parallel
-from .product_terms import in_product_terms
 from .progress import longest_outage
 from .recommendations import Recommendation, distinct, from_drill
 from .released_attributes import OfOneDrill
@@ -271,7 +272,11 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         *log_hints(window, checked),
     )
     findings = tuple(without_gaps_of_early_end(window, explained_by_faults(window, findings)))
-    findings = in_product_terms(window.after, merge_similar(window.after, findings))
+    reworded = partial(in_product_terms, window.after)
+    findings = tuple(
+        replace(finding, message=reworded(finding.message), hint=reworded(finding.hint))
+        for finding in merge_similar(window.after, findings)
+    )
     findings = tuple(_with_probable_cause(window, finding) for finding in findings)
     violated = Verdict.of(findings) is Verdict.FAIL
     refusal = () if violated else tuple(why_not_started(window))

@@ -11,6 +11,7 @@ from raftfleet.errors import InterruptedRun
 from raftfleet.journal import ProcessState, behind, disagreement, lag, watermarks
 from raftfleet.journal.agreement import SETTLES, describe_status, unmarked
 from raftfleet.journal.dynamic_groups import has_no_successor, is_out_of_service, some_of
+from raftfleet.journal.product_terms import in_product_terms, is_whole_cluster
 from raftfleet.journal.values import Role, describe_group
 from raftfleet.record import Record
 
@@ -171,9 +172,12 @@ class Waits:
         timeout, or if ``victim`` turns out to be still the leader in its old term.
         """
         led = self._cluster.led.get(victim, {})
+        named = sorted(g for g in led if not is_whole_cluster(g, self._cluster.system.name))
         self.until(
             lambda cluster_state: failover(cluster_state, victim, led).pending_reason,
-            f"failover of {some_of(sorted(led), 2) or 'nothing'}, which {victim} led",
+            f"failover of {some_of(named, 2)}, which {victim} led"
+            if named
+            else f"failover from {victim}",
             timeout,
         )
         progress = failover(self._recorder.cluster_state, victim, led)
@@ -181,7 +185,8 @@ class Waits:
             f"{describe_group(group)} is led by {victim} as before, in its old term"
             for group in progress.back
         ]
-        return some_of([*back, *progress.waiting.values()], 3, "; ") or None
+        text = some_of([*back, *progress.waiting.values()], 3, "; ")
+        return in_product_terms(self._recorder.cluster_state, text) or None
 
     def converged(
         self, timeout: float | None = None, nodes: Sequence[str] | None = None
@@ -336,7 +341,7 @@ class Waits:
                 checked,
                 what=what,
                 timeout=self._cluster.settings.wait_timeout if timeout is None else timeout,
-                last_seen=last_seen,
+                last_seen=lambda state: in_product_terms(state, last_seen(state)),
                 stop=self._stop,
             )
         self.raise_if_interrupted()

@@ -13,6 +13,7 @@ from raftfleet.record import Record
 from . import phrases
 from .cluster_state import SETTLES, Mark, ProcessState
 from .dynamic_groups import is_changing, is_out_of_service, newest_status, some_of
+from .product_terms import in_product_terms
 from .values import Role, describe_group
 
 if TYPE_CHECKING:
@@ -68,7 +69,8 @@ def disagreement(
     """Return one message with every reason why the nodes have not converged, or None if they have."""
     problems = disagreements(cluster_state, nodes=nodes, now=now, settles=settles)
     texts = [problem.text for problem in problems]
-    return some_of(texts, 3 if cluster_state.dynamic else len(texts), "; ") or None
+    text = some_of(texts, 3 if cluster_state.dynamic else len(texts), "; ")
+    return in_product_terms(cluster_state, text) if text else None
 
 
 def disagreements(

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
 from raftfleet.checks import ExitClass, Outcome, Verdict
 from raftfleet.checks.finding import count_of
-from raftfleet.checks.product_terms import is_whole_cluster
 from raftfleet.errors import ExitCode
+from raftfleet.journal.product_terms import is_whole_cluster
 from raftfleet.journal.values import Interval
 
 from .feature_report import feature_reports

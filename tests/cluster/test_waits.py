@@ -45,7 +45,7 @@ class Scene:
         self.recorder = Recorder(None, self.clock)
         self.stop = threading.Event()
         self.names = NAMES
-        self.system = SimpleNamespace(groups=("main",), writes=None)
+        self.system = SimpleNamespace(name="toy", groups=("main",), writes=None)
         self.settings = SimpleNamespace(wait_timeout=60.0)
         self.led = {"n1": {"main": 1}}
         self.waits = Waits(cast("Cluster", self), self.stop)

@@ -14,6 +14,7 @@ from raftfleet.journal.dynamic_groups import (
     newest_status,
     some_of,
 )
+from raftfleet.journal.product_terms import in_product_terms
 from raftfleet.journal.values import majority
 
 if TYPE_CHECKING:
@@ -113,16 +114,20 @@ def may_stop(cluster_state: ClusterState, *nodes: str, now: float | None = None)
     for group in cluster_state.fixed_groups:
         sets = cluster_state.voters(group, now)
         if not sets:
-            return f"the voters of the Raft group `{group}` are not known"
+            return f"the voters of {_named(cluster_state, group)} are not known"
         behind = _behind(cluster_state, group, now)
         for voters in sets:
             left = sorted(staying.intersection(voters).difference(behind))
             if len(left) < cluster_state.votes.to_go_on(len(voters)):
                 return (
-                    f"the Raft group `{group}` would keep {_needs(cluster_state.votes, voters, left)}"
+                    f"{_named(cluster_state, group)} would keep {_needs(cluster_state.votes, voters, left)}"
                     f"{_why_unavailable(voters, nodes, staying | not_ready.keys(), behind)}"
                 ) + "".join(f". {n} is not ready, because {why}" for n, why in not_ready.items())
     return _dynamic_obstacle(cluster_state, nodes, staying, now)
+
+
+def _named(cluster_state: ClusterState, group: str) -> str:
+    return in_product_terms(cluster_state, f"the Raft group `{group}`")
 
 
 def _dynamic_obstacle(
@@ -173,15 +178,15 @@ def may_remove(cluster_state: ClusterState, node: str, now: float | None = None)
     for group in cluster_state.fixed_groups:
         sets = cluster_state.voters(group, now)
         if not sets:
-            return f"the voters of the Raft group `{group}` are not known"
+            return f"the voters of {_named(cluster_state, group)} are not known"
         if len(sets) > 1:
-            return f"the voters of the Raft group `{group}` are being changed already"
+            return f"the voters of {_named(cluster_state, group)} are being changed already"
         remaining = [name for name in sets[0] if name != node]
         behind = _behind(cluster_state, group, now)
         able = sorted(live.intersection(remaining).difference(behind))
         if len(able) < majority(len(remaining)):
             return (
-                f"the Raft group `{group}` would have {_share(able, remaining, 'remaining voter')} "
+                f"{_named(cluster_state, group)} would have {_share(able, remaining, 'remaining voter')} "
                 f"available, but a quorum needs {majority(len(remaining))}"
                 f"{_why_unavailable(remaining, (), live, behind)}"
             )
