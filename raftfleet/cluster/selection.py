@@ -298,8 +298,9 @@ def _leader(view: RaftView, word: str) -> str:
     group = _group(view, word)
     leader = view.all_leaders[group]
     if leader is None:
+        named = f"the Raft group `{group}`" if len(view.all_leaders) > 1 else "the cluster"
         raise TaskError(
-            f"the Raft group `{group}` has no leader right now, so the task cannot select its leader",
+            f"{named} has no leader right now, so the task cannot select its leader",
             hint="check the cluster with `raftfleet status`, or put `raft_wait: {for: leader}` before the task",
         )
     return leader
