@@ -8,7 +8,8 @@ violations. If the configuration allows them without a time limit, the check onl
 Those seconds do not apply while the failover agent is paused, because nothing demotes the leader.
 
 The check applies to every drill, whether or not the drill lists it under `expects:`.
-Under `raftfleet observe`, it also reports two nodes that acknowledge writes as leaders at the same time.
+Under `raftfleet observe`, it reports two nodes that acknowledge writes as leaders at the same time. A
+write through a silent former leader counts there only if a coordinator chooses the leader.
 """
 
 from __future__ import annotations
@@ -37,7 +38,9 @@ _SIMULTANEOUS = 1.0
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
-    findings = list(_after_replacement(window))
+    # An observed node can be silent and still forward writes, unless its product never forwards them.
+    can_forward = window.drill.observes and not window.after.votes.elsewhere
+    findings = [] if can_forward else list(_after_replacement(window))
     yield from findings
     if window.drill.observes:
         reported = {finding.node for finding in findings}

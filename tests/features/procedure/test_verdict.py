@@ -144,6 +144,12 @@ def test_a_rebuild_excuses_lower_terms_but_no_lost_write(*, loses_a_write: bool)
     assert "n2 led a rebuilt cluster" in outcome.rows["changes"]
 
 
+def test_a_restarted_leader_can_forward_writes_before_its_first_status() -> None:
+    story = ObservedStory().begin().stopped("n1").let(1).elect("n2", term=2).serve(1, via="n2")
+    story.serve(1, via="n1").returns("n1", role=Role.FOLLOWER, leader="n2", term=2)
+    assert story.serve(2, via="n2").finish().found() == {}
+
+
 def test_two_leaders_that_acknowledge_writes_are_a_split_brain() -> None:
     story = ObservedStory().begin().say("n2", role=Role.LEADER, leader="n2", term=2)
     for _ in range(3):
