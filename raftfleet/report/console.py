@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Final, Self
 from raftfleet.journal import events as ev
 from raftfleet.journal.cleanup_events import SetupReplaced
 from raftfleet.journal.feature_events import Alert
+from raftfleet.journal.product_terms import is_whole_cluster
 from raftfleet.journal.values import REBOOT, Role
 from raftfleet.suggestions import runnable
 
@@ -314,9 +315,11 @@ class ClusterLines:
                 continue
             known = self._terms.get(group)
             if known is not None and status.term > known and self._has_room(group):
-                self._terminal.line(
-                    f"  {group}: {event.node} is leader in term {status.term}", "dim"
+                is_named = not is_whole_cluster(
+                    group, self._cluster.system if self._cluster else ""
                 )
+                text = f"{group}: " * is_named + f"{event.node} is leader in term {status.term}"
+                self._terminal.line(f"  {text}", "dim")
             self._terms[group] = max(status.term, known or 0)
 
     def _has_room(self, group: str) -> bool:

@@ -177,10 +177,10 @@ class ProgressDisplay:
         self._warnings: set[tuple[str, str]] = set()
 
     def message(self, cluster: str, text: str) -> None:
-        """Print a line of text to standard error. A warning is printed only once per cluster."""
+        """Print a line of text to standard error. A warning or note is printed only once per cluster."""
         if (cluster, text) in self._warnings:
             return
-        if text.startswith(("warning: ", "hint: ")):
+        if text.startswith(("warning: ", "hint: ", "note: ")):
             self._warnings.add((cluster, text))
         self._terminal.clear()
         say(f"{cluster}: {text}" if cluster else text)

@@ -47,10 +47,11 @@ class LatencyReport(FeatureReport):
     json_type = LatencyKeys
 
     def rows(self, drill: DrillSummary, rows: Rows) -> None:
-        """Add the line `latency`. It is routine without a limit, unless it rose without an outage."""
+        """Add the line `latency`. It is routine without a limit, unless its rise is unexplained."""
         paths = drill.features[WriteLatency].paths
         line = text.latency_line(paths)
-        rose = any(fault.recovery in _RISES for path in paths for fault in path.faults)
+        unexplained = (Recovery.NOT_RECOVERED,) if drill.failovers else _RISES
+        rose = any(fault.recovery in unexplained for path in paths for fault in path.faults)
         is_routine = not drill.latency_limit and (drill.outage is not None or not rose)
         if line or drill.latency_limit:
             figures, recovery = line or ("not measured", "")
