@@ -62,7 +62,6 @@ class Fake(Client):
 
 @pytest.fixture(autouse=True)
 def _fast(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(traffic, "_PERIOD", 0.01)
     monkeypatch.setattr(traffic, "_START_TIMEOUT", PATIENT)
     monkeypatch.setattr(traffic, "_CHECK_INTERVAL", 0.02)
     monkeypatch.setattr(traffic, "_READ_BACK_TIMEOUT", 0.05)
@@ -70,7 +69,7 @@ def _fast(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def endpoint_of(client: type[Client], server: Server, address: str = "db:1") -> Endpoint:
     target = Target(name="app", address=address, options={"server": server}, timeout=PATIENT)
-    return Endpoint(target=target, client=client)
+    return Endpoint(target=target, client=client, write_rate=100)
 
 
 @contextmanager
