@@ -22,7 +22,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 help:
 	@echo "make demo         run drills A-F on real etcd on three sandbox hosts (under a minute after set-up)"
-	@echo "make test         lint, types, the quick tests and one drill on etcd (under 5 minutes)"
+	@echo "make test         lint, types, the quick tests and one drill on etcd (about 6 minutes)"
 	@echo "make test-all     make test, then make test-rest"
 	@echo "make test-rest    the slow tests, including the end-to-end tests of all products"
 	@echo "make lint         ruff, mypy and shellcheck"
