@@ -16,7 +16,8 @@ REPOSITORY = Path(__file__).parents[2]
 ENVIRONMENTS = REPOSITORY / ".venv/portability"
 PROJECT = tomllib.loads((REPOSITORY / "pyproject.toml").read_text())
 DEPENDENCIES: list[str] = PROJECT["project"]["dependencies"]
-TEST_TOOLS = ("pytest", "pytest-xdist", "hypothesis", "jsonschema", "vermin", "ansible-core")
+EXTRAS = ",".join(PROJECT["project"]["optional-dependencies"])
+TEST_TOOLS = ("pytest", "pytest-xdist", "hypothesis", "jsonschema", "vermin")
 TESTS = (
     "tests/cli",
     "tests/portability",
@@ -38,7 +39,7 @@ def conda_python(version: str) -> Path:
 def passes_in_new_venv(name: str, python: str | Path, requirements: list[str]) -> bool:
     venv = ENVIRONMENTS / name
     subprocess.run([python, "-m", "venv", "--clear", venv], check=True)
-    install = [venv / "bin/python", "-m", "pip", "install", "-q", "-e", REPOSITORY]
+    install = [venv / "bin/python", "-m", "pip", "install", "-q", "-e", f"{REPOSITORY}[{EXTRAS}]"]
     subprocess.run([*install, *requirements, *TEST_TOOLS], check=True)
     return passes(venv / "bin/python", *TESTS)
 
