@@ -31,11 +31,11 @@ def in_product_terms(cluster_state: ClusterState, text: str) -> str:
     coordinator chooses the leader, or if there is no leader.
     """
     cluster = cluster_state.cluster
-    for group in cluster.groups if cluster else ():
-        if cluster and is_whole_cluster(group, cluster.system):
-            name = describe_group(group)
-            text = text.replace(f"{name}: ", "").replace(f"the Raft group `{group}`", "the cluster")
-            text = re.sub(rf"{re.escape(name)}(?= )", "the cluster", text)
+    unnamed = [g for g in cluster.groups if is_whole_cluster(g, cluster.system)] if cluster else []
+    for group in unnamed:
+        name = describe_group(group)
+        text = text.replace(f"{name}: ", "").replace(f"the Raft group `{group}`", "the cluster")
+        text = re.sub(rf"{re.escape(name)}(?= )", "the cluster", text)
     if cluster_state.votes.elsewhere or cluster_state.leaderless:
         for raft_term, general_term in _WITHOUT_RAFT.items():
             text = text.replace(raft_term, general_term)

@@ -50,12 +50,7 @@ class Workers:
         """Have a worker process carry out a job on a cluster."""
         options = replace(options, cluster=cluster, junit=None, transports={})
         request = pickle.dumps((job, options, debug_handler() is not None))
-        process = self._idle.pop(cluster, None)
-        if process is None or process.poll() is not None:
-            if process or self._idle:  # so there are never more workers than parallel jobs
-                _close(process or self._idle.pop(next(iter(self._idle))))
-            process = _new_worker()
-        self._processes[cluster] = process
+        process = self._processes[cluster] = self._worker_for(cluster)
         threading.Thread(target=self._read, args=(cluster, process), daemon=True).start()
         _send(process.stdin, base64.b64encode(request) + b"\n")
 
@@ -88,6 +83,16 @@ class Workers:
             _close(self._processes.popitem()[1], is_read=True)
         while self._idle:
             _close(self._idle.popitem()[1])
+
+    def _worker_for(self, cluster: str) -> subprocess.Popen[bytes]:
+        """Return the cluster's idle worker if it is alive, or else a new worker."""
+        if idle := self._idle.pop(cluster, None):
+            if idle.poll() is None:
+                return idle
+            _close(idle)
+        elif self._idle:  # so that there are never more workers than parallel jobs
+            _close(self._idle.pop(next(iter(self._idle))))
+        return _new_worker()
 
     def _read(self, cluster: str, process: subprocess.Popen[bytes]) -> None:
         assert process.stdout is not None  # noqa: S101 - it is a pipe
