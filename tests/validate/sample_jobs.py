@@ -61,8 +61,13 @@ def parent_of_two() -> None:
 
 
 def is_running(pid: int) -> bool:
-    """Return whether a process exists and is not a zombie."""
+    """Return whether any thread of a process has not exited yet.
+
+    The main thread can be a zombie before the others have exited. Until they have, the parent
+    cannot reap the process.
+    """
     try:
-        return ") Z " not in Path(f"/proc/{pid}/stat").read_text()
+        status = Path(f"/proc/{pid}/status").read_text()
     except OSError:
         return False
+    return "State:\tZ" not in status or "Threads:\t1\n" not in status
