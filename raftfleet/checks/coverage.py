@@ -25,9 +25,9 @@ from .missing_evidence import HINT_CONTROLLER, silence_hint
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.absences import Absence
     from raftfleet.analysis.drill import DrillFacts
     from raftfleet.analysis.processes import NodeProcess
+    from raftfleet.analysis.spans import TimeSpan
 
 __all__ = ["coverage_gaps"]
 
@@ -94,7 +94,7 @@ def _silences(window: DrillFacts, limit: float) -> Iterator[_Silence]:
         name: [process for process in processes if process.index <= window.last]
         for name, processes in window.processes.items()
     }
-    pauses = [a for a in window.absences if a.kind in FREEZING or window.drill.observes]
+    expected = {name: _expected_silences(window, name) for name in processes}
     for event, _, after, _ in window.notable_steps:
         if not isinstance(event, ev.CoverageSampled):
             continue
@@ -105,8 +105,7 @@ def _silences(window: DrillFacts, limit: float) -> Iterator[_Silence]:
             if name not in event.polls:
                 silent = event.t - (window.start if node.heard is None else node.heard)
             accountable = _accountable(processes.get(name, []), event.t - silent, event.t)
-            accountable -= _paused(pauses, name, event.t - silent, event.t)
-            accountable -= _operating(window, name, event.t - silent, event.t)
+            accountable -= total(within(expected.get(name, ()), event.t - silent, event.t))
             if accountable > limit:
                 yield _Silence(name, event.t, silent, accountable)
 
@@ -207,18 +206,13 @@ def _accountable(processes: list[NodeProcess], since: float, until: float) -> fl
     return longest
 
 
-def _paused(pauses: list[Absence], node: str, since: float, until: float) -> float:
-    """Return for how many seconds of a period the node was paused or waking from a pause."""
-    paused = [absence for absence in pauses if absence.node == node]
-    return sum(
-        max(0.0, min(until, absence.hi + _WAKES) - max(since, absence.lo)) for absence in paused
-    )
-
-
-def _operating(window: DrillFacts, node: str, since: float, until: float) -> float:
-    """Return for how many seconds of a period a switchover or maintenance command ran on a node."""
-    spans = [(each.lo, each.hi) for each in window.operations if each.node == node]
-    return total(within(spans, since, until))
+def _expected_silences(window: DrillFacts, node: str) -> list[TimeSpan]:
+    """Return when a node was paused, waking from a pause, or running a planned operation."""
+    pauses = [a for a in window.absences if a.kind in FREEZING or window.drill.observes]
+    return [
+        *((pause.lo, pause.hi + _WAKES) for pause in pauses if pause.node == node),
+        *((each.lo, each.hi) for each in window.operations if each.node == node),
+    ]
 
 
 def _ready_at(process: NodeProcess) -> float:

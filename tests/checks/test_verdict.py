@@ -13,7 +13,7 @@ from raftfleet.checks import EVIDENCE, Severity, Verdict, judge
 from raftfleet.errors import ExitCode
 from raftfleet.journal import Journal
 from raftfleet.journal import events as ev
-from raftfleet.journal.values import Role
+from raftfleet.journal.values import Interval, Role
 from raftfleet.report.summary_json import judgement_json
 from raftfleet.testing.journal import Story, with_changes
 from tests.checks.general_checks import GENERAL_CHECKS
@@ -412,6 +412,20 @@ def test_nodes_that_stop_are_down_or_start_may_be_silent() -> None:
     cluster.stop("n3", took=3).let(5).spawn("n3").let(5)
     cluster.silent.discard("n3")
     assert watched(cluster.say("n3").ready("n3").let(3)) == []
+
+
+def test_two_pauses_do_not_excuse_the_same_silence_twice() -> None:
+    cluster = Story().running().drill("terms-monotonic").let(2)
+    cluster.silent.add("n2")
+    cluster.record(ev.StatusMissed(node="n2", since=cluster.now, reason="timed out"))
+    for fault in ("first", "second"):
+        cluster.record(ev.FaultIntent(fault=fault, kind="pause", targets=("n2",)))
+        cluster.record(ev.FaultConfirmed(fault=fault, at=Interval(cluster.now, cluster.now)))
+        cluster.let(0.25)
+        cluster.record(ev.FaultUndone(fault=fault, at=Interval(cluster.now, cluster.now), by="us"))
+        cluster.let(0.25)
+    (gap,) = watched(cluster.let(6))
+    assert gap.startswith("n2 gave no status response for 3.")
 
 
 def test_a_crashed_node_may_be_silent_from_its_crash_on() -> None:
