@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import threading
+from itertools import count
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
+
+import pytest
 
 from raftfleet.cluster.api.direct_address import direct_address
 from raftfleet.cluster.selection import view_of
 from raftfleet.cluster.waits import Waits
-from raftfleet.journal.events import NodeReady, WaitBegan, WaitEnded
+from raftfleet.journal.events import FaultIntent, NodeReady, WaitBegan, WaitEnded
 from raftfleet.testing.system import FakeSystem
 from raftfleet.workload.drill_writes import DrillWrites
 
@@ -36,3 +39,26 @@ def test_it_begins_when_started_nodes_are_up_and_ends_when_writes_resume(bench: 
     assert bench.only(NodeReady).seq < waits["delayed effects of the faults"].seq
     assert next(counts, None) is None
     assert bench.all(WaitEnded)[-1].met
+
+
+@pytest.mark.parametrize(
+    ("drops_writes", "is_faulty", "expected"),
+    [(True, False, [["n1"]]), (True, True, []), (False, False, [])],
+)
+def test_dropped_writes_are_abandoned_only_on_serving_nodes_of_a_healed_cluster(
+    bench: Bench, *, drops_writes: bool, is_faulty: bool, expected: list[list[str]]
+) -> None:
+    system, counts, abandoned = FakeSystem(), count(step=10), []
+    system.drops_writes = drops_writes
+    cluster = bench.cluster(system, bench.nodes(2))
+    if is_faulty:
+        cluster.recorder.record(FaultIntent(fault="f", kind="pause", targets=("n2",)))
+    writes = DrillWrites(cluster, Waits(cluster), threading.Event(), tuple, direct_address)
+    writes.traffic = SimpleNamespace(
+        under_way=True,
+        acknowledged=lambda: {"n1": next(counts), "n2": 7},
+        await_acknowledged=lambda *_: None,
+        abandon=lambda vias, _: abandoned.append(vias),
+    )
+    writes.observe_for(0)
+    assert abandoned == expected

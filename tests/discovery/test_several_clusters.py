@@ -210,6 +210,16 @@ def test_member_names_replace_addresses_unless_they_are_addresses_or_taken(
     assert [host.variables["ansible_host"] for host in fleet.hosts.values()] == HOSTS[:3]
 
 
+def test_member_names_are_refused_for_an_existing_inventory(
+    staging: Environment, capsys: pytest.CaptureFixture[str]
+) -> None:
+    staging.init()
+    before = staging.path.read_text()
+    assert run(["init", "-i", str(staging.path), "--member-names"]) == 5
+    assert "--member-names cannot rename" in capsys.readouterr().err
+    assert staging.path.read_text() == before
+
+
 @pytest.mark.parametrize("reported", [(), ("sentinel.example.test",), ("198.51.100.1",)])
 def test_sentinels_at_unknown_addresses_are_not_a_second_cluster(
     hosts: Environment, monkeypatch: pytest.MonkeyPatch, reported: tuple[str, ...]

@@ -195,6 +195,17 @@ def test_the_runs_of_a_validation_are_listed_by_cluster(mixed: Project) -> None:
     assert all((mixed.folder / "runs" / link).is_file() for link in links)
 
 
+def test_a_note_or_warning_is_printed_once_per_cluster(capsys: pytest.CaptureFixture[str]) -> None:
+    display = ProgressDisplay(Terminal(io.StringIO()), None, quiet=False)
+    for cluster in ("east", "east", "west"):
+        for text in ("note: slow", "warning: old", "waiting"):
+            display.message(cluster, text)
+    assert capsys.readouterr().err.splitlines() == [
+        *("east: note: slow", "east: warning: old", "east: waiting", "east: waiting"),
+        *("west: note: slow", "west: warning: old", "west: waiting"),
+    ]
+
+
 def test_a_terminal_shows_the_running_drills_and_the_remaining_time(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
