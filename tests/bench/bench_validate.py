@@ -4,7 +4,7 @@
 
 Every cluster has three sandbox hosts, which share this machine's CPUs with raftfleet. The memory is
 the peak of the proportional set size (PSS), summed over raftfleet and its worker processes.
-Release 1.0.0 validates the same clusters in turn.
+Release 1.0.0 validates the same clusters in turn. Both use the default of `--parallel`.
 """
 
 # ruff: noqa: T201
@@ -116,8 +116,7 @@ def main() -> int:
                 up, cwd=folder, env=environments["now"], check=True, stdout=subprocess.DEVNULL
             )
             for version in environments if count in {1, *asked.clusters} else ():
-                options = ("--level", asked.level, "--parallel", str(count))
-                run = validate(folder, environments[version], *options)
+                run = validate(folder, environments[version], "--level", asked.level)
                 ratio = run.seconds / alone.setdefault(version, run.seconds)
                 print(
                     f"{count:>2} x etcd, {version}: {ratio:.2f} times one cluster, {run}",
