@@ -35,9 +35,11 @@ __all__ = ["ElectionTimer"]
 
 _log = logging.getLogger(__name__)
 _FAR: Final = 0.5
-"""A host is far away if even its fastest status poll takes more than this part of a period."""
+"""A host is far away if the network delays even its fastest poll by this part of a period."""
 _FIRST_LOOK: Final = 0.5
 """Seconds of polling before distance is first judged. One slow poll does not prove distance."""
+_SAMPLES: Final = 8
+"""How many of a host's own polls show how fast its node can respond."""
 _COMPARE_EVERY: Final = 2.0
 _TIMEOUT: Final = 1.0
 _FORMER_LEADER: Final = 10.0
@@ -65,6 +67,7 @@ class ElectionTimer:
         self._recorder = recorder
         self._clock = clock
         self._round_trips: dict[str, float] = {}
+        self._local_polls: dict[str, list[float]] = {name: [] for name in accesses}
         self._previous: dict[str, tuple[Collection[str], float, float]] = {}
         self._last_led: dict[str, float] = {}
         self._watches: dict[str, Watch] = {}
@@ -75,8 +78,8 @@ class ElectionTimer:
     def start(self) -> None:
         """Start a background thread that times leader elections on the nodes' own hosts.
 
-        It is active only while the round trip from the controller to some host exceeds half of
-        the polling period.
+        It is active only while the network's round trip from the controller to some host exceeds
+        half of the polling period.
         """
         self._stopping.clear()
         self._previous.clear()
@@ -121,8 +124,16 @@ class ElectionTimer:
                     )
                 )
 
+    def _distance(self, node: str) -> float:
+        """Return the duration of a node's fastest status poll, without the node's own response time.
+
+        A slow node must not count as distant, because its host's polls would double its load.
+        """
+        local = self._local_polls.get(node, ())
+        return self._round_trips[node] - (min(local) if len(local) >= _SAMPLES else 0.0)
+
     def _is_needed(self) -> bool:
-        is_far = max([0.0, *self._round_trips.values()]) > _FAR * self._period
+        is_far = any(self._distance(node) > _FAR * self._period for node in [*self._round_trips])
         is_possible = self._leadership is not None or bool(self._previous)
         return is_far and is_possible and not self._stopping.is_set()
 
@@ -181,6 +192,8 @@ class ElectionTimer:
                         raise
                     continue  # the node is down, and its host keeps trying
                 if response.host_time is not None:
+                    if len(local := self._local_polls[node]) < _SAMPLES:
+                        local.append(response.host_time.width)
                     at = Interval(response.asked, response.answered)
                     self._note(node, leadership.groups(response), at, response.host_time)
         finally:

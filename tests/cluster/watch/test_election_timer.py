@@ -38,8 +38,10 @@ class Roles(http.server.BaseHTTPRequestHandler):
 
     protocol_version = "HTTP/1.1"
     leader = "n1"
+    delay = 0.0
 
     def do_GET(self) -> None:
+        time.sleep(Roles.delay)
         body = b"raft" if self.path == f"/{Roles.leader}" else b""
         self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
 
@@ -115,6 +117,25 @@ def test_one_fast_poll_proves_that_a_host_is_near(
     slow_query = Interval(10.0, 10.099)
     timer.saw("n2", SeenStatus({}, 0.0, 0.1, slow_query))
     assert not timer._is_needed()
+
+
+def test_a_slow_node_is_not_polled_by_its_host_as_well(
+    cluster: tuple[Leadership, dict[str, NodeAccess]], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(Roles, "delay", 0.03)
+    monkeypatch.setattr(election_timer, "_SAMPLES", 2)
+    leadership, accesses = cluster
+    timer = ElectionTimer(leadership, accesses, Recorder(None, SystemClock()), SystemClock())
+    timer.saw("n1", SeenStatus({}, 0.0, 0.031))
+    assert timer._is_needed()
+    timer.start()
+    try:
+        until(lambda: leadership.responses and not timer._active, "the hosts have stopped polling")
+        assert not timer._is_needed()
+        timer.saw("n2", SeenStatus({}, 0.0, 60.0))
+        assert timer._is_needed(), "another slow node is also far away"
+    finally:
+        timer.stop()
 
 
 def test_statuses_that_the_hosts_poll_anyway_time_the_election() -> None:
