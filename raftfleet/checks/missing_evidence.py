@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.analysis.cpu_waits import describe_cpu_wait
 from raftfleet.analysis.spans import overlapping, total, within
 from raftfleet.journal import events as ev
 
@@ -100,12 +101,14 @@ def shortfall(window: DrillFacts, name: str, have: int, wanted: int) -> tuple[st
 def silence_hint(window: DrillFacts, node: str, lo: float, hi: float) -> str:
     """Return troubleshooting advice for a node that missed status polls from ``lo`` to ``hi``.
 
-    The advice depends on the probable cause: a stalled controller, general overload, an unreachable
-    host, or a stall of the node itself.
+    The advice depends on the probable cause: a stalled controller, a lack of CPU time, general
+    overload, an unreachable host, or a stall of the node itself.
     """
     gaps, half = window.observation_gaps, (hi - lo) / 2
     if total(within([*gaps.late_ticks, *gaps.stalls(half), *gaps.suspensions], lo, hi)) > half:
         return HINT_CONTROLLER
+    if describe_cpu_wait(window, [node], lo, hi, least=half):
+        return f"give the host of {node} more CPU time, or reduce the drill's load: `-e write_rate=2 -e raft_poll_period=0.25`"
     middle = lo + half
     others = [name for name in window.after.nodes if name != node and not window.away(name, middle)]
     if node not in overlapping(gaps.hosts, middle, middle):

@@ -100,7 +100,10 @@ def hints(journal: Journal) -> set[str]:
     return {gap.hint for gap in gaps if "no status response" in gap.message}
 
 
-def test_a_single_stalled_node_is_blamed_and_not_the_controller() -> None:
+@pytest.mark.parametrize(
+    ("waited", "advice"), [(0.0, "n2 itself was stalled"), (0.9, "give the host of n2 more CPU")]
+)
+def test_a_single_stalled_node_is_blamed_and_not_the_controller(waited: float, advice: str) -> None:
     cluster = Story().running().drill("terms-monotonic").let(2)
     since = cluster.now
     cluster.silent.add("n2")
@@ -109,11 +112,11 @@ def test_a_single_stalled_node_is_blamed_and_not_the_controller() -> None:
 
     def host_is_up(event: ev.Event) -> ev.Event:
         if isinstance(event, ev.NodeBusy) and event.node == "n3":
-            return replace(event, node="n2")
+            return replace(event, node="n2", waited=waited)
         return event
 
     (hint,) = hints(with_changes(journal, host_is_up))
-    assert hint.startswith("n2 itself was stalled")
+    assert hint.startswith(advice)
 
 
 def test_a_node_is_not_blamed_for_responses_that_were_only_late() -> None:
