@@ -1,5 +1,9 @@
 # The audit rules for every product. docs/reference/audit-rules.md documents the keys.
-#
+restart_procedure: >-
+  begin only if all nodes are healthy and the cluster can lose one of them. Restart one node at a time, the leader last. After each
+  node, wait until it has rejoined and caught up, and do not continue if it has not. Its clients have to reconnect, and restarting the
+  leader causes a failover
+
 # The first facts are defaults, which the file of a product replaces.
 facts:
   zone:

@@ -15,6 +15,7 @@ from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.record import Record
 
 from . import keys
+from .advice import with_safe_restarts
 from .derived import with_derived
 from .unknown import UnknownFactError
 
@@ -44,7 +45,8 @@ def evaluate(facts: ClusterFacts, rules: RuleSet) -> Audit:
         if check.applies and not (finding or check.unchecked):
             passed.append(rule.name)
     recommended = shared.values.get("recommendations", ())
-    findings += _from_recommendations([r for r in recommended if r["name"] not in rules.rules])
+    findings += _from_recommendations(recommended, rules)
+    findings = [*with_safe_restarts(findings, {entry.rule for entry in unchecked}, rules)]
     today = dt.datetime.fromtimestamp(facts.collected, tz=dt.UTC).date()
     findings = [_with_acceptance(finding, facts.accepted, today) for finding in findings]
     findings.sort(key=lambda finding: (finding.accepted is not None, not finding.critical))
@@ -167,7 +169,16 @@ class _Check:
             consequence=_text(self._optional(worst, rule.consequence, general) or rule.about),
             fix=_text(self._optional(worst, rule.fix, general) or "see the rule's reference"),
             refuses=rule.refuses,
+            fix_restarts=self._is_possible(matches, rule.fix_restarts, general),
+            blocks_restarts=rule.refuses_restarts
+            or self._is_possible(matches, rule.blocks_restarts, general),
         )
+
+    def _is_possible(
+        self, matches: Sequence[_Match], condition: str, more: Mapping[str, Any]
+    ) -> bool:
+        """Return whether a condition is true or unknown on any affected node."""
+        return any(self._optional(match, condition, more, if_unknown=True) for match in matches)
 
     def _keeps_quorum(self, affected: Sequence[str]) -> bool:
         """Return whether the other nodes have a quorum, and include a node that serves clients."""
@@ -177,7 +188,9 @@ class _Check:
         }
         return len({*voters} - {*affected}) >= quorum and bool(serving - {*affected})
 
-    def _optional(self, match: _Match, template: str, more: Mapping[str, Any]) -> Any:
+    def _optional(
+        self, match: _Match, template: str, more: Mapping[str, Any], *, if_unknown: Any = None
+    ) -> Any:
         """Evaluate a part of a finding. A failure is reported, but does not discard the finding."""
         if not template:
             return None
@@ -186,7 +199,7 @@ class _Check:
             return _value(scope.over({"items": match.items, **more}), template)
         except (UnknownFactError, TemplatingError) as error:
             self._skip(match.node, error)
-            return None
+            return if_unknown
 
     def _affected(self, matches: Sequence[_Match]) -> list[str]:
         if self._rule.nodes:
@@ -223,9 +236,11 @@ def _text(value: object) -> str:
     return " ".join(str(value).split())
 
 
-def _from_recommendations(recommendations: Sequence[Mapping[str, Any]]) -> Iterator[AuditFinding]:
+def _from_recommendations(
+    recommendations: Sequence[Mapping[str, Any]], rules: RuleSet
+) -> Iterator[AuditFinding]:
     """Yield a warning for each recommendation rule that proposes a change without any drill."""
-    for name in dict.fromkeys(entry["name"] for entry in recommendations):
+    for name in dict.fromkeys(r["name"] for r in recommendations if r["name"] not in rules.rules):
         entries = [entry for entry in recommendations if entry["name"] == name]
         first = entries[0]
         how = f": {first['how']}" if first["how"] else ""
@@ -239,6 +254,7 @@ def _from_recommendations(recommendations: Sequence[Mapping[str, Any]]) -> Itera
             ),
             consequence=first["evidence"],
             fix=f"set it to {first['proposed']}{how}. Trade-off: {first['trade_off']}",
+            fix_restarts=name in rules.recommendations_with_restart,
         )
 
 

@@ -7,7 +7,7 @@ from base64 import b64decode
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.clock import SystemClock
-from raftfleet.cluster.hosts.host_shell import number, plain
+from raftfleet.cluster.hosts.host_shell import host_script, number, plain
 from raftfleet.cluster.supervisors import ExternalContainer, ExternalPod, unit_of
 from raftfleet.systems.queries import Response
 
@@ -49,7 +49,7 @@ HOST_FACTS: Final = (
 """The facts that `read_host` returns."""
 _RESTARTS_AFTER_FAILURE: Final = ("always", "on-failure", "unless-stopped", "Always", "OnFailure")
 _RESTARTS_AFTER_SIGNAL: Final = ("on-abnormal", "on-abort")
-_TIMED_OUT: Final = 124
+_TIMED_OUT: Final = (124, 137)
 _FLAGS: Final = {
     "exists": "e",
     "directory": "d",
@@ -194,18 +194,42 @@ def read_paths(shell: HostShell, paths: Sequence[str], timeout: float) -> list[d
     return described
 
 
-def run_command(shell: HostShell, command: str, *, as_node: bool, timeout: float) -> Response:
-    """Run a rule's shell command on a node's host. The response's status is the exit status."""
+def run_command(
+    shell: HostShell,
+    command: str,
+    *,
+    as_node: bool,
+    timeout: float,
+    binary: str = "",
+    programs: Sequence[str] = (),
+    runs: Sequence[str] = (),
+) -> Response:
+    """Run a fact's shell command on a node's host. The response's status is the exit status.
+
+    The command is refused unless ``binary`` is one of the product's ``programs``, and only root and
+    the executing user can change it and the code in ``runs``.
+    """
     if as_node and _is_in_container(shell):
         raise UnknownFactError("the node's programs are inside a container")
     by_node, seconds = "yes" if as_node else "", max(1, int(timeout) - 1)
+    names = "|".join(program.split()[0].replace(".", "[.]") for program in programs)
     reply = shell.ask(
-        "audit_command.sh", command, timeout=timeout, by_node=by_node, seconds=seconds
+        "audit_command.sh",
+        *runs,
+        timeout=timeout,
+        guard=host_script("audit_guard.sh"),
+        fact_code=command,
+        fact_binary=binary,
+        binary_names=f"({names})([-_.]v?[0-9].*)?",
+        by_node=by_node,
+        seconds=seconds,
     )
+    if "untrusted" in reply:
+        raise UnknownFactError(plain(reply.last("untrusted")))
     if "denied" in reply:
         user = plain(reply.last("denied"))
         raise UnknownFactError(f"the login user cannot run a command as {user}", ROOT)
-    if (status := int(reply.last("status"))) == _TIMED_OUT:
+    if (status := int(reply.last("status"))) in _TIMED_OUT:
         raise UnknownFactError(f"a command did not finish within {seconds} s")
     text = plain(b64decode(reply.last("output")).decode("utf-8", "replace"))
     return Response(text, status, reply.sent, reply.received)

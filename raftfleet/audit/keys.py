@@ -11,6 +11,8 @@ TOP: Final = {
     "format": "The syntax of the product's configuration files: `lines`, `yaml`, `toml` (with dotted keys) or `blocks`. The default is `discovery.format` of the description.",
     "facts": "The facts to read, by name. A fact is a mapping, or only the expression for its `value`.",
     "rules": "The rules, by name.",
+    "restart_procedure": "How to restart the product's nodes safely: the precondition, the order, what to wait for, and the side effects. It is added to every fix with `fix_restarts`.",
+    "recommendations_with_restart": "The names of the recommendations that take effect only after a restart. They are treated like rules with `fix_restarts`.",
 }
 
 FACT: Final = {
@@ -22,6 +24,9 @@ FACT: Final = {
     "adapter": "The name of a reader in `audit_readers` of the product's Python adapter. Its result is `answer`.",
     "command": "A shell command for the node's host. It must change nothing. `answer` is its output and `status` its exit status. Insert values with the filter `quote`.",
     "as_node": "`true` to run `command` as the user of the node's process, in its working directory. That needs root, or sudo for that user.",
+    "binary": 'An expression for the path of the server binary, which `command` then runs as `"$binary"`. It implies `as_node`. The fact is unknown unless that file is a compiled program with the product\'s name and, if the node is running, its executable.',
+    "runs": "An expression for a list of the other programs, plugins and code directories that `command` loads, apart from the system's standard tools. The fact is unknown if another user than root and the executing user can change one of them, or `binary`.",
+    "function": "A function in `raftfleet/audit/products/`, as `MODULE.NAME`. It computes `answer` from other facts.",
     "paths": "An expression for a list of paths. `answer` describes each with `path`, `exists`, `directory`, `readable`, `writable`, `executable`, `size` and `changed`. The permissions are those of the node's user, and `changed` is true if the file is newer than the node's process.",
     "certificates": "An expression for a list of PEM files and TLS ports. A port is a number, or `{port, starttls}` with a protocol of `openssl s_client`. `answer` describes each certificate with `source`, `subject`, `expires` (Unix time) and `date`.",
     "value": "An expression for the fact. After `ask`, `http` or `command`, it can use `answer`, `json`, `fields` and `status`. The default is `answer`. If the expression fails or is undefined, the fact is unknown.",
@@ -29,7 +34,16 @@ FACT: Final = {
     "needs": "The privilege that the fact requires. It is shown if the fact cannot be read.",
 }
 
-SOURCES: Final = ("ask", "http", "adapter", "command", "paths", "certificates")
+SCRIPT: Final = {
+    "file": "The file with the text, relative to the audit file. It is not a template. Required.",
+    "with": "Expressions for shell variables, by name. A list becomes one line for each entry.",
+}
+"""The keys of a mapping that replaces the text of `command`, or of a query for a client program."""
+
+SOURCES: Final = ("ask", "http", "adapter", "command", "function", "paths", "certificates")
+
+OF_FINDING: Final = ("items", "affected", "keeps_quorum")
+"""The variables that describe a finding to the templates of its rule."""
 
 RULE: Final = {
     "about": "One sentence that describes the weakness. Required.",
@@ -43,6 +57,9 @@ RULE: Final = {
     "evidence": "A template for the observation. Required.",
     "consequence": "A template that describes what would happen. Required.",
     "fix": "A template that describes the fix. Required.",
+    "fix_restarts": "`true`, or a condition under which the fix stops or restarts nodes. The fix then ends with `restart_procedure`. It is withheld while another finding blocks restarts.",
+    "blocks_restarts": "`true`, or a condition under which no other fix is allowed to restart a node. That is implied if `refuses` has `restart`, `quick-restart` or `failover`.",
+    "extends": "`true` to replace only the given keys of the earlier rule with this name.",
     "refuses": "The events with which a drill would cause lasting damage: `restart`, `quick-restart`, `restart-all`, `reboot` or `failover`.",
     "after_drill": "`true` if the result depends on the nodes' roles. A drill then fails if the finding is new after it.",
 }

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from contextlib import suppress
 from dataclasses import replace
+from shlex import quote
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
@@ -21,7 +22,7 @@ from raftfleet.systems.described.config_formats import options_in, parse_config
 from raftfleet.systems.described.responses import ResponseVariables
 from raftfleet.systems.described.settings import settings_of
 from raftfleet.systems.protocol import AccessError
-from raftfleet.systems.queries import Response
+from raftfleet.systems.queries import ProgramQuery, Response
 from raftfleet.systems.reported_settings import unreadable_in
 
 from . import host, keys
@@ -33,7 +34,8 @@ if TYPE_CHECKING:
     from raftfleet.cluster import Cluster
     from raftfleet.systems import Node
 
-    from .rules import Fact, RuleSet
+    from .facts import Fact, Script
+    from .rules import RuleSet
 
 __all__ = ["NodeFacts"]
 
@@ -286,12 +288,11 @@ class NodeFacts:
         if fact.source in {"ask", "http", "adapter"}:
             self.get("state")  # a node that hangs would use up the time of every request
             return self._query(fact, scope)
-        request = _value(scope, fact.request)
+        if fact.function:
+            return {"answer": self._call(fact, fact.function)}
         if fact.source == "command":
-            output = host.run_command(
-                self._shell, str(request), as_node=fact.as_node, timeout=self._seconds()
-            )
-            return ResponseVariables(output, exact=False)
+            return ResponseVariables(self._run(fact, scope), exact=False)
+        request = _value(scope, fact.request)
         if not isinstance(request, list):
             raise UnknownFactError(f"`{fact.source}` of the fact `{fact.name}` is not a list")
         wanted = [entry for entry in request if entry]
@@ -300,6 +301,33 @@ class NodeFacts:
             return {"answer": host.read_paths(self._shell, paths, self._seconds())}
         return {"answer": host.read_certificates(self._shell, wanted, self._seconds())}
 
+    def _call(self, fact: Fact, function: Callable[..., Any]) -> Any:
+        arguments = {name: self.get(name) for name in fact.parameters}
+        try:
+            return function(**arguments)
+        except (AttributeError, LookupError, TypeError, ValueError) as error:
+            # The message is omitted, because it can quote a password.
+            reason = f"unexpected input for `{fact.name}` ({type(error).__name__})"
+            raise UnknownFactError(reason) from None
+
+    def _run(self, fact: Fact, scope: Scope) -> Response:
+        binary = _value(scope, fact.binary) if fact.binary else ""
+        if fact.binary and not binary:
+            raise UnknownFactError("the node's binary is unknown")
+        runs = _value(scope, fact.runs) if fact.runs else []
+        if not isinstance(runs, list):
+            raise UnknownFactError(f"`runs` of the fact `{fact.name}` is not a list")
+        discovery = self._system.discovery
+        return host.run_command(
+            self._shell,
+            _script_text(fact.script, scope) if fact.script else str(_value(scope, fact.request)),
+            as_node=fact.as_node,
+            timeout=self._seconds(),
+            binary=str(binary),
+            programs=discovery.programs if discovery else (),
+            runs=[str(path) for path in runs if path],
+        )
+
     def _query(self, fact: Fact, scope: Scope) -> Mapping[str, Any]:
         system, timeout = self._system, self._seconds()
         if fact.source == "adapter":
@@ -307,7 +335,10 @@ class NodeFacts:
         if fact.query and isinstance(system, Described):
             client, way = NodeClient(system.description, self._access), fact.query.way
             values = {name: scope[name] for name in scope if name not in client.variables}
-            response = self._access.ask(client.query(fact.query, values), timeout=timeout)
+            query = client.query(fact.query, values, read_only=True)
+            if fact.script and isinstance(query, ProgramQuery):
+                query = replace(query, send=_script_text(fact.script, scope))
+            response = self._access.ask(query, timeout=timeout)
             client.evaluator(fact.query, response)  # raises for the error message of a program
             variables = response_variables(fact.query, response)
             # An HTTP body is data, which can contain anything.
@@ -322,6 +353,15 @@ class NodeFacts:
             excerpt = " ".join(response.text.split())[:_SHOWN]
             raise UnknownFactError(f"access denied: {excerpt or response.status}", fact.needs)
         return variables
+
+
+def _script_text(script: Script, scope: Scope) -> str:
+    assignments = []
+    for name, expression in script.variables.items():
+        value = _value(scope, expression)
+        lines = value if isinstance(value, list) else [] if value is None else [value]
+        assignments.append(f"{name}=" + quote("\n".join(map(str, lines))))
+    return "\n".join([*assignments, script.text])
 
 
 def _value(scope: Scope, template: str) -> Any:

@@ -6,11 +6,12 @@
 
 from __future__ import annotations
 
-import graphlib
 import re
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.errors import SourceError, nearest
+from msgspec.structs import replace
+
+from raftfleet.errors import nearest
 from raftfleet.inventory import load_yaml, mark_of
 from raftfleet.journal.audit import Hazard
 from raftfleet.playbook.templating.check_syntax import names_in
@@ -18,12 +19,11 @@ from raftfleet.record import Record
 from raftfleet.shipped import shipped
 from raftfleet.systems.described.adapter import Described
 from raftfleet.systems.described.config_formats import FORMATS
-from raftfleet.systems.described.description import ANSWER, QueryTemplate
-from raftfleet.systems.described.queries import read_query
 from raftfleet.systems.described.section import Section
 
 from . import keys
 from .defects import Defect, load_defects
+from .facts import Fact, check_cycles, names_in_all, parse_fact
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping
@@ -31,46 +31,13 @@ if TYPE_CHECKING:
 
     from raftfleet.systems import System
 
-__all__ = ["Fact", "Rule", "RuleSet", "load_rules"]
+__all__ = ["Rule", "RuleSet", "load_rules"]
 
 _RULE_NAME: Final = re.compile(r"[a-z][a-z0-9]*(-[a-z0-9]+)*")
-_FACT_NAME: Final = re.compile(r"[a-z][a-z0-9_]*")
-_OF_FINDING: Final = ("items", "affected", "keeps_quorum")
-_RESERVED: Final = (*ANSWER, *_OF_FINDING, "item", "nodes", *keys.DERIVED_FACTS)
 _DERIVED_FROM: Final = {
     "single_points": ("machine", "declared_zone", "zone"),
     "drift": ("shared_settings",),
 }
-
-
-class Fact(Record, frozen=True, kw_only=True):
-    """How to read one fact. `keys.FACT` describes the fields.
-
-    Attributes:
-        source: The key that reads from the node, such as `command`, or "" if there is none.
-        request: That key's expression, template or name.
-        port: The name of the port, for `http`.
-        query: The query, for `ask`.
-    """
-
-    name: str
-    about: str = ""
-    once: bool = False
-    applies: str = ""
-    source: str = ""
-    request: str = ""
-    port: str = ""
-    query: QueryTemplate | None = None
-    as_node: bool = False
-    value: str = ""
-    secret: bool = False
-    needs: str = ""
-
-    @property
-    def uses(self) -> frozenset[str]:
-        """The names that reading the fact requires, apart from those in ``applies``."""
-        request = self.query.text if self.query else self.request
-        return _names_in(request, self.value) - {*ANSWER}
 
 
 class Rule(Record, frozen=True, kw_only=True):
@@ -90,6 +57,13 @@ class Rule(Record, frozen=True, kw_only=True):
     fix: str
     refuses: tuple[Hazard, ...]
     after_drill: bool
+    fix_restarts: str = ""
+    blocks_restarts: str = ""
+
+    @property
+    def refuses_restarts(self) -> bool:
+        """Whether a rolling restart includes an event that the rule refuses."""
+        return bool({*self.refuses} & {Hazard.RESTART, Hazard.QUICK_RESTART, Hazard.FAILOVER})
 
     @property
     def conditions(self) -> tuple[str, ...]:
@@ -100,7 +74,8 @@ class Rule(Record, frozen=True, kw_only=True):
     def texts(self) -> tuple[str, ...]:
         """All expressions and templates of the rule."""
         parts = (self.applies, *self.conditions, self.item, self.nodes, self.critical)
-        return (*parts, self.evidence, self.consequence, self.fix)
+        advice = (self.fix, self.fix_restarts, self.blocks_restarts)
+        return (*parts, self.evidence, self.consequence, *advice)
 
 
 class RuleSet(Record, frozen=True):
@@ -113,6 +88,9 @@ class RuleSet(Record, frozen=True):
     recommends: tuple[str, ...] = ()
     """The recommendations that are reported as findings if they follow from the settings."""
     defects: tuple[Defect, ...] = ()
+    restart_procedure: str = ""
+    recommendations_with_restart: tuple[str, ...] = ()
+    is_subset: bool = False
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -122,11 +100,11 @@ class RuleSet(Record, frozen=True):
     def only(self, wanted: Callable[[Rule], object]) -> RuleSet:
         """Return a subset of the rules. An audit then reads only the facts that these use."""
         rules = {name: rule for name, rule in self.rules.items() if wanted(rule)}
-        return RuleSet(self.facts, rules, self.variables, self.format, defects=self.defects)
+        return replace(self, rules=rules, recommends=(), is_subset=True)
 
     def direct(self, *templates: str) -> frozenset[str]:
         """Return the facts that templates of a rule use as variables."""
-        return self._facts_among(_names_in(*templates))
+        return self._facts_among(names_in_all(*templates))
 
     def used_by(self, *templates: str) -> frozenset[str]:
         """Return the facts that templates of a rule use, directly or through `nodes`."""
@@ -134,7 +112,7 @@ class RuleSet(Record, frozen=True):
 
     def through_nodes(self, *templates: str) -> frozenset[str]:
         """Return the facts that templates read from `nodes`, as attributes or in strings."""
-        if "nodes" not in _names_in(*templates):
+        if "nodes" not in names_in_all(*templates):
             return frozenset()
         return self._facts_among(re.findall(r"""[.'"](\w+)""", " ".join(templates)))
 
@@ -158,13 +136,9 @@ class RuleSet(Record, frozen=True):
         """The facts that the rules use. Only these are stored."""
         names = {name for rule in self.rules.values() for name in self.used_by(*rule.texts)}
         names.update(*(sources for name, sources in _DERIVED_FROM.items() if name in names))
-        if any("keeps_quorum" in _names_in(*rule.texts) for rule in self.rules.values()):
+        if any("keeps_quorum" in names_in_all(*rule.texts) for rule in self.rules.values()):
             names.add("serves_clients")
         return frozenset(names - _DERIVED_FROM.keys())
-
-
-def _names_in(*templates: str) -> frozenset[str]:
-    return frozenset().union(*map(names_in, templates))
 
 
 def load_rules(system: System, folders: Iterable[Path] = ()) -> RuleSet:
@@ -174,27 +148,36 @@ def load_rules(system: System, folders: Iterable[Path] = ()) -> RuleSet:
     """
     places = [shipped("config", "audit"), *(folder / "audit" for folder in reversed([*folders]))]
     paths = [place / f"{name}.yml" for place in places for name in ("all", system.name)]
-    files = [_top(path) for path in dict.fromkeys(p.resolve() for p in paths) if path.is_file()]
+    files = {
+        path: _top(path) for path in dict.fromkeys(p.resolve() for p in paths) if path.is_file()
+    }
     description = system.description if isinstance(system, Described) else None
     variables = frozenset(description.variables if description else ())
     supplied = {*variables, *keys.NODE_FACTS, *keys.CLUSTER_FACTS}
-    declared = {name for top in files for name in top.names("facts")}
+    declared = {name for top in files.values() for name in top.names("facts")}
     for_facts = {*declared, *supplied, *keys.PROCESS_FACTS}
     for_rules = {*declared, *supplied, *keys.DERIVED_FACTS, "nodes"}
-    facts, rules, syntax = {}, {}, description.discovery.format if description else "lines"
-    for top in files:
+    syntax = description.discovery.format if description else "lines"
+    facts: dict[str, Fact] = {}
+    rules: dict[str, Rule] = {}
+    procedure, with_restart = "", list[str]()
+    for path, top in files.items():
+        procedure = " ".join(top.text("restart_procedure", procedure).split())
+        with_restart += top.texts("recommendations_with_restart")
         syntax = top.word("format", FORMATS, syntax)
         for name in (section := top.names("facts")):
-            facts[name] = _fact(section, name, for_facts, system)
+            facts[name] = parse_fact(section, name, for_facts, system, path.parent)
         for_rules -= {name for name, fact in facts.items() if fact.secret}
         for name in (section := top.names("rules")):
-            rules[name] = _rule(section, name, for_rules)
-    _check_cycles(facts)
+            rules[name] = _rule(section, name, for_rules, rules.get(name))
+    check_cycles(facts)
     advice = description.recommendations if description else ()
     recommends = (*(rule.name for rule in advice if rule.risk), *_shipped_advice(system))
     lists = (place / "defects" / f"{system.name}.yml" for place in places)
     defects = load_defects(lists, for_facts - {"known_defects"})
-    return RuleSet(facts, rules, variables, syntax, recommends, defects)
+    return RuleSet(
+        facts, rules, variables, syntax, recommends, defects, procedure, (*with_restart,)
+    )
 
 
 def _shipped_advice(system: System) -> list[str]:
@@ -209,80 +192,20 @@ def _top(path: Path) -> Section:
     return Section({} if given is None else given, path.name, keys.TOP, mark_of(given))
 
 
-def _fact(facts: Section, name: str, names: Collection[str], system: System) -> Fact:
-    if not _FACT_NAME.fullmatch(name) or name in _RESERVED:
-        hint = f"use lowercase letters, digits and _, and none of: {', '.join(_RESERVED)}"
-        raise facts.error(name, "is not a valid name for a fact", hint)
-    if not isinstance(facts.given[name], dict):
-        facts.need(name)
-        return Fact(name=name, value=facts.expression(name, names))
-    fact = facts.section(name, keys.FACT)
-    source, *others = [key for key in keys.SOURCES if key in fact] or [""]
-    if others:
-        raise fact.error(others[0], f"cannot be combined with `{source}`", "define two facts")
-    if not source:
-        fact.need("value")
-    if "as_node" in fact and source != "command":
-        raise fact.error("as_node", "applies only to `command`")
-    # A template can use loops, which an expression cannot.
-    is_template = str(fact.given.get("value")).startswith("{%")
-    read_value = fact.template if is_template else fact.expression
-    ways = system.description.ways if isinstance(system, Described) else {}
-    port, request = _request(fact, source, names, system)
-    return Fact(
-        name=name,
-        about=fact.text("about"),
-        once=fact.switch("once"),
-        applies=fact.expression("applies", names),
-        source=source,
-        request=request,
-        port=port,
-        query=read_query(fact, "ask", ways, names) if source == "ask" else None,
-        as_node=fact.switch("as_node"),
-        value=read_value("value", (*names, *ANSWER) if source else names),
-        secret=fact.switch("secret"),
-        needs=str(fact.text("needs")),
-    )
-
-
-def _request(fact: Section, source: str, names: Collection[str], system: System) -> tuple[str, str]:
-    """Return the fields ``port`` and ``request`` of a `Fact`."""
-    if source == "http":
-        target = fact.names("http")
-        if len(target.given) != 1:
-            raise fact.error("http", "must map the name of one port to a path")
-        (port,) = target
-        return port, target.template(port, names)
-    if source == "adapter":
-        return "", fact.word("adapter", system.audit_readers)
-    if source == "command":
-        return "", fact.template("command", names)
-    return "", fact.expression(source, names) if source in {"paths", "certificates"} else ""
-
-
-def _check_cycles(facts: Mapping[str, Fact]) -> None:
-    graph = {name: fact.uses | names_in(fact.applies) for name, fact in facts.items()}
-    try:
-        graphlib.TopologicalSorter(graph).prepare()
-    except graphlib.CycleError as error:
-        cycle = error.args[1]
-        raise SourceError(
-            f"a fact depends on itself: {' -> '.join(cycle)}",
-            mark_of(facts[cycle[0]].value or facts[cycle[0]].request),
-            hint="give one of these facts an expression that uses none of the others",
-        ) from None
-
-
-def _rule(rules: Section, name: str, names: Collection[str]) -> Rule:
+def _rule(rules: Section, name: str, names: Collection[str], earlier: Rule | None) -> Rule:
     if not _RULE_NAME.fullmatch(name):
         raise rules.error(name, "is not a valid rule name", "use lowercase letters, digits and -")
     rule = rules.section(name, keys.RULE)
-    rule.need("about", "kind", "evidence", "consequence", "fix")
-    if "for_each" not in rule:
-        rule.need("when")
-    of_item = (*names, "item") if "for_each" in rule else names
-    of_finding = (*names, *_OF_FINDING)
-    return Rule(
+    if not rule.switch("extends"):
+        earlier = None
+        rule.need("about", "kind", "evidence", "consequence", "fix")
+        if "for_each" not in rule:
+            rule.need("when")
+    elif earlier is None:
+        raise rule.error("extends", "needs an earlier rule of the same name", "check the name")
+    of_item = (*names, "item") if "for_each" in rule or (earlier and earlier.for_each) else names
+    of_finding = (*names, *keys.OF_FINDING)
+    parsed = Rule(
         name=name,
         about=str(rule.text("about")),
         kind=rule.word("kind", keys.KINDS),
@@ -297,7 +220,12 @@ def _rule(rules: Section, name: str, names: Collection[str]) -> Rule:
         fix=rule.template("fix", of_finding),
         refuses=tuple(_hazard(rule, word) for word in rule.texts("refuses")),
         after_drill=rule.switch("after_drill"),
+        fix_restarts=rule.expression("fix_restarts", of_finding),
+        blocks_restarts=rule.expression("blocks_restarts", of_finding),
     )
+    if earlier:
+        return replace(earlier, **{key: getattr(parsed, key) for key in rule if key != "extends"})
+    return parsed
 
 
 def _hazard(rule: Section, word: str) -> Hazard:

@@ -112,6 +112,8 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
         evidence: The observations. For a long list of ``items``, only the first are described.
         consequence: What would happen.
         refuses: The events with which a drill would cause lasting damage.
+        fix_restarts: Whether the fix stops or restarts nodes.
+        blocks_restarts: Whether a restart is unsafe until this finding is resolved.
         accepted: The valid entry of `accepted_findings` that covers this finding, if any.
         note: A remark about an entry of `accepted_findings` that does not cover it.
     """
@@ -125,6 +127,8 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
     consequence: str
     fix: str
     refuses: tuple[Hazard, ...] = ()
+    fix_restarts: bool = False
+    blocks_restarts: bool = False
     accepted: AcceptedFinding | None = None
     note: str = ""
 

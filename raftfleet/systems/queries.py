@@ -66,6 +66,8 @@ class ProgramQuery:
         login: Text that is sent once, when the program starts.
         timeout: The minimum seconds that the program is given to start and respond, even if the
             caller's timeout is shorter.
+        runs: The programs and plugins that the program loads. Only root and ``user`` are allowed to
+            have write access to them, and to the program.
     """
 
     program: tuple[str, ...]
@@ -74,6 +76,7 @@ class ProgramQuery:
     user: str = ""
     login: str = ""
     timeout: float = 0.0
+    runs: tuple[str, ...] = ()
 
 
 Query: TypeAlias = HttpQuery | TcpQuery | ProgramQuery

@@ -43,6 +43,9 @@ class GivenNode:
             return None
         if fact is None or (name in self.given and not is_query):
             return self.given[name]
+        if fact.function:
+            answer = fact.function(**{name: self[name] for name in fact.parameters})
+            return self._evaluate(fact.value, {"answer": answer}) if fact.value else answer
         if not is_query:
             assert not fact.source, f"give the fact {name}"
             return self._evaluate(fact.value, {})

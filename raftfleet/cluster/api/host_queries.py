@@ -6,17 +6,21 @@ loopback address. Client programs run where the node runs: on the host or in its
 
 from __future__ import annotations
 
+import re
+import shlex
 import threading
 import time
 from dataclasses import replace
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
+from raftfleet.cluster.hosts.host_shell import host_script, plain
 from raftfleet.cluster.supervisors.external import user_with_sudo
 from raftfleet.cluster.supervisors.external_container import ExternalContainer, program_inside
-from raftfleet.errors import UsageError
+from raftfleet.errors import TaskError, UsageError
 from raftfleet.journal.values import Port
-from raftfleet.systems.queries import HttpQuery, ProgramQuery, Query, TcpQuery
+from raftfleet.systems.protocol import AccessError, UnsentError
+from raftfleet.systems.queries import MARK, HttpQuery, ProgramQuery, Query, TcpQuery
 from raftfleet.transport.passwords import SUDO_PASSWORD_VARIABLES, password_from
 
 from .helper_session import HelperSession
@@ -35,6 +39,7 @@ if TYPE_CHECKING:
 __all__ = ["HostQueries"]
 
 _CONTAINER = ExternalContainer.variable
+_NO_SHELL = re.compile(r"executable file .*not found")
 
 
 class HostQueries:
@@ -63,12 +68,13 @@ class HostQueries:
         self._lock = threading.Lock()
         self._helpers: dict[str, HelperSession] = {}
         self._watches: dict[tuple[Query, ...], Watch] = {}
+        self._trusted: set[tuple[str, ...]] = set()
 
     def ask(self, question: Query, *, timeout: float) -> Response:
         """Run a query once and return the response. Raises the errors of `HelperSession.ask`."""
-        question = self._in_container(question)
         if isinstance(question, ProgramQuery):
             timeout = max(timeout, question.timeout)
+        question = self._prepared(question, timeout)
         return self._helper([question]).ask(self._message(question), timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
@@ -77,7 +83,7 @@ class HostQueries:
         The first call starts the loop.
         """
         until = time.monotonic() + timeout
-        key = tuple(map(self._in_container, questions))
+        key = tuple(self._prepared(question, timeout) for question in questions)
         with self._lock:
             watch = self._watches.get(key)
         if watch is None or watch.over:
@@ -89,7 +95,7 @@ class HostQueries:
 
     def watch(self, question: Query, *, every: float, timeout: float) -> Watch:
         """Make the node's host repeat a query every ``every`` seconds, until that is cancelled."""
-        question = self._in_container(question)
+        question = self._prepared(question, timeout)
         return self._helper([question]).watch(
             [self._message(question)], timeout=timeout, every=every
         )
@@ -107,6 +113,31 @@ class HostQueries:
         """Return a connection to a port of the node, which the node's host opens and relays."""
         target = {"at": self._route.address(self._port(port)), "tls": self._tls.get(port)}
         return HelperTunnel(self._helper([HttpQuery(port, "")]), target)
+
+    def _prepared(self, question: Query, timeout: float) -> Query:
+        """Return a query as the host has to run it. A client program is checked on first use."""
+        if isinstance(question, ProgramQuery):
+            code = [path for path in (question.program[0], *question.runs) if path != "sh"]
+            if code and (question.user, *code) not in self._trusted:
+                self._check_trust(question.user, code, timeout)
+                self._trusted.add((question.user, *code))
+        return self._in_container(question)
+
+    def _check_trust(self, user: str, code: Sequence[str], timeout: float) -> None:
+        """Raise `TaskError` if someone with fewer privileges than ``user`` can change this code."""
+        call = f'check_trust "$(id -u)" {shlex.join(code)} 2>&1 </dev/null && echo trusted'
+        script = f"({host_script('trust.sh')}\n{call})"
+        try:
+            output = self.ask(ProgramQuery(("sh",), script, f"echo {MARK}", user), timeout=timeout)
+        except AccessError as error:
+            if not user and _NO_SHELL.search(str(error)):
+                return  # in an image without a shell, the program runs as the container's own user
+            raise UnsentError(str(error)) from None
+        if "trusted" not in output.text.splitlines():
+            raise TaskError(
+                f"{self._node.name}: {plain(output.text).rpartition('untrusted ')[2].strip()}",
+                hint="make root the owner of that path and remove the write permission of other users, or run the program as its owner",
+            )
 
     def _in_container(self, question: Query) -> Query:
         """Wrap a command-line query so that it runs inside the node's container, if it has one."""

@@ -27,7 +27,9 @@ as_node() {
   shift
   set -- /bin/sh -c "$node_script" sh "$@"
   if [ "$login_uid" = "$node_uid" ]; then "$@"
-  elif [ "$login_uid" = 0 ]; then setpriv --reuid "$node_uid" --regid "${node_groups%%,*}" --groups "$node_groups" -- "$@"
+  elif [ "$login_uid" = 0 ]; then # the node's user must not read root's environment
+    env -i PATH="$PATH" HOME=/nonexistent ${LANG:+"LANG=$LANG"} ${SUDO_UID:+"SUDO_UID=$SUDO_UID"} \
+      setpriv --no-new-privs --reuid "$node_uid" --regid "${node_groups%%,*}" --groups "$node_groups" -- "$@"
   else sudo -n -u "#$node_uid" -- "$@"
   fi
 }

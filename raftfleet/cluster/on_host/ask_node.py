@@ -568,7 +568,7 @@ class Node:
 
 def pool_key(question: Any) -> Any:
     """Return the key under which the connections that can serve a query are pooled."""
-    return (question["way"], question.get("id"), *question["at"])
+    return (question["way"], question.get("id"), question.get("login"), *question["at"])
 
 
 def reason(error: Exception) -> str:

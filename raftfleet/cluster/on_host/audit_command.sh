@@ -1,11 +1,11 @@
-# Runs the shell code $1 for an audit, as the node's user if $by_node is set. Prints `status N` and `output BASE64`,
-# or `denied USER`. The command is ended after $seconds.
+# Runs $guard (audit_guard.sh) for the shell code $fact_code, as the node's user if $by_node is set. "$@" are the programs that the
+# code loads. Prints the output of $guard, or `denied USER`.
 # include as_node.sh
-if [ -n "$by_node" ]; then
-  can_be_node || { echo "denied $node_user"; exit 0; }
-  output=$(as_node 'exec timeout "$1" sh -c "$2"' "$seconds" "$1" 2>&1 </dev/null)
+set -- "$seconds" "$fact_code" "$fact_binary" "$binary_names" "$life_pid" "$@"
+if [ -z "$by_node" ]; then
+  sh -c "$guard" sh "$@"
+elif can_be_node; then
+  as_node "$guard" "$@"
 else
-  output=$(timeout "$seconds" sh -c "$1" 2>&1 </dev/null)
+  echo "denied $node_user"
 fi
-echo "status $?"
-echo "output $(printf '%s' "$output" | head -c 500000 | encoded)"

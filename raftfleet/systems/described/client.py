@@ -149,8 +149,13 @@ class NodeClient:
         """The node's inventory variables, with the defaults of the YAML system description."""
         return self._variables
 
-    def query(self, ask: QueryTemplate, values: Values | None = None) -> Query:
-        """Build a query by quoting ``values`` and inserting them into the template ``ask``."""
+    def query(
+        self, ask: QueryTemplate, values: Values | None = None, *, read_only: bool = False
+    ) -> Query:
+        """Build a query by quoting ``values`` and inserting them into the template ``ask``.
+
+        With ``read_only``, it is sent in a session that rejects writes, if the description has one.
+        """
         values, way = values or {}, ask.way
         if way.kind == "http":
             return self._request(ask, values)
@@ -167,13 +172,15 @@ class NodeClient:
             )
             greeting = way.greeting
             return TcpQuery(self._ports[way.port], text, way.until, login, hosts, greeting)
+        opening = (way.login, way.read_only) if read_only else (way.login,)
         return ProgramQuery(
             tuple(self._render(word) for word in way.program),
             text,
             self._render(way.mark, {"mark": MARK}),
             self._render(way.user),
-            self._render(way.login),
+            "\n".join(filter(None, map(self._render, opening))),
             way.timeout,
+            tuple(filter(None, map(self._render, way.runs))),
         )
 
     def _request(self, ask: QueryTemplate, values: Values) -> HttpQuery:

@@ -82,6 +82,8 @@ class ConnectionMethod(Record, frozen=True):
         hosts: The inventory variable that lists hosts to query in place of the node, if any.
         timeout: The minimum seconds that a client program is given to start and respond.
         error: A pattern for the start of a client program's output if it cannot query the node.
+        runs: The programs and plugins that the client program loads.
+        read_only: Text that makes the session of a client program reject writes.
     """
 
     name: str
@@ -98,6 +100,8 @@ class ConnectionMethod(Record, frozen=True):
     hosts: str = ""
     timeout: float = 0.0
     error: str = ""
+    runs: tuple[str, ...] = ()
+    read_only: str = ""
 
 
 class QueryTemplate(Record, frozen=True):

@@ -75,6 +75,8 @@ WAY: Final = {
     "hosts": "With `tcp`: a variable with a list of addresses. The query goes to the first reachable address instead of the node.",
     "mark": "Required with `program`: a query that prints `{{ mark }}` on a line of its own, which marks the end of a response.",
     "user": "With `program`: the Unix user that runs it.",
+    "runs": "With `program`: the other programs, plugins and code directories that it loads. raftfleet refuses to start `program` if another user than root and `user` can change it, or one of these.",
+    "read_only": "With `program`: text that makes its session reject writes. It is sent after `login` in the sessions that read the facts of an audit.",
     "timeout": "With a `program` that is slow to start: the minimum seconds that it is given to respond. The program should then time out its queries by itself.",
     "error": "With `http` or `program`: a regular expression for the start of error messages that reveal nothing about the node's state, such as those of a rate limit, or of a client that keeps running while the node is down. Such output counts as no response.",
     "login": 'With `tcp` or `program`: text that is sent first to every new connection, unless it is empty: `login: "AUTH {{ kv_password }}"`.',

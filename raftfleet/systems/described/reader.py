@@ -192,10 +192,11 @@ class _Reader:
                 "a connection method must have exactly one of these keys: `program`, `http`, `tcp`",
             )
         kind = kinds[0]
+        of_programs = ("mark", "user", "timeout", "runs", "read_only")
         unsupported = {
             "program": ("until", "greeting", "hosts"),
-            "http": ("until", "login", "greeting", "mark", "user", "hosts", "timeout"),
-            "tcp": ("mark", "user", "timeout", "error"),
+            "http": ("until", "login", "greeting", "hosts", *of_programs),
+            "tcp": ("error", *of_programs),
         }
         for key in unsupported[kind]:
             if key in section:
@@ -245,8 +246,14 @@ class _Reader:
         timeout = section.given.get("timeout", 0)
         if isinstance(timeout, bool) or not isinstance(timeout, int | float) or timeout < 0:
             raise section.error("timeout", "must be a number of seconds")
-        login, error = section.template("login", self._known), section.pattern("error")
-        return replace(way, login=login, timeout=float(timeout), error=error)
+        return replace(
+            way,
+            login=section.template("login", self._known),
+            timeout=float(timeout),
+            error=section.pattern("error"),
+            runs=section.texts("runs", self._known),
+            read_only=section.template("read_only", self._known),
+        )
 
     def _denied(self, way: Section) -> dict[str, str]:
         denied = way.names("denied")
