@@ -1,7 +1,7 @@
 """`alerts`: each alert of `raft_alerts` fires by its deadline, and resolves after the recovery.
 
 The check applies to the drills that an alert lists, whether or not they list it under `expects:`.
-A silenced or inhibited alert is a warning.
+A silenced, inhibited or muted alert is a warning.
 """
 
 from __future__ import annotations
@@ -48,9 +48,7 @@ def alert_findings(alert: AlertResult) -> Iterator[Finding]:
     elif alert.fired is Outcome.UNKNOWN:
         yield finding(Severity.GAP, "could not be checked", alert.cause)
     if alert.suppressed:
-        hint = (
-            "remove the silence or inhibition, unless it is meant to apply to a real incident too"
-        )
+        hint = "remove the silence, inhibition or time interval, unless it is meant to apply to a real incident too"
         text = f"fired, but was {alert.suppressed}, so Alertmanager sends no notification"
         yield finding(Severity.WARNING, text, hint=hint)
     within = f"within {alert.resolve_deadline:g} s after the fault was undone"

@@ -68,7 +68,7 @@ METRICS = FeatureMetrics(
             "raftfleet_alert_suppressed",
             Kind.GAUGE,
             _ALERT,
-            help="1 if an alert fired in the drill's latest run but was silenced or inhibited, "
+            help="1 if an alert fired in the drill's latest run but was silenced, inhibited or muted, "
             "else 0. Absent if it did not fire.",
         ),
         Metric(

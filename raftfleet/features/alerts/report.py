@@ -34,7 +34,7 @@ __all__ = ["AlertsReport"]
 _ORDER = (Verdict.FAIL, Verdict.INCONCLUSIVE, Verdict.PASS)
 _STATES = {
     "firing": "firing",
-    "suppressed": "silenced or inhibited",
+    "suppressed": "silenced, inhibited or muted",
     "pending": "pending",
     "unread": "in an unknown state",
 }

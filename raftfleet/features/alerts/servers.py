@@ -68,10 +68,17 @@ class AlertReader:
     def _from_alerts(self, alerts: Any) -> list[AlertInstance]:
         if not isinstance(alerts, list):  # an empty mapping is not evidence that nothing fires
             raise TypeError
+        muted: dict[str, list[str]] = {}
+        # Alertmanager has `mutedBy` from 0.28 on, but fills it only in its list of alert groups.
+        if any("mutedBy" in alert["status"] for alert in alerts):
+            request = self._alert.request.at("/api/v2/alerts/groups", filter=self._matcher)
+            muted = fetch_json(request, self._alert.timeout, "a list of alert groups", self._muted)
         return [
             AlertInstance(
                 _labels(alert["labels"]),
-                suppressed=self._why_suppressed(alert["status"]),
+                suppressed=self._why_suppressed(
+                    alert["status"], muted.get(alert.get("fingerprint"))
+                ),
                 receivers=tuple(str(receiver["name"]) for receiver in alert["receivers"]),
                 starts_at=str(alert["startsAt"]),
             )
@@ -79,11 +86,27 @@ class AlertReader:
             if alert["labels"].get("alertname") == self._alert.name
         ]
 
-    def _why_suppressed(self, status: Mapping[str, Any]) -> str:
+    def _muted(self, groups: Any) -> dict[str, list[str]]:
+        """Return the muting time intervals, by fingerprint, of the alerts that no route delivers.
+
+        If a receiver is expected, only the routes to that receiver count.
+        """
+        routes: dict[str, list[list[str]]] = {}
+        for group in groups:
+            if self._alert.receiver in {"", group["receiver"]["name"]}:
+                for alert in group["alerts"]:
+                    routes.setdefault(alert["fingerprint"], []).append(alert["status"]["mutedBy"])
+        return {
+            fingerprint: sorted({name for names in intervals for name in names})
+            for fingerprint, intervals in routes.items()
+            if all(intervals)
+        }
+
+    def _why_suppressed(self, status: Mapping[str, Any], muted_by: list[str] | None) -> str:
         causes = {
             "silenced by the silence": status.get("silencedBy"),
             "inhibited by": list(map(self._name_of, status.get("inhibitedBy") or ())),
-            "muted by the time interval": status.get("mutedBy"),
+            "muted by the time interval": muted_by,
         }
         return " and ".join(f"{how} {', '.join(by)}" for how, by in causes.items() if by)
 
