@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from enum import StrEnum
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.inventory import load_yaml, mark_of
@@ -15,10 +16,35 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
     from pathlib import Path
 
-__all__ = ["Defect", "load_defects"]
+__all__ = ["Defect", "Trigger", "load_defects"]
 
 _VERSION: Final = re.compile(r"\d+(\.\d+)+")
 _BOUNDS: Final = ("first", "last", "fixed")
+
+
+class Trigger(StrEnum):
+    """The kind of event that sets off a defect."""
+
+    FAULT = "fault"
+    UPGRADE = "upgrade"
+    MEMBERSHIP_CHANGE = "membership-change"
+    NORMAL_OPERATION = "normal-operation"
+
+    @property
+    def phrase(self) -> str:
+        """The event as the subject of a sentence."""
+        return {
+            Trigger.FAULT: "an ordinary fault",
+            Trigger.UPGRADE: "an upgrade",
+            Trigger.MEMBERSHIP_CHANGE: "a membership change",
+            Trigger.NORMAL_OPERATION: "normal operation",
+        }[self]
+
+
+_IMPLIED_BY_FAULTS: Final[dict[tuple[str, ...], Trigger]] = {
+    ("raft_upgrade",): Trigger.UPGRADE,
+    ("raft_member",): Trigger.MEMBERSHIP_CHANGE,
+}
 
 
 class Versions(Record, frozen=True):
@@ -48,6 +74,7 @@ class Defect(Record, frozen=True, kw_only=True):
     when: str
     checks: tuple[str, ...]
     faults: tuple[str, ...]
+    trigger: Trigger
 
     def remedy(self, version: str) -> str:
         """Return the advice for a version, or "" if that version is not affected."""
@@ -69,11 +96,13 @@ def load_defects(paths: Iterable[Path], facts: Collection[str]) -> tuple[Defect,
 
 
 def _defect(entries: Section, reference: str, facts: Collection[str]) -> Defect:
-    entry = entries.section(reference, keys.DEFECT)
+    entry = entries.section(reference, {*keys.DEFECT, "trigger"})
     entry.need("symptom", "versions")
     if not isinstance(ranges := entry.given["versions"], list):
         raise entry.error("versions", "must be a list", "write [{first: 1.2.0, fixed: 1.2.5}]")
     where, mark = entry.name_of("versions"), entry.at("versions")
+    faults = tuple(map(str, entry.texts("faults")))
+    implied = _IMPLIED_BY_FAULTS.get(faults, Trigger.FAULT)
     return Defect(
         reference=str(reference),
         link=str(entry.text("link")),
@@ -82,7 +111,8 @@ def _defect(entries: Section, reference: str, facts: Collection[str]) -> Defect:
         workaround=str(entry.text("workaround")),
         when=entry.expression("when", facts),
         checks=tuple(map(str, entry.texts("checks"))),
-        faults=tuple(map(str, entry.texts("faults"))),
+        faults=faults,
+        trigger=Trigger(entry.word("trigger", tuple(Trigger), implied)),
     )
 
 

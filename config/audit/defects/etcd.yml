@@ -1,5 +1,11 @@
 # The known defects of etcd. Where the first affected release is not published, `first` is the oldest in which the defect was reproduced.
 defects:
+  etcd#13766:
+    link: https://github.com/etcd-io/etcd/issues/13766
+    symptom: a member that crashes under high load can miss committed writes and diverge from the other members
+    versions: [{first: 3.5.0, fixed: 3.5.3}]
+    checks: [stores-equal, writes-survive]
+    faults: [raft_kill, raft_power_off, raft_reset_host]
   etcd#14370:
     link: https://github.com/etcd-io/etcd/issues/14370
     symptom: a single node can lose an acknowledged write in a crash
@@ -37,6 +43,12 @@ defects:
     versions: [{first: 3.5.1, fixed: 3.5.20}]
     checks: [upgraded]
     faults: [raft_upgrade]
+  etcd#20418:
+    link: https://github.com/etcd-io/etcd/issues/20418
+    symptom: after a member was paused, a linearizable read can return stale data
+    versions: [{first: 3.4.20, fixed: 3.4.42}, {first: 3.5.0, fixed: 3.5.28}, {first: 3.6.0, fixed: 3.6.9}]
+    checks: [reads-and-writes-in-order]
+    faults: [raft_pause]
   etcd#20967:
     link: https://github.com/etcd-io/etcd/issues/20967
     symptom: removed members can reappear after an upgrade to etcd 3.6

@@ -3,7 +3,8 @@ defects:
   nats-server#4320:
     link: https://github.com/nats-io/nats-server/issues/4320
     symptom: two concurrent compare-and-swap operations on the same revision can both succeed
-    versions: [{first: 2.9.20, fixed: 2.9.21}]
+    versions: [{first: 2.9.10, fixed: 2.9.21}]
+    trigger: normal-operation
     checks: [reads-and-writes-in-order]
   nats-server#5054:
     link: https://github.com/nats-io/nats-server/pull/5054

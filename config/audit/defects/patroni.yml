@@ -22,7 +22,7 @@ defects:
   patroni#3318:
     link: https://github.com/patroni/patroni/pull/3318
     symptom: after a partition, nodes read an outdated leader lock from the returning etcd member, and the old leader is promoted again
-    versions: [{first: 3.0.2, fixed: 4.0.6}]
+    versions: [{first: 3.0.2, fixed: 3.3.7}, {first: 4.0.0, fixed: 4.0.6}]
     workaround: enable pre-vote in etcd, which makes it less likely
     checks: [one-leader-per-term, writes-survive, converges]
     faults: [raft_partition]

@@ -9,7 +9,9 @@ from pathlib import Path
 import pytest
 
 from raftfleet.audit import load_rules
+from raftfleet.audit.defects import Trigger, load_defects
 from raftfleet.checks.all_checks import CHECKS
+from raftfleet.errors import SourceError
 from raftfleet.systems import system_named
 from tests.audit.helpers import check_rule
 
@@ -48,6 +50,34 @@ def test_every_published_defect_is_listed_with_its_versions_check_and_fault() ->
 def test_each_release_line_has_its_own_fix(version: str, remedy: str) -> None:
     defects = {d.reference: d for d in load_rules(system_named("etcd", ())).defects}
     assert defects["etcd#15271"].remedy(version) == remedy
+
+
+@pytest.mark.parametrize(
+    ("reference", "affected", "fixed", "trigger"),
+    [
+        ("etcd#13766", "3.5.0 3.5.2", "3.4.23 3.5.3", Trigger.FAULT),
+        ("etcd#14571", "3.5.5", "3.5.6", Trigger.MEMBERSHIP_CHANGE),
+        ("etcd#20418", "3.4.23 3.5.27 3.6.8", "3.4.42 3.5.28 3.6.9", Trigger.FAULT),
+        ("etcd#20967", "3.5.25", "3.5.26", Trigger.UPGRADE),
+        ("nats-server#4320", "2.9.10", "2.9.21", Trigger.NORMAL_OPERATION),
+        ("patroni#3318", "3.3.6 4.0.5", "3.3.7 4.0.6", Trigger.FAULT),
+        ("rabbitmq-server#14589", "4.1.4", "4.1.5 4.2.0", Trigger.FAULT),
+    ],
+)
+def test_versions_and_triggers(reference: str, affected: str, fixed: str, trigger: Trigger) -> None:
+    defects = load_rules(system_named(re.split(r"[-#]", reference)[0], ())).defects
+    (defect,) = (defect for defect in defects if defect.reference == reference)
+    assert all(map(defect.remedy, affected.split()))
+    assert not any(map(defect.remedy, fixed.split()))
+    assert defect.trigger is trigger
+
+
+def test_a_misspelt_trigger_is_refused(tmp_path: Path) -> None:
+    path = tmp_path / "db.yml"
+    path.write_text("defects: {one: {symptom: data is lost, versions: [{}], trigger: upgade}}")
+    with pytest.raises(SourceError) as raised:
+        load_defects([path], ())
+    assert raised.value.hint == "did you mean upgrade?"
 
 
 def test_all_defects_of_a_version_make_one_warning() -> None:
