@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import shutil
+import subprocess
 import tomllib
 from pathlib import Path
+from typing import TYPE_CHECKING
+from zipfile import ZipFile
 
 import pytest
 from hatchling.builders.sdist import SdistBuilder
@@ -12,35 +16,78 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
 from raftfleet import __version__
+from tests.requirements import need
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
 
 REPOSITORY = Path(__file__).parents[1]
 SHIPPED = ("playbooks", "roles", "config", "inventory")
 """The directories that `raftfleet.shipped` finds under `raftfleet/share` in an installation."""
+PRIVATE = (
+    "hosts.yml",
+    "inventory/production.yml",
+    "inventory/staging/one-host.yml",
+    "playbooks/group_vars/all.yml",
+    "playbooks/runs/journal.jsonl",
+    "config/.raftfleet/known_hosts",
+    "roles/etcd/files/server.key",
+    "raftfleet/.env",
+)
+LIKE_PROJECT_FILES = ("playbooks/ours.yml", "config/ours.yml", "raftfleet/ours.py", "docs/ours.md")
 
 
 def files_in(*directories: str) -> set[str]:
-    return {
-        path.relative_to(REPOSITORY).as_posix()
-        for directory in directories
-        for path in (REPOSITORY / directory).rglob("[!.]*")
-        if "__pycache__" not in path.parts and path.is_file()
-    }
+    if not (REPOSITORY / ".git").exists():
+        pytest.skip("needs a git checkout")
+    need("git")
+    listing = subprocess.check_output(["git", "ls-files", *directories], cwd=REPOSITORY, text=True)
+    return {name for name in listing.splitlines() if (REPOSITORY / name).exists()}
 
 
-def packaged_by(builder: WheelBuilder | SdistBuilder) -> set[str]:
-    return {file.distribution_path for file in builder.recurse_included_files()}
+def wheel_of(source: Path, directory: Path, version: str = "standard") -> set[str]:
+    (wheel,) = WheelBuilder(str(source)).build(directory=str(directory), versions=[version])
+    with ZipFile(wheel) as archive:
+        return {name for name in archive.namelist() if ".dist-info/" not in name}
 
 
-def test_the_wheel_has_the_package_and_all_shipped_data() -> None:
+def unpacked_sdist(source: Path, directory: Path) -> Path:
+    (sdist,) = SdistBuilder(str(source)).build(directory=str(directory))
+    subprocess.run(["tar", "-xf", sdist], cwd=directory, check=True)
+    return Path(sdist.removesuffix(".tar.gz"))
+
+
+def create(source: Path, names: Iterable[str]) -> None:
+    for name in names:
+        (source / name).parent.mkdir(parents=True, exist_ok=True)
+        (source / name).touch()
+
+
+@pytest.mark.parametrize("origin", ["checkout", "sdist", "source archive"])
+def test_the_packages_have_all_files_of_the_project_and_no_others(
+    tmp_path: Path, origin: str
+) -> None:
+    source, tracked = tmp_path / "source", files_in()
+    create(source, tracked)  # empty files are faster to pack
+    for name in ("pyproject.toml", "hatch_build.py", ".gitignore", "raftfleet/__init__.py"):
+        shutil.copy(REPOSITORY / name, source / name)
+    if origin == "checkout":
+        subprocess.run("git init -q && git add .", shell=True, cwd=source, check=True)
+    elif origin == "sdist":
+        source = unpacked_sdist(source, tmp_path / "first")
+    create(source, PRIVATE if origin == "source archive" else (*PRIVATE, *LIKE_PROJECT_FILES))
+
     expected = files_in("raftfleet") | {f"raftfleet/share/{name}" for name in files_in(*SHIPPED)}
     assert {"raftfleet/py.typed", "raftfleet/share/playbooks/crash.yml"} <= expected
-    assert sorted(expected - packaged_by(WheelBuilder(str(REPOSITORY)))) == []
+    assert wheel_of(source, tmp_path) == expected
+    sdist = unpacked_sdist(source, tmp_path)
+    packed = {path.relative_to(sdist).as_posix() for path in sdist.rglob("*") if path.is_file()}
+    assert packed - tracked == {"MANIFEST", "PKG-INFO"}
+    assert tracked - packed == files_in(".ci", ".github", ".pre-commit-config.yaml")
 
 
-def test_the_sdist_has_everything_to_build_the_wheel_and_run_the_make_targets() -> None:
-    expected = files_in("raftfleet", "docs/reference", "tests/compatibility", *SHIPPED)
-    expected |= {"Makefile", "constraints.txt", "mkdocs.yml", "CHANGELOG.md"}
-    assert sorted(expected - packaged_by(SdistBuilder(str(REPOSITORY)))) == []
+def test_an_editable_installation_copies_no_files(tmp_path: Path) -> None:
+    assert [Path(name).suffix for name in wheel_of(REPOSITORY, tmp_path, "editable")] == [".pth"]
 
 
 def test_the_changelog_has_a_section_for_this_version() -> None:
