@@ -1,5 +1,12 @@
 # The audit rules for etcd. docs/reference/audit-rules.md documents the keys.
 format: yaml
+restart_procedure: >-
+  begin only if all members are running and at least three of them vote. Change and restart one member at a time, the leader last.
+  After each member, wait until `etcdctl endpoint status --cluster` shows all members with about the same applied index, and do not
+  continue if it does not. The member's clients have to reconnect, and writes pause while the leadership moves. Editing the manifest
+  of a static pod restarts it immediately
+recommendations_with_restart: [pre-vote, election-timeout, fsync]
+
 facts:
   # --- the member's options, by the names of their flags ---------------------------------------------------------------
   # A configuration file replaces all other options. Without one, they come from flags and from ETCD_ variables.
@@ -84,12 +91,6 @@ facts:
   tls_ports: "advertised_tls_ports or ([ports.client] if running and supervisor == 'container' and client_tls else [])"
 
   # --- what etcd would reject at the next start ------------------------------------------------------------------------
-  # With --version, etcd parses its flags and exits before it reads anything else.
-  flag_error:
-    applies: supervisor == 'systemd' and started_directly and next_options
-    command: >-
-      {{ next_arguments[0] | quote }} --version{% for name, value in next_options.items() %} {{ ('--' ~ name ~ '=' ~ value) | quote }}{% endfor %}
-    value: answer | regex_search('(?m)^(flag provided but|invalid ).*') or ''
   shadowed_variables: next_options | select('in', next_variables) | list if started_directly else []
   malformed_options: >-
     next_settings | dictsort | selectattr(0, 'match', '(heartbeat-interval|election-timeout|.*-bytes|snapshot-count|max-(txn-ops|wals|snapshots))$')
@@ -101,9 +102,8 @@ facts:
     + next_settings | dictsort | selectattr(0, 'eq', 'auto-compaction-mode') | rejectattr(1, 'in', ['periodic', 'revision']) | list
     + next_settings | dictsort | selectattr(0, 'match', '(listen|advertise)-(client|peer)-urls$')
     | rejectattr(1, 'match', '(\s*(https?://[^,/]*:\d+|unixs?://[^,]+)\s*(,|$))+$') | list
-  config_error: >-
-    flag_error if flag_error
-    else '--%s is set both as a flag and as an environment variable' % shadowed_variables[0] if shadowed_variables
+  option_error: >-
+    '--%s is set both as a flag and as an environment variable' % shadowed_variables[0] if shadowed_variables
     else 'invalid value in %s: %s' % (settings_source, malformed_options[0] | join('=')) if malformed_options
     else 'election-timeout in %s must be at least five times heartbeat-interval, and at most 50000' % settings_source
     if not 0 < 5 * next_settings['heartbeat-interval'] | int <= next_settings['election-timeout'] | int <= 50000
@@ -114,6 +114,15 @@ facts:
     if 'https://' in next_settings['listen-peer-urls'] | default('') and next_settings['peer-auto-tls'] | default('') not in ['true', 't', 'T', '1']
     and not ('peer-cert-file' in next_settings and 'peer-key-file' in next_settings)
     else ''
+  # --version comes last, because a later --version=false would start a second member.
+  flag_error:
+    about: The error in the flags of the next start. With `--version`, etcd parses its flags and exits before it opens a file or a port.
+    applies: supervisor == 'systemd' and started_directly and next_options and not option_error
+    binary: next_arguments[0]
+    command: >-
+      "$binary"{% for name, value in next_options.items() %} {{ ('--' ~ name ~ '=' ~ value) | quote }}{% endfor %} --version
+    value: answer | regex_search('(?m)^(flag provided but|invalid ).*') or ''
+  config_error: option_error or flag_error or ''
   forces_new_cluster: given_options['force-new-cluster'] | default('') | string | lower in ['true', 't', '1']
   next_data_dir: next_settings['data-dir'] | default(next_settings.name ~ '.etcd')
   next_data:
@@ -156,8 +165,20 @@ rules:
     evidence: the alarm {{ item }} is active
     consequence: every member rejects writes until the alarm is disarmed, and a failover does not change that
     fix: >-
-      for NOSPACE, compact the history and defragment each member, or raise `quota-backend-bytes`. For CORRUPT, replace the member
-      whose data differs. Then run `etcdctl alarm disarm`
+      {% if 'CORRUPT' in items %}compare the members' hashes with `etcdctl endpoint hashkv --cluster`. If no majority has the same
+      hash, delete nothing, and restore a backup to a new cluster. Otherwise back up a member of that majority with
+      `etcdctl snapshot save FILE`, and verify the file with `etcdctl snapshot status FILE` (`etcdutl` from 3.6 on). Replace only the
+      members that differ, one at a time: run `etcdctl member remove ID`, stop the member and rename its data directory. Run
+      `etcdctl member add NAME --peer-urls URL`, start the member with the printed settings, and wait until its hash matches.
+      {% else %}save a backup on another disk with `etcdctl snapshot save FILE`, and verify it with `etcdctl snapshot status FILE`
+      (`etcdutl` from 3.6 on). Run `etcdctl compact --physical REVISION` with the current revision. That deletes the earlier versions
+      of all keys, and cancels watches that lag behind. Run `etcdctl defrag` on one member at a time, the leader last. It blocks the
+      member until it returns, and needs disk space for a copy of the database. If a database is still near its quota, apply the fix
+      for backend-quota. {% endif %}Finally, run `etcdctl alarm disarm`
+    blocks_restarts: >-
+      'CORRUPT' in items
+    fix_restarts: >-
+      'CORRUPT' in items
 
   backend-quota:
     about: A member's database has reached 80% of its quota.
@@ -168,7 +189,11 @@ rules:
       the database has {{ database.size | human_readable }} of its quota of {{ database.quota | human_readable }},
       and {{ database.in_use | human_readable }} are in use
     consequence: when one member reaches its quota, the whole cluster raises the alarm NOSPACE and rejects writes
-    fix: compact the history and run `etcdctl defrag` on one member at a time, or raise `quota-backend-bytes`
+    fix: >-
+      if much of the database is not in use, run `etcdctl defrag` on one member at a time, the leader last. It blocks the member until
+      it returns, and needs disk space for a copy of the database. Otherwise raise `quota-backend-bytes` on all members and restart
+      them. Each host needs enough memory and disk space for the new quota
+    fix_restarts: true
 
   quota-exceeded-after-restart:
     about: A member's database is larger than the quota that its next start would set.
@@ -179,8 +204,12 @@ rules:
     evidence: >-
       the database has {{ database.size | human_readable }}, but {{ settings_source }} gives a quota of {{ next_quota | human_readable }}
     consequence: after this member restarts, the next write raises the alarm NOSPACE, and the whole cluster rejects writes
-    fix: set `quota-backend-bytes` to the quota of the running process, or reduce the size of the database
+    fix: >-
+      set `quota-backend-bytes` to {{ database.quota }}, the quota of the running process.
+      {% if supervisor in ['container', 'pod'] %}That replaces the member's container{% else %}The member does not have to be
+      restarted{% endif %}
     refuses: [restart]
+    fix_restarts: supervisor in ['container', 'pod']
 
   no-compaction:
     about: A member has no automatic compaction, and no client such as Kubernetes compacts the history.
@@ -193,7 +222,12 @@ rules:
       `auto-compaction-retention` is 0, and the history
       {{ 'has never been compacted' if database.compacted <= 0 else 'was last compacted at revision %d' % database.compacted }}
     consequence: while this member is leader, the database grows with every write until it reaches its quota
-    fix: set `auto-compaction-retention` on every member, for example to `1h`
+    fix: >-
+      compaction deletes the earlier versions of all keys, so find out how far back your clients read or resume watches. Save a backup
+      with `etcdctl snapshot save FILE`, and verify it with `etcdctl snapshot status FILE` (`etcdutl` from 3.6 on). Then set
+      `auto-compaction-mode=periodic` and a retention that covers that time, such as `auto-compaction-retention=24h`, and restart the
+      members
+    fix_restarts: true
 
   force-new-cluster:
     about: The option `force-new-cluster` is still set after a recovery.
@@ -203,8 +237,11 @@ rules:
     evidence: "`force-new-cluster` is set in {{ settings_source }}"
     consequence: >-
       at its next start, the member forms a cluster of its own and accepts writes alone. The other members shut down as if they had been removed
-    fix: remove the option. The member does not have to be restarted
+    fix: >-
+      remove the option, and run `systemctl daemon-reload` if it was in a unit. {% if supervisor in ['container', 'pod'] %}That
+      replaces the member's container{% else %}The member does not have to be restarted{% endif %}
     refuses: [restart]
+    fix_restarts: supervisor in ['container', 'pod']
 
   data-not-found-at-restart:
     about: The next start would not find the member's data, or could not write to it.
@@ -217,9 +254,15 @@ rules:
     evidence: "{{ item.path }} {{ 'is not writable for ' ~ user if item.exists else 'does not exist' }}"
     consequence: the member cannot rejoin after a crash, a restart or a reboot, because the cluster expects it to have its data
     fix: >-
-      set `data-dir` and `wal-dir` in {{ settings_source }} to the directories of the running process, and correct their owner.
-      If the data was deleted, replace the member
+      keep the member running. Set `data-dir` and `wal-dir` in {{ settings_source }} to the directories of the running process, and
+      correct their owner. {% if keeps_quorum %}If the files were deleted, check that all members are healthy, and back up an
+      unaffected member with `etcdctl snapshot save FILE`. Then replace one affected member at a time: run `etcdctl member remove ID`,
+      stop the member and rename its data directory. Run `etcdctl member add NAME --peer-urls URL`, start the member with the printed
+      settings, and wait until it is healthy {% else %}If the files were deleted, the running members can have the only copy of the
+      data. Stop none of them until you have copied the keys to a new cluster with `etcdctl make-mirror`, and verified the
+      copy{% endif %}
     refuses: [restart]
+    fix_restarts: keeps_quorum and items | rejectattr('exists') | list
 
   config-file-changed:
     about: The file of `--config-file` was modified after the member started. etcd reads it only when it starts.
@@ -228,7 +271,10 @@ rules:
     when: config_file_status.changed
     evidence: "{{ config_file }} is newer than the running process"
     consequence: the next crash or restart applies the changes, at a time that nobody chose
-    fix: review the changes, and restart one member at a time
+    fix: >-
+      review the changes. Undo those that are not intended, and those that affect the member's URLs, its use of TLS or the location of
+      its data. Restart the members to apply the rest
+    fix_restarts: true
 
   absent-voter:
     about: A voting member that is not in the inventory has never started, or is not connected. It still counts towards the quorum.
@@ -242,7 +288,8 @@ rules:
       {{ connected_voters }} of {{ voters | length }} voters are connected, and {{ quorum }} are needed
     consequence: >-
       {{ 'the loss of one more member stops the cluster' if connected_voters <= quorum else 'the cluster tolerates fewer failures than its size suggests' }}
-    fix: start the member, or run `etcdctl member remove` with its ID
+    fix: start the member. If it will never return, run `etcdctl member remove ID`. A removed member cannot rejoin with its data
+    blocks_restarts: connected_voters <= quorum
 
   member-not-in-inventory:
     about: A connected voting member is missing from the inventory.
@@ -261,4 +308,14 @@ rules:
     evidence: >-
       member {{ item.name or item.id }} ({{ item.peer_urls | join(', ') }}) is a learner{{ '' if item.name else ' that has never started' }}
     consequence: it does not vote, and by default etcd refuses to add another learner to replace a failed member
-    fix: run `etcdctl member promote` or `etcdctl member remove` with its ID
+    fix: >-
+      if the member is meant to vote, wait until it has caught up, and run `etcdctl member promote ID`. It then counts towards the
+      quorum. If it is not needed, run `etcdctl member remove ID`, which shuts it down
+
+  # --- the fixes of general rules ----------------------------------------------------------------------------------------
+  settings-differ:
+    extends: true
+    fix: >-
+      give all members the same value, and restart those that you change. Choose the largest quota, size limit or retention, because a
+      smaller value can reject writes or delete history. Require certificates only after all clients and peers present them
+    fix_restarts: true

@@ -1,4 +1,9 @@
 # The audit rules for Sentinels that are a cluster of their own. docs/reference/audit-rules.md documents the keys.
+restart_procedure: >-
+  begin only if the master is up and all Sentinels are running. Restart one Sentinel at a time, and edit its file only while it is
+  stopped, because it rewrites that file. After each Sentinel, wait until `SENTINEL CKQUORUM NAME` counts all Sentinels as usable. No
+  failover is possible while fewer than a quorum or a majority are running
+
 facts:
   monitored:
     about: The Sentinel's settings for the master.
@@ -11,6 +16,7 @@ facts:
     needs: the ACL permission +info
   # A Sentinel stores its state in its configuration file, and refuses to start if that file is read-only.
   data_directories: "[config_file | dirname]"
+  stores_data: "false"
   data_paths: {paths: "[config_file]"}
   config_directory: {paths: data_directories}
 
@@ -50,4 +56,25 @@ rules:
     when: not item.writable
     evidence: "{{ item.path }} is not writable for {{ user }}"
     consequence: the Sentinel cannot record a failover, and monitors the former master after its next restart
-    fix: move the configuration file to a directory that the Sentinel's user can write to
+    fix: >-
+      make the directory writable for {{ user }} if it contains only Redis's files, and run `SENTINEL FLUSHCONFIG`. Otherwise move the
+      file to a directory of its own, check that it names the current master, and restart the Sentinel with it
+    fix_restarts: true
+
+  # --- the fixes of general rules ----------------------------------------------------------------------------------------
+  pending-changes:
+    extends: true
+    fix: >-
+      keep the Sentinel running, because its file can name a former master. Copy {{ settings_source }}, and run `SENTINEL FLUSHCONFIG`
+      to replace its values with the running values. If the Sentinel cannot write the file, correct it by hand. Then apply any
+      intended change with `SENTINEL SET`
+    fix_restarts: false
+    blocks_restarts: >-
+      'master' in items
+
+  settings-differ:
+    extends: true
+    fix: >-
+      run `SENTINEL SET NAME OPTION VALUE` with the same value on every Sentinel. Choose a majority as `quorum`. A shorter
+      `down-after-milliseconds` lets shorter stalls cause a failover
+    fix_restarts: false

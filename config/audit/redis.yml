@@ -1,4 +1,11 @@
 # The audit rules for Redis and Valkey, and for Sentinels on the servers' hosts. docs/reference/audit-rules.md documents the keys.
+restart_procedure: >-
+  begin only if `INFO replication` on the master shows all replicas as `online`, and the Sentinels have their quorum. Restart one
+  replica at a time, and wait until it reports `master_link_status:up`. Then stop the master, and keep it stopped until the Sentinels
+  have promoted a replica and the other replicas follow it. If it returned earlier, the replicas would copy the data that it has
+  loaded from disk. Writes fail for `down-after-milliseconds` plus a few seconds, and whenever fewer than `min-replicas-to-write`
+  replicas are online. Before Redis 7, the master's last writes can be lost
+
 facts:
   # --- the running server ----------------------------------------------------------------------------------------------
   info:
@@ -30,9 +37,7 @@ facts:
   next_lines:
     secret: true
     value: next_text | regex_findall('(?m)^[ \t]*([\w.-]+)[ \t]*["\x27]?(.*?)["\x27]?[ \t\r]*$')
-  next_config:
-    secret: true
-    value: dict(next_lines | map('first') | map('lower') | map('replace', 'slave', 'replica') | zip(next_lines | map('last')))
+  next_config: {secret: true, function: redis.configured_settings}
   # Each `save` adds to the earlier ones, and an empty one removes them.
   next_save: >-
     (next_lines | selectattr(0, 'equalto', 'save') | map('last') | map('default', '|', true) | join(' ')).split('|')[-1].split() | join(' ')
@@ -43,16 +48,17 @@ facts:
   compared_defaults: >-
     {'appendonly': 'no', 'appendfsync': 'everysec', 'dbfilename': 'dump.rdb', 'stop-writes-on-bgsave-error': 'yes',
     'maxmemory': '0', 'maxmemory-policy': 'noeviction', 'min-replicas-to-write': '0', 'min-replicas-max-lag': '10',
-    'replica-priority': '100', 'replica-read-only': 'yes', 'repl-backlog-size': '1048576', 'repl-timeout': '60', 'replicaof': '',
+    'replica-priority': '100', 'replica-read-only': 'yes', 'repl-backlog-size': default_backlog, 'repl-timeout': '60', 'replicaof': '',
     'masteruser': '', 'databases': '16', 'timeout': '0', 'port': '6379', 'tls-port': '0', 'tls-replication': 'no'}
   size_units: "{'': 1, 'b': 1, 'k': 1000, 'kb': 1024, 'm': 1000 ** 2, 'mb': 1024 ** 2, 'g': 1000 ** 3, 'gb': 1024 ** 3}"
+  default_backlog: "'10mb' if info.valkey_version | default('0') is version('8', '>=') else '1mb'"
   next_sizes: >-
-    [next_config.maxmemory | default('0'), next_config['repl-backlog-size'] | default('1mb')] | map('lower')
+    [next_config.maxmemory | default('0'), next_config['repl-backlog-size'] | default(default_backlog)] | map('lower')
     | map('regex_findall', '^(\d*)(.*)') | map('first') | list
   changed_logins:
     about: The passwords that differ between the process and its files. A password with an escape sequence is not compared.
     value: >-
-      ['requirepass', 'masterauth'] | zip([next_config.requirepass | default(''), next_config.masterauth | default(next_config.primaryauth) | default('')])
+      ['requirepass', 'masterauth'] | zip([next_config.requirepass | default(''), next_config.masterauth | default('')])
       | rejectattr(1, 'search', '[\\\\]') | map('list') | reject('in', live | dictsort | map('list') | list) | map('first') | select('in', live) | list
   running_settings:
     applies: next_start_is_known
@@ -70,16 +76,17 @@ facts:
   compared_names: compared_defaults | select('in', live_settings) | list
   settings_source: files | first | default('the command line')
 
-  # Redis has no configuration check. Since Redis 7, CONFIG GET lists every directive except those below.
+  # Redis has no configuration check. Since Redis 7, CONFIG GET reports every setting, but hidden settings only by their exact name.
+  unlisted_directives: {secret: true, function: redis.unlisted_directives}
+  unknown_directives:
+    about: The directives in the configuration that the server does not support.
+    secret: true
+    applies: unlisted_directives | length > 0
+    ask: {redis_long: "CONFIG GET {{ unlisted_directives | join(' ') }}\r\nPING"}
+    value: unlisted_directives | reject('in', answer.splitlines()[2::4]) | list if answer is match('[*]') else undef('the request failed')
   config_error:
     applies: next_start_is_known and version is version('7', '>=')
-    value: >-
-      (next_lines | map('first') | map('lower') | unique | reject('in', live) | reject('search', '[.]|^(include|rename-command|user|loadmodule|'
-      ~ 'list-max-ziplist-(entries|value)|lua-replicate-commands|io-threads-do-reads|dynamic-hz|use-exit-on-panic|watchdog-period|'
-      ~ '(rdb-key-save|key-load)-delay|aof-disable-auto-gc|loading-process-events-interval-bytes|cluster-.*|debug-.*)$')
-      | map('truncate', 30) | map('regex_replace', '^', 'unknown directive ') | list
-      + next_config | dictsort | selectattr(0, 'in', compared_defaults | dictsort | selectattr(1, 'in', ['yes', 'no']) | map('first') | list)
-      | rejectattr(1, 'match', '(?i)(yes|no)$') | map('first') | map('regex_replace', '$', ' must be yes or no') | list) | join('; ')
+    function: redis.config_error
   running_files: {secret: true, applies: not next_start_is_known, value: live}
   configured_files: {secret: true, applies: next_start_is_known, value: next_config}
   named_files: {secret: true, value: running_files or configured_files}
@@ -117,6 +124,8 @@ facts:
   snapshot_interval:
     about: The longest time in seconds until a write is in a snapshot. It is 0 without snapshots, or with an append-only file.
     value: ((reported_save or configured_save or '0').split()[::2] | map('int') | max)
+  stores_data: appends or snapshot_interval > 0
+  online_replicas: info.values() | select('search', ',state=online,') | list | length
   priority: info.slave_priority | default(100) | int
   # The Sentinels need up to 5 s more than `down-after-milliseconds` to promote a replica.
   returns_as_master:
@@ -153,14 +162,16 @@ facts:
     about: The ACL user as which the Sentinels log in to the master.
     once: true
     value: clients | regex_findall(' name=sentinel-\w+-cmd .* user=(\S+)') | first | default('')
+  sentinel_version:
+    about: The version of a Sentinel. It is read only if the Sentinels' ACL user is restricted.
+    applies: users.get(sentinel_user, '') is search(' -')
+    ask: {sentinel: "INFO server\r\nPING"}
+    value: "'valkey ' ~ fields.valkey_version if fields.valkey_version is defined else 'redis ' ~ fields.redis_version"
+    needs: a running Sentinel, with the ACL permission +info
   denied_to_sentinels:
+    about: The commands of a promotion that the Sentinels' user has no permission for.
     applies: not unknown_to_sentinels
-    about: The commands of a promotion that the Sentinels' user has no permission for. A granted category is assumed to include them.
-    value: >-
-      ['multi', 'slaveof', 'config', 'client', 'exec']
-      | reject('in', users[sentinel_user] | regex_findall(' [+](\w+)') | map('replace', 'replicaof', 'slaveof') | list) | list
-      if sentinel_user in users and '+@' not in users[sentinel_user]
-      else ['slaveof', 'config'] if users.get(sentinel_user, '') is search('-@(admin|dangerous)(?!.*[+](slaveof|replicaof|@))') else []
+    function: redis.denied_to_sentinels
   passwords:
     secret: true
     value: dict(users | zip(users.values() | map('regex_findall', ' (#\w+|nopass)') | map('sort')))
@@ -191,7 +202,7 @@ facts:
   acl_file_users:
     applies: next_start_is_known and next_config.aclfile | default('')
     as_node: true
-    command: awk '$1 == "user" {print $2}' {{ next_config.aclfile | quote }}
+    command: awk '$1 == "user" {print $2}' <{{ next_config.aclfile | quote }}
     value: answer.split() if status == 0 else undef('the file cannot be read')
   unsaved_users:
     applies: next_start_is_known
@@ -263,6 +274,21 @@ facts:
       else renamed_commands | dictsort | selectattr(1) | map('first') | map('lower') | list
 
 rules:
+  only-copy-in-memory:
+    about: The master has neither persistence nor a synchronized replica.
+    kind: data
+    applies: leader and not appends and not snapshot_interval
+    when: not online_replicas
+    critical: true
+    evidence: persistence is off (`appendonly no` and `save ""`), and no replica is online
+    consequence: any stop of the master loses its data
+    fix: &enable_aof >-
+      on one server at a time, replicas first, run `CONFIG SET appendonly yes`. That forks the server, and needs free memory and disk
+      space for a copy of its data. Wait until `INFO persistence` shows no AOF rewrite in progress or scheduled, and
+      `aof_last_bgrewrite_status:ok`. Only then run `CONFIG REWRITE`. Never enable `appendonly` by a restart, because the server then
+      starts empty
+    refuses: [restart]
+
   restart-empties-cluster:
     about: >-
       A server has no persistence. That is critical on a master that its supervisor restarts before the Sentinels have replaced it,
@@ -275,8 +301,11 @@ rules:
       if the master restarts before the Sentinels have replaced it, all replicas copy its empty data set and every key is lost.
       {{ 'Its supervisor restarts it that quickly after every crash' if returns_as_master else 'A quick reboot or a manual restart is enough' }}
     fix: >-
-      run `CONFIG SET appendonly yes` and `CONFIG REWRITE` on every server. To run without persistence, delay every start
-      until a failover is complete, for example with `RestartSec={{ (redis_down_after + 30) | int }}`
+      on one server at a time, replicas first, run `CONFIG SET appendonly yes`. That forks the server, and needs free memory and disk
+      space for a copy of its data. Wait until `INFO persistence` shows no AOF rewrite in progress or scheduled, and
+      `aof_last_bgrewrite_status:ok`. Only then run `CONFIG REWRITE`. Never enable `appendonly` by a restart, because the server then
+      starts empty. If you have to run without persistence, delay every start until a failover is complete, for example with
+      `RestartSec={{ (redis_down_after + 30) | int }}`
     refuses: [quick-restart, restart-all]
 
   restart-rolls-back-cluster:
@@ -289,7 +318,7 @@ rules:
     critical: snapshot_interval > objectives.get('data_loss', snapshot_interval)
     evidence: "`appendonly` is off, snapshots are up to {{ snapshot_interval }} s apart, and {{ service }} has {{ restart_policy }}"
     consequence: after a crash, the master returns with its last snapshot. All replicas copy it, and lose the later writes too
-    fix: run `CONFIG SET appendonly yes` and `CONFIG REWRITE` on every server, or delay the restart until a failover is complete
+    fix: *enable_aof
 
   appendonly-not-saved:
     about: >-
@@ -302,7 +331,21 @@ rules:
     evidence: >-
       `appendonly` is {{ 'on' if appends else 'off' }} in the running server, but {{ 'on' if next_appends else 'off' }} in {{ settings_source }}
     consequence: the server restarts with old data or none. If it is still the master, all replicas copy that
-    fix: run `CONFIG SET appendonly yes` and `CONFIG REWRITE`. Do not restart the server until the AOF rewrite has succeeded
+    fix: *enable_aof
+    refuses: [quick-restart, restart-all]
+
+  data-path-changed:
+    about: >-
+      The next start would look for the data in another directory or file. That is critical on a master that is restarted before the
+      Sentinels have replaced it.
+    kind: restart
+    applies: next_start_is_known and (appends or snapshot_interval)
+    for_each: "['dir'] if appends else ['dir', 'dbfilename']"
+    when: running_settings.get(item) != next_settings.get(item)
+    critical: returns_as_master
+    evidence: "`{{ item }}` is {{ next_settings[item] }} in {{ settings_source }}, but {{ running_settings[item] }} in the running server"
+    consequence: the server restarts with old data or none. If it is still the master, all replicas copy that
+    fix: restore the value of the running server in {{ settings_source }}, and keep the server running
     refuses: [quick-restart, restart-all]
 
   persistence-fails:
@@ -311,7 +354,8 @@ rules:
     for_each: persistence_errors
     evidence: "{{ item }} is err"
     consequence: the files on disk are out of date. By default, a server refuses writes while it cannot save or append
-    fix: find the cause in the server's log. Common causes are a full disk, permissions and a fork that fails
+    fix: keep the server running, and find the cause in its log. Common causes are a full disk, permissions and a fork that fails
+    blocks_restarts: true
 
   failover-unavailable:
     about: Too few Sentinels are running to authorize a failover.
@@ -320,7 +364,10 @@ rules:
     critical: true
     evidence: "{{ state.no_failover }}"
     consequence: if the master's host fails, no replica is promoted
-    fix: start the Sentinels. If some were removed for good, run `SENTINEL RESET {{ redis_sentinel_name }}` on each of the others in turn
+    fix: >-
+      start the Sentinels. If some will never return, run `SENTINEL RESET {{ redis_sentinel_name }}` on one Sentinel at a time, 30 s
+      apart. Do that only while the master is up, because a reset also discards the list of replicas
+    blocks_restarts: true
 
   sentinel-quorum:
     about: >-
@@ -341,8 +388,9 @@ rules:
       {{- ' in zone ' ~ member.declared_zone if member.declared_zone else '' }}{% endfor %}
     consequence: after the loss of that host or zone, no replica can be promoted
     fix: >-
-      run at least three Sentinels on separate hosts and zones, with a majority as their quorum. Remove Sentinels that no longer
-      exist with `SENTINEL RESET {{ redis_sentinel_name }}`
+      run at least three Sentinels on separate hosts and zones, with a majority as their quorum. Add one Sentinel at a time, 30 s
+      apart, before you stop any. To remove Sentinels that no longer exist, run `SENTINEL RESET {{ redis_sentinel_name }}` on one
+      Sentinel at a time, 30 s apart. Do that only while the master is up, because a reset also discards the list of replicas
 
   replica-not-promotable:
     about: The Sentinels would not promote a replica. That is critical if no other replica is left.
@@ -353,8 +401,10 @@ rules:
     evidence: "{{ promotion_obstacle }}"
     consequence: if the master fails, this server cannot replace it
     fix: >-
-      make the server a replica with a `replica-priority` above 0, and check that its `bind` address and its password let the
-      Sentinels connect
+      check that the server's `bind` address and password let the Sentinels connect. If it is suitable as a master, give it a
+      `replica-priority` above 0 with `CONFIG SET`, and run `CONFIG REWRITE`. If it is not a replica, first copy any keys that only
+      this server has to the master, and verify the copy. `REPLICAOF` replaces all its data
+    blocks_restarts: affected | length >= cluster_size - 1
 
   promotion-command-unavailable:
     about: >-
@@ -366,7 +416,14 @@ rules:
     critical: not nodes | rejectattr('leader') | rejectattr('node', 'in', affected) | list
     evidence: "{{ item | upper }} is {{ 'renamed or disabled' if unknown_to_sentinels else 'not permitted for the user ' ~ sentinel_user }}"
     consequence: the server rejects the whole transaction, so the Sentinels can neither promote it nor point it to a new master
-    fix: grant the command to the Sentinels' user. Replace `rename-command` with ACLs, or add `sentinel rename-command` to every Sentinel
+    fix: >-
+      {% if unknown_to_sentinels %}for a renamed command, run `SENTINEL SET {{ redis_sentinel_name }} rename-command COMMAND NEW_NAME`
+      on every Sentinel. All servers need the same name. For a disabled command, deny it to the application's users with ACLs, remove
+      its `rename-command` line, and restart the servers {% else %}run
+      `ACL SETUSER {{ sentinel_user | quote }} +{{ items | join(' +') | replace('config', 'config|rewrite') | replace('client', 'client|kill') }}`
+      on every server. Then run `ACL SAVE` if the server has an `aclfile`, and otherwise `CONFIG REWRITE`{% endif %}
+    fix_restarts: unknown_to_sentinels
+    blocks_restarts: true
 
   replication-down:
     about: A replica is not connected to the master.
@@ -375,6 +432,7 @@ rules:
     evidence: the server is not replicating from the master
     consequence: the server has old data, and a failover to it loses the writes since then
     fix: find the cause in the server's log. Check `masterauth`, and the master's `client-output-buffer-limit` for replicas
+    blocks_restarts: true
 
   replication-login:
     about: A server's `masteruser` and `masterauth` would not be accepted. The master needs them too, after a failover.
@@ -382,7 +440,10 @@ rules:
     when: replication_login_error
     evidence: "{{ replication_login_error }}"
     consequence: as a replica, this server cannot synchronize. A former master does not rejoin after a failover
-    fix: set `masterauth` and `masteruser` on every server with `CONFIG SET`, and run `CONFIG REWRITE`
+    fix: >-
+      check with `AUTH` that the master accepts the login for replication. Then set it as `masteruser` and `masterauth` on every
+      server with `CONFIG SET`, and run `CONFIG REWRITE`
+    blocks_restarts: true
 
   acl-users-differ:
     about: >-
@@ -394,7 +455,10 @@ rules:
     critical: not promotion_obstacle and unusable_users | map('first') | intersect(connected_users)
     evidence: the user {{ item[0] }} {{ item[1] }}
     consequence: if this server becomes the master, the clients of that user are refused
-    fix: run the same `ACL SETUSER` on every server, and then `ACL SAVE` or `CONFIG REWRITE`
+    fix: >-
+      copy the user's rules from `ACL LIST` on the master to each replica with `ACL SETUSER`. Remove a password or a permission from a
+      replica only if none of its clients uses it. Then run `ACL SAVE` if the server has an `aclfile`, and otherwise `CONFIG REWRITE`
+    blocks_restarts: items | map('first') | intersect(connected_users)
 
   acl-users-not-saved:
     about: >-
@@ -406,7 +470,9 @@ rules:
     critical: returns_as_master and items | intersect(connected_users)
     evidence: the user {{ item }} is in neither the configuration nor the `aclfile`
     consequence: the next restart deletes the user, and its clients are refused
-    fix: run `ACL SAVE` if the server has an `aclfile`, and otherwise `CONFIG REWRITE`
+    fix: >-
+      run `ACL SAVE` if the server has an `aclfile`, and otherwise `CONFIG REWRITE`. Copy the file first, because both commands
+      overwrite edits that the server has not loaded
     refuses: [restart]
 
   configuration-not-rewritable:
@@ -418,7 +484,11 @@ rules:
     when: not item.writable
     evidence: "{{ item.path ~ ' is not writable for ' ~ user if item.path else 'the server was started without a configuration file' }}"
     consequence: after a failover and a restart, the server returns in its former role until the Sentinels correct it
-    fix: start the server with a configuration file in a directory that its user can write to
+    fix: >-
+      {% if rewritten_paths %}make the directory writable for {{ user }} if it contains only Redis's files. That needs no restart.
+      Otherwise, {% endif %}write the running settings to a file in a directory of its own that {{ user }} can write to, and restart
+      the server with that file
+    fix_restarts: true
 
   sentinel-configuration-not-writable:
     about: A Sentinel on a server's host cannot write its configuration file or the directory of that file.
@@ -429,7 +499,10 @@ rules:
     when: not item.writable
     evidence: "{{ item.path }} is not writable for {{ user }}"
     consequence: the Sentinel cannot record a failover, and it refuses to start with a read-only file
-    fix: make the file and its directory writable for the Sentinel's user
+    fix: >-
+      make the file and its directory writable for the Sentinel's user, and run `SENTINEL FLUSHCONFIG`. If other programs use that
+      directory, as with /etc, move the file to a directory of its own instead. Then restart one Sentinel at a time, and wait until
+      `SENTINEL CKQUORUM {{ redis_sentinel_name }}` counts it again
     refuses: [reboot]
 
   sentinel-does-not-return:
@@ -444,7 +517,10 @@ rules:
       | select | list
     evidence: "{{ item }}"
     consequence: the Sentinel stays down until someone starts it, and without a majority of Sentinels there is no failover
-    fix: run the Sentinel in an enabled unit with `Restart=always`
+    fix: >-
+      run the Sentinel in an enabled unit with `Restart=always`. An existing unit needs only `systemctl daemon-reload`. Otherwise move
+      one Sentinel at a time, with its configuration file, and wait until `SENTINEL CKQUORUM {{ redis_sentinel_name }}` counts it
+      again
 
   sentinel-monitors-loopback:
     about: A Sentinel monitors the master at a loopback address, as in the packaged configuration.
@@ -452,7 +528,11 @@ rules:
     when: sentinel.master is match('127[.]|::1$|localhost$') and address is not match('127[.]|::1$|localhost$')
     evidence: the Sentinel monitors {{ redis_sentinel_name }} at {{ sentinel.master }}
     consequence: clients on other hosts are directed to themselves, and the Sentinels cannot agree that the master is down
-    fix: use the master's network address in `sentinel monitor`
+    fix: >-
+      while the master is up, stop one Sentinel at a time, write the current master's network address to its `sentinel monitor` line,
+      and start it. Wait until `SENTINEL REPLICAS {{ redis_sentinel_name }}` lists the replicas. Never give a replica's address,
+      because the Sentinels would then start a failover
+    blocks_restarts: true
 
   maxmemory:
     about: >-
@@ -463,7 +543,11 @@ rules:
     critical: memory.used > memory.limit and not promotion_obstacle
     evidence: "{{ memory.used | human_readable }} are in use, and `maxmemory` is {{ memory.limit | human_readable }}"
     consequence: as the master, the server refuses writes at that limit
-    fix: raise `maxmemory` to the same value on every server, or delete data
+    fix: >-
+      check that each host has about twice the new limit as memory, for forks. Then run `CONFIG SET maxmemory BYTES` and
+      `CONFIG REWRITE` on every server, replicas first. Use the same value everywhere, well above the memory in use, and lower no
+      server's limit
+    blocks_restarts: memory.used > memory.limit
 
   host-memory:
     about: A server uses more than half of its host's memory.
@@ -473,4 +557,60 @@ rules:
     consequence: >-
       a snapshot or a full resynchronization forks the server, which can double its memory under writes. The fork then fails,
       or the kernel kills the server
-    fix: add memory or lower `maxmemory`, and set `vm.overcommit_memory` to 1
+    fix: >-
+      set the sysctl `vm.overcommit_memory` to 1, which applies to all processes of the host, and add memory. Do not lower `maxmemory`
+      below the memory in use, because the server then evicts keys or refuses writes
+
+  # --- the fixes of general rules ----------------------------------------------------------------------------------------
+  node-down:
+    extends: true
+    fix: >-
+      find the cause in the server's log. If it was the master, start it only after the Sentinels have promoted a replica, because the
+      replicas would otherwise copy the data that it loads from disk. If all servers are down, back up their data directories, and
+      start the last master first
+
+  not-started-at-boot:
+    extends: true
+    fix: >-
+      first check that `INFO persistence` shows `aof_enabled:1` on every server, and that its configuration has `appendonly yes`.
+      Otherwise a quick reboot of the master makes all replicas copy its old or empty data set. If you have to enable it, use
+      `CONFIG SET`, never a restart. Then {% if boot_unit %}run `systemctl enable {{ boot_unit }}`. The unit has to be unmasked, and
+      needs `WantedBy=multi-user.target`{% else %}give the container the restart policy `always` with the engine's
+      `update --restart`{% endif %}
+
+  not-restarted-after-crash:
+    extends: true
+    fix: >-
+      {% if nodes | selectattr('appends') | rejectattr('next_appends', 'false') | list | length < cluster_size %}do not enable
+      automatic restarts yet. If a master without an append-only file returns before a failover, all replicas copy its old or empty
+      data set. Enable that file first, and repeat the audit: on one server at a time, replicas first, run
+      `CONFIG SET appendonly yes`. That forks the server, and needs free memory and disk space for a copy of its data. Wait until
+      `INFO persistence` shows no AOF rewrite in progress or scheduled, and `aof_last_bgrewrite_status:ok`. Only then run
+      `CONFIG REWRITE`. Never enable `appendonly` by a restart, because the server then starts empty
+      {% elif restart_policy is match('Restart=') %}set `Restart=on-failure` in a drop-in of {{ service }}, and run
+      `systemctl daemon-reload` {% elif restart_policy is search('ExitStatus=') %}remove that value from
+      `{{ restart_policy.split('=')[0] }}=`, and run `systemctl daemon-reload` {% else %}change the restart policy of {{ service }} to
+      always restart{% endif %}
+    fix_restarts: supervisor != 'systemd' and appends
+
+  pending-changes:
+    extends: true
+    fix: >-
+      keep the server running, because a restart with other settings can empty it and its replicas. Copy {{ settings_source }}, and
+      run `CONFIG REWRITE` to replace its values with the running values. Correct read-only files, included files and command-line
+      options by hand. Then apply any intended change with `CONFIG SET`, replicas first, and save it in the same way. Leave
+      `replicaof` to the Sentinels. A lower `maxmemory` evicts keys or refuses writes, another `maxmemory-policy` can evict keys, and
+      `min-replicas-to-write` has to stay below the number of replicas
+    fix_restarts: false
+    blocks_restarts: true
+
+  settings-differ:
+    extends: true
+    fix: >-
+      give all servers the same value with `CONFIG SET`, on one server at a time and replicas first, and run `CONFIG REWRITE`. For the
+      Sentinels, use `SENTINEL SET`. Choose the value that keeps more data. A lower `maxmemory` evicts keys or refuses writes, another
+      `maxmemory-policy` can evict keys, and `min-replicas-to-write` has to stay below the number of replicas. After enabling
+      `appendonly`, wait for the AOF rewrite before you save the
+      setting{% if items | selectattr('name', 'in', ['databases', 'modules']) | list %}. `databases` and modules need a restart. Only
+      add to them, because a server cannot load data for a missing database or module{% endif %}
+    fix_restarts: items | selectattr('name', 'in', ['databases', 'modules']) | list

@@ -2,6 +2,13 @@
 #
 # These rules are warnings, because they are tested only with recorded responses and the simulator.
 format: toml
+restart_procedure: >-
+  begin only if all nodes are running and at least three of them vote. Choose a time with few writes, because a node of 0.4.11 that
+  misses about 1,000 Raft entries never receives their data. Restart one node at a time, the leaders last. After each node, wait until
+  `raftfleet status` shows that it has caught up in all Raft groups, and do not continue if the audit then reports incomplete-replica.
+  The node's clients have to reconnect. Its unreplicated topics, and the Raft groups of which it is leader, are unavailable meanwhile
+recommendations_with_restart: [topic-replicas]
+
 facts:
   settings_source: files | first | default(missing_files | first)
   # Without the section `runtime`, the defaults for topics differ, so they are not compared.
@@ -71,7 +78,13 @@ rules:
     when: nodes | selectattr('membership') | rejectattr('membership', 'eq', membership) | list
     evidence: the voters of metadata_0 are {{ membership | join(', ') }}
     consequence: the nodes do not replicate each other's data, and the cluster has less redundancy than its size suggests
-    fix: stop each node that is outside the cluster, empty its data directories and start it again
+    fix: >-
+      delete no data, because each set of nodes can have writes that the other nodes are missing. Choose the cluster that has your
+      application's data, and keep its nodes running. Move all clients to it, copy any data that only the other nodes have, and verify
+      the copy. Then stop only the nodes outside that cluster, and keep their directories. Add them again one at a time, with new data
+      directories, while one node is leader of all Raft groups. With 0.4.11, do that only if `purged` is null for all Raft groups in
+      `/api/info`, because a new node otherwise stays incomplete
+    blocks_restarts: true
 
   voter-not-in-inventory:
     about: A voter is not in the inventory. It counts towards the quorum even if it no longer exists.
@@ -79,7 +92,9 @@ rules:
     for_each: voters | difference(nodes | map(attribute='node'))
     evidence: node {{ item }} is a voter, but it is not in the inventory
     consequence: if that node is down, the cluster tolerates fewer failures than its size suggests
-    fix: add its host to the inventory, or remove the node with `POST /api/cluster/node/leave`
+    fix: >-
+      add its host to the inventory. If the node is down and will never return, remove it with `POST /api/cluster/node/leave`, without
+      `force`. Never start a removed node with its old data
 
   incomplete-replica:
     about: A node stores fewer tenants than another node at the same log index, as happens after it has installed a snapshot.
@@ -90,7 +105,10 @@ rules:
     when: item.tenant_count > tenant_count
     evidence: the node stores {{ tenant_count }} tenants, but {{ item.node }} stores {{ item.tenant_count }}
     consequence: the missing metadata has fewer copies, and this node can be elected leader without it
-    fix: repeat the audit to rule out a concurrent change. Back up the data directory of a complete node
+    fix: >-
+      repeat the audit to rule out a concurrent change. Back up the data directory of a complete node with a file system snapshot, and
+      keep the complete nodes running. Do not empty the incomplete node, because it would install a snapshot again
+    blocks_restarts: true
 
   unreplicated-topics:
     about: New topics have only one replica.
@@ -99,7 +117,11 @@ rules:
     when: topic_replicas < 2
     evidence: "`runtime.default_topic_replica_num` is {{ topic_replicas }}"
     consequence: a topic is unavailable while its node is down, and its messages are lost with that node's disk
-    fix: set it to 2 in {{ settings_source }}, restart one node at a time, and create the topics again
+    fix: >-
+      if at least three nodes have the role `engine`, set it to 2 in {{ settings_source }} and restart the nodes. New topics then need
+      twice the disk space. Existing topics keep one replica. Move their clients to new topics, and delete an old topic only after you
+      have verified that its messages were consumed or copied
+    fix_restarts: true
 
   data-path-changed:
     about: The next start would use another directory for the Raft data.
@@ -108,7 +130,7 @@ rules:
     when: "[working_directory, next_settings.data_path] | path_join | normpath != [working_directory, running_settings.data_path] | path_join | normpath"
     evidence: data_path is {{ next_settings.data_path }} in {{ settings_source }}, but {{ running_settings.data_path }} in the running process
     consequence: the node starts without its data, and the snapshot that it then receives does not restore it
-    fix: restore the earlier value, or stop the node and move its data
+    fix: restore the value of the running process in {{ settings_source }}. The node does not have to be restarted
     refuses: [restart]
 
   unknown-setting:
@@ -117,7 +139,9 @@ rules:
     for_each: unknown_keys
     evidence: "{{ item }} in {{ settings_source }} is ignored"
     consequence: the intended setting keeps its default
-    fix: correct the key's name or its section, or remove it
+    fix: >-
+      remove the key, or correct its name or its section. A corrected key takes effect at the next start, so repeat the audit before
+      that
 
   ephemeral-port:
     about: A port of the node is in the range for outgoing connections, as the default admin port 58080 is, and is not reserved.
@@ -129,4 +153,23 @@ rules:
       and not ephemeral_ports.reserved | selectattr(0, 'le', item[1]) | selectattr(1, 'ge', item[1]) | list
     evidence: port {{ item[1] }} is in the ephemeral range {{ ephemeral_ports.first }}-{{ ephemeral_ports.last }}
     consequence: an outgoing connection can occupy the port while the node is down, and the node then exits at its start
-    fix: add the port to the sysctl `net.ipv4.ip_local_reserved_ports`, or use a port below the range
+    fix: >-
+      add the port to the existing list in the sysctl `net.ipv4.ip_local_reserved_ports`, and save the list in /etc/sysctl.d. The node
+      does not have to be restarted
+    blocks_restarts: true
+
+  # --- the fixes of general rules ----------------------------------------------------------------------------------------
+  pending-changes:
+    extends: true
+    fix: >-
+      restore the running values of `cluster_name`, `broker_id`, `roles`, `grpc_port`, `meta_addrs`, the data paths and the numbers of
+      Raft groups, because the stored data depends on them. Restart the nodes only to apply other changes
+    fix_restarts: items | reject('match', 'cluster_name|broker_id|roles|grpc_port|meta_addrs|.*(data_path|group_num)') | list
+    blocks_restarts: items | select('match', 'cluster_name|broker_id|roles|grpc_port|meta_addrs|.*(data_path|group_num)') | list
+
+  settings-differ:
+    extends: true
+    fix: >-
+      give all nodes the same value, and restart those that run with another value. For `cluster_name`, `meta_addrs` and the numbers
+      of Raft groups, choose the value of the running leader, because the stored data depends on it
+    fix_restarts: true

@@ -1,4 +1,11 @@
 # The audit rules for ZooKeeper. docs/reference/audit-rules.md documents the keys.
+restart_procedure: >-
+  take one server at a time, the leader last. Before you stop a server, check with `srvr` that the other voters are running and form a
+  majority. Otherwise the ensemble is unavailable until the server returns. After its start, wait until `srvr` reports it as a
+  follower or observer with about the leader's `Zxid` and `Node count`, and do not continue if it does not. The server's clients have
+  to reconnect, and stopping the leader disconnects all clients during the election
+recommendations_with_restart: [sync-limit]
+
 facts:
   # --- zoo.cfg and myid ------------------------------------------------------------------------------------------------
   settings_source: files | first | default(missing_files | first)
@@ -75,7 +82,7 @@ facts:
     applies: running and data_dir and supervisor not in ['container', 'pod']
     command: >-
       cd {{ folder | quote }} 2>/dev/null; for d in {{ data_dir | quote }} {{ log_dir | quote }}; do
-      LC_ALL=C ls -lnt "$d/version-2/" 2>&1 | awk '/Permission denied/ {print "denied"} / snapshot[.]/ {if (!s++) size = $5} / log[.]/ {l++}
+      LC_ALL=C ls -lnt -- "$d/version-2/" 2>&1 | awk '/Permission denied/ {print "denied"} / snapshot[.]/ {if (!s++) size = $5} / log[.]/ {l++}
       END {print s + 0, l + 0, size ? size : 0}'; done;
       [ {{ data_dir | quote }} -ef {{ log_dir | quote }} ] && echo 0 || echo 1
     value: >-
@@ -99,6 +106,7 @@ facts:
     value: "{'listening': answer.split()[0] | int, 'connected': answer.split()[1] | int}"
   server_names: servers.values() | map('regex_replace', ':.*', '') | reject('match', '([\d.]*$|\[)') | list
   unresolved_names:
+    about: The host names in `server.ID` entries that do not resolve. The lookups go to the host's own resolver.
     applies: server_names and supervisor not in ['container', 'pod']
     command: >-
       for name in {{ server_names | map('quote') | join(' ') }}; do getent ahosts -- "$name" >/dev/null; [ $? != 2 ] || echo "$name"; done
@@ -114,8 +122,14 @@ rules:
     evidence: "{{ 'the server runs standalone' if mode == 'standalone' else settings_source ~ ' lists no other server' }}"
     consequence: a standalone server accepts writes that no other server receives, so the data diverges
     fix: >-
-      list all servers in zoo.cfg. If the server has already run standalone, empty its directories `version-2` before it rejoins
+      list all servers in zoo.cfg. A server that is still part of the ensemble needs no restart.
+      {% if nodes | selectattr('mode', 'eq', 'standalone') | list %}A server that runs standalone can have the only copy of some
+      znodes. {% if nodes | selectattr('mode', 'eq', 'leader') | list %}Move its clients to the ensemble, copy those znodes there, and
+      verify the copy. Then stop that server, rename its directories `version-2` and start it. It then has only the leader's data
+      {% else %}The ensemble has no leader to copy data from, so stop no server and delete nothing. Set up a new ensemble, copy the
+      znodes of every server to it, verify the copy and move the clients{% endif %}{% endif %}
     refuses: [restart]
+    fix_restarts: mode == 'standalone' and nodes | selectattr('mode', 'eq', 'leader') | list
 
   absent-voter:
     about: The configuration lists more voters than the inventory, and they are not all connected. They still count towards the quorum.
@@ -128,7 +142,12 @@ rules:
       {{ settings_source }} lists {{ participants | length }} voters, of which {{ participants | length // 2 + 1 }} are needed,
       but only {{ quorum_sockets.connected }} servers are connected to the leader
     consequence: the ensemble tolerates fewer failures than its size suggests
-    fix: start the missing servers, or remove their `server.ID` entries on all servers
+    fix: >-
+      start the missing servers. If a server will never return, make sure that it cannot start, and remove it with
+      `reconfig -remove ID`. Without dynamic reconfiguration, remove its `server.ID` entry on all servers and restart them. Finish the
+      removal of one server before you begin the next
+    fix_restarts: true
+    blocks_restarts: quorum_sockets.connected - (cluster_size - voters | length) <= participants | length // 2
 
   server-lists-differ:
     about: The servers' lists of `server.ID` entries differ. A server's entry for itself is not compared, because it can be a wildcard.
@@ -140,7 +159,11 @@ rules:
       | rejectattr(1, 'eq', servers.get(item)) | list
     evidence: server.{{ item }} is {{ servers.get(item, 'not set') }}
     consequence: the servers disagree on the quorum, or cannot connect to a new leader
-    fix: give all servers the same entries, and restart one server at a time
+    fix: >-
+      give all servers the entries that the running leader uses, which `zkCli.sh config` prints. Do not edit a `dynamicConfigFile`,
+      but use `reconfig`. Stop no server while the lists differ, because two sets of servers could each elect a leader. Then repeat
+      the audit
+    blocks_restarts: true
 
   duplicate-server-id:
     about: Two servers have the same ID in their file `myid`.
@@ -150,7 +173,7 @@ rules:
       and not servers.get(server_id, '').startswith(address ~ ':')
     evidence: "{{ data_dir }}/myid has the ID {{ server_id }}, which another server has too"
     consequence: after its next start, the server with the wrong ID cannot rejoin
-    fix: write the ID of the server's own `server.ID` entry to `myid`
+    fix: write the ID of the server's own `server.ID` entry to `myid`. A server that is part of the ensemble needs no restart
     refuses: [restart]
 
   unresolvable-server:
@@ -160,7 +183,8 @@ rules:
     for_each: unresolved_names
     evidence: "{{ item }} does not resolve"
     consequence: the server cannot connect to that peer after an election or a restart
-    fix: correct the name, or its entry in DNS or /etc/hosts
+    fix: correct the name, or add it to DNS or /etc/hosts
+    blocks_restarts: true
 
   quorum-port-in-use:
     about: Another process listens on a follower's quorum port, which the server opens only when it becomes leader.
@@ -170,26 +194,35 @@ rules:
     critical: true
     evidence: another process listens on port {{ zookeeper_quorum_port }}
     consequence: if this server wins an election, it cannot lead and wins again, so the ensemble stays without a leader
-    fix: move that process to another port, or change the quorum port in the server's entry on all servers
+    fix: identify that process with `ss -ltnp`, and move it to another port. ZooKeeper needs no restart
     refuses: [failover]
 
   data-files-rejected:
-    about: The next start would reject the snapshots and transaction logs, after a change of `dataLogDir` or a faulty cleanup.
+    about: >-
+      The next start would reject the snapshots and transaction logs or find none, after a change of `dataLogDir` or a faulty cleanup.
     kind: restart
     applies: data_files
     when: >-
       data_files.separate and (data_files.logs_in_data_dir or data_files.snapshots_in_log_dir)
-      or data_files.logs and not data_files.snapshots and not trusts_empty_snapshot
+      or not data_files.snapshots and (not trusts_empty_snapshot if data_files.logs else server_id)
     critical: not keeps_quorum
     evidence: >-
-      {% if not data_files.snapshots %}{{ data_dir }}/version-2 has no snapshot, but there are transaction logs
+      {% if not data_files.snapshots %}{{ data_dir }}/version-2 has no snapshot{{ ', but there are transaction logs' if data_files.logs else '' }}
       {% elif data_files.logs_in_data_dir %}`dataLogDir` is {{ log_dir }}, but {{ data_dir }}/version-2 has transaction logs
       {% else %}`dataDir` is {{ data_dir }}, but {{ log_dir }}/version-2 has snapshots{% endif %}
-    consequence: the server cannot start again after a crash, a restart or a reboot
+    consequence: >-
+      {% if data_files.snapshots %}the server cannot start again after a crash, a restart or a reboot {% else %}the server has its
+      complete data only in memory, and cannot recover it from disk after a crash, a restart or a reboot{% endif %}
     fix: >-
-      restore the earlier directories in zoo.cfg, or stop the server and move its files. Without a snapshot, stop the server and
-      empty its directories `version-2`, so that it copies the leader's data
+      if `dataDir` or `dataLogDir` was changed in zoo.cfg, restore the earlier value. That needs no restart.
+      {% if nodes | selectattr('data_files') | rejectattr('data_files.snapshots') | list %}If the snapshots were deleted, disable the
+      job that deletes them, and export the znodes as a backup. A running server writes a new snapshot within `snapCount`
+      transactions, so the safest fix is to keep it running until then. {% if voters | length > 2 %}If you cannot wait, repair one
+      server at a time, and only while `srvr` shows the same `Node count` on all servers. Stop the server, wait until the other
+      servers have a leader, rename its directories `version-2` and start it. Continue only when it has the leader's `Node count` and
+      a snapshot file. Stopping the servers together loses all data{% endif %}{% endif %}
     refuses: [restart]
+    fix_restarts: not data_files.snapshots and voters | length > 2
 
   config-file-changed:
     about: zoo.cfg was modified after the server started. ZooKeeper reads it only when it starts.
@@ -198,7 +231,10 @@ rules:
     when: config_file_status.changed and running_settings in [none, next_settings]
     evidence: "{{ settings_source }} is newer than the running process"
     consequence: the next crash or restart applies the changes, at a time that nobody chose
-    fix: review the changes, and restart one server at a time
+    fix: >-
+      review the changes, undo those that are not intended, and restart the servers. TLS and SASL between the servers have to be
+      switched in stages, as ZooKeeper's administrator's guide describes
+    fix_restarts: true
 
   no-force-sync:
     about: The server does not sync its transaction log before it acknowledges a write.
@@ -206,7 +242,8 @@ rules:
     when: force_sync == 'no'
     evidence: "`forceSync` is no"
     consequence: a power failure of a majority loses acknowledged writes
-    fix: remove `forceSync=no`, and restart one server at a time
+    fix: remove `forceSync=no`, and restart the servers. Every write then waits for an fsync, which lowers the throughput
+    fix_restarts: true
 
   no-autopurge:
     about: The server does not delete old snapshots and transaction logs. Accept the finding if a scheduled job does that.
@@ -214,7 +251,11 @@ rules:
     when: purge_interval <= 0
     evidence: "`autopurge.purgeInterval` is 0 or not set"
     consequence: the data directory grows until the disk is full
-    fix: set `autopurge.purgeInterval=1` in zoo.cfg
+    fix: >-
+      set `autopurge.purgeInterval=1` in zoo.cfg, and restart the servers. From its start, a server then deletes all but the newest
+      three snapshots (`autopurge.snapRetainCount`) and their transaction logs. So first copy the directories `version-2` to another
+      disk, and verify the copy
+    fix_restarts: true
 
   init-limit-too-short:
     about: A follower would have to receive and load the newest snapshot at more than 50 MB/s to finish within `initLimit`.
@@ -225,4 +266,16 @@ rules:
       the newest snapshot has {{ data_files.snapshot_size | human_readable }},
       and `initLimit` allows {{ timing.initLimit | int * timing.tickTime | int }} ms
     consequence: followers that need a snapshot time out repeatedly, and a new leader can fail to form a quorum
-    fix: raise `initLimit` on all servers, or reduce the amount of data
+    fix: >-
+      raise `initLimit` in zoo.cfg on all servers before you restart any of them. The leader enforces its earlier limit until its own
+      restart, so choose a time with few writes, when a returning follower needs no snapshot
+    fix_restarts: true
+
+  # --- the fixes of general rules ----------------------------------------------------------------------------------------
+  settings-differ:
+    extends: true
+    fix: >-
+      give all servers the same value, and restart those that you change. Choose the most permissive limit: a smaller `jute.maxbuffer`
+      can keep a server from loading its data, and a smaller `maxClientCnxns` refuses clients. TLS and SASL between the servers have
+      to be switched in stages, as ZooKeeper's administrator's guide describes
+    fix_restarts: true

@@ -13,8 +13,9 @@ recommendations:
     risk: without pre-vote, a member that returns from a partition forces an election
     trade_off: each election takes one more round trip
     how: >-
-      restart one member at a time with the option. Do not set both the flag and `ETCD_PRE_VOTE`, because etcd then refuses
-      to start. If raftfleet deploys etcd, set `etcd_config: {pre-vote: true}`
+      add the option. Do not set both the flag and `ETCD_PRE_VOTE`, because etcd then refuses to start. If raftfleet deploys etcd, set
+      `etcd_config: {pre-vote: true}`. While all members are healthy, restart one member at a time, the leader last, and wait until
+      each has caught up
 
   # The heartbeat interval is tuned to the round-trip time, and etcd advises a timeout of ten round trips. It refuses to start
   # with a timeout of less than five heartbeat intervals.
@@ -28,8 +29,8 @@ recommendations:
       a network or disk stall of {{ '%g' % ([1, heartbeat_interval / 100] | max) }} s then causes an election. Keep the timeout
       above ten round trips
     how: >-
-      change the value where it is set now, and restart one member at a time. If the inventory sets `etcd_election_timeout`,
-      change it too
+      change the value where it is set now. If the inventory sets `etcd_election_timeout`, change it too. While all members are
+      healthy, restart one member at a time, the leader last, and wait until each has caught up
 
   fsync:
     setting: --unsafe-no-fsync
@@ -39,4 +40,6 @@ recommendations:
     symptom: {check: writes-survive, after: [power-off]}
     risk: etcd acknowledges writes that are not on disk, so a power failure loses them
     trade_off: every write waits for an fsync, so the disk's latency limits the throughput
-    how: restart one member at a time without the option
+    how: >-
+      remove the option. While all members are healthy, restart one member at a time, the leader last, and wait until each has caught
+      up

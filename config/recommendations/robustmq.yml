@@ -13,5 +13,7 @@ recommendations:
     symptom: {check: message-flow, after: [kill, stop, pause, partition]}
     trade_off: each message is stored on two nodes, and a topic can be created only while two nodes are up
     how: >-
-      set it in server.toml, restart one node at a time, and create the topics again. If raftfleet deploys RobustMQ, set
-      `robustmq_topic_replicas: 2`
+      set it in server.toml, or set `robustmq_topic_replicas: 2` if raftfleet deploys RobustMQ. While all nodes are healthy and there
+      are few writes, restart one node at a time, the leaders last, and wait until each has caught up. Existing topics keep one
+      replica. Move their clients to new topics, and delete an old topic only after you have verified that its messages were consumed
+      or copied

@@ -309,8 +309,10 @@ recommendations:
     proposed: "1"
     symptom: {figure: data_loss, over: 1, after: [partition, partition-in, partition-out]}
     risk: a partitioned master keeps acknowledging writes, and all of them are lost when it rejoins
-    trade_off: a master without a connected replica refuses writes
-    how: run `CONFIG SET min-replicas-to-write 1` and `CONFIG REWRITE` on every server
+    trade_off: a master without a connected replica refuses writes, also after a failover until a replica has synchronized
+    how: >-
+      check that `INFO replication` on the master shows at least two replicas as `online`. Then run
+      `CONFIG SET min-replicas-to-write 1` and `CONFIG REWRITE` on every server, replicas first
   max-lag:
     setting: min-replicas-max-lag
     current: redis_max_lag
@@ -318,7 +320,9 @@ recommendations:
     proposed: "3"
     symptom: {figure: data_loss, over: 5, after: [partition, partition-in, partition-out]}
     trade_off: the master refuses writes whenever all replicas stall for more than 3 s
-    how: run `CONFIG SET min-replicas-max-lag 3` and `CONFIG REWRITE` on every server
+    how: >-
+      check that `INFO replication` on the master shows a `lag` of 0 or 1 for all replicas. Then run
+      `CONFIG SET min-replicas-max-lag 3` and `CONFIG REWRITE` on every server, replicas first
   appendonly:
     setting: appendonly
     current: "'no' if redis_appendfsync == 'never' else 'yes'"
@@ -327,8 +331,10 @@ recommendations:
     symptom: {figure: data_loss, over: 0, after: [power-off-all]}
     trade_off: every write also goes to the disk, and restarts take longer
     how: >-
-      run `CONFIG SET appendonly yes` and `CONFIG REWRITE` on every server. Restart none until `INFO persistence` shows that the
-      AOF rewrite has succeeded. Never change only the configuration file, because the server can then start without its data
+      on one server at a time, replicas first, run `CONFIG SET appendonly yes`. That forks the server, and needs free memory and disk
+      space for a copy of its data. Wait until `INFO persistence` shows no AOF rewrite in progress or scheduled, and
+      `aof_last_bgrewrite_status:ok`. Only then run `CONFIG REWRITE`. Never enable `appendonly` by a restart, because the server then
+      starts empty
   appendfsync:
     setting: appendfsync
     current: redis_appendfsync
@@ -336,4 +342,6 @@ recommendations:
     proposed: always
     symptom: {figure: data_loss, over: 0, after: [power-off-all]}
     trade_off: every write waits for an fsync, which lowers the throughput
-    how: run `CONFIG SET appendfsync always` and `CONFIG REWRITE` on every server, and keep `no-appendfsync-on-rewrite` off
+    how: >-
+      run `CONFIG SET appendfsync always` and `CONFIG REWRITE` on one server at a time, replicas first. Do not continue if a replica
+      falls behind. Keep `no-appendfsync-on-rewrite` off

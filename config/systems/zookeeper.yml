@@ -45,7 +45,8 @@ discovery:
     peer_ports: entry | regex_replace('\[.*?\]', 'IPv6') | regex_search(':(\d+):(\d+)(?:[:;|]|$)', '\1', '\2')
   files: "[arguments | last, myid | default(''), config.dynamicConfigFile | default('')]"
   zookeeper_client_port: (config.clientPort if config.clientPort is defined else entry | regex_search('\d+$')) | int
-  zookeeper_client_address: none if config.clientPortAddress in ['0.0.0.0', '::'] else config.clientPortAddress
+  # The client program would read an address with a leading dash as an option.
+  zookeeper_client_address: none if config.clientPortAddress is match('0[.]0[.]0[.]0$|::$|-') else config.clientPortAddress
   zookeeper_quorum_port: peer_ports[0] | int
   zookeeper_election_port: peer_ports[1] | int
   zookeeper_data_dir: config.dataDir
@@ -63,6 +64,7 @@ ways:
   files: {program: [sh], mark: "echo {{ mark }}"}
   client:
     program: [sh, -c, "exec {{ zookeeper_client }} {{ zookeeper_client_address | quote }}:{{ zookeeper_client_port }} 2>&1"]
+    runs: ["{{ zookeeper_client.split() | first }}"]
     mark: "get /{{ mark }}"
     login: "{% if zookeeper_user %}addauth digest {{ zookeeper_user }}:{{ zookeeper_password }}{% endif %}"
     quotes: url
@@ -73,11 +75,12 @@ ways:
 version: {ask: {words: srvr}, value: "answer | regex_search('version: ([\\d.]+)', '\\1') | first"}
 
 # The epoch is the upper 32 bits of the zxid. A follower's zxid shows the previous epoch until the first write of the
-# new epoch, so the epoch is read from the data directory instead.
+# new epoch, so the epoch is read from the data directory instead. Only a number is printed, because the server's user can
+# replace that file with a link to a file that only the login user can read.
 status:
   ask: {words: srvr}
   also:
-    epoch: {files: "read epoch <{{ zookeeper_data_dir | quote }}/version-2/currentEpoch; echo $epoch"}
+    epoch: {files: "read epoch <{{ zookeeper_data_dir | quote }}/version-2/currentEpoch; echo ${epoch##*[!0-9]*}"}
   leader: fields.Mode == 'leader'
   learner: fields.Mode == 'observer'
   term: epoch.answer
@@ -147,4 +150,6 @@ recommendations:
     trade_off: >-
       a garbage collection or disk stall of {{ ([2, 4000 // zookeeper_tick_time] | max) * zookeeper_tick_time }} ms
       then causes an election
-    how: set it in zoo.cfg and as `zookeeper_sync_limit` in the inventory, and restart one server at a time
+    how: >-
+      set it in zoo.cfg and as `zookeeper_sync_limit` in the inventory. While all servers are healthy, restart one server at a time,
+      the leader last, and wait until each has rejoined

@@ -38,6 +38,7 @@ INFO = {
     "rdb_last_bgsave_status": "ok",
 }
 CLIENTS = "$9\r\nid=3 flags=N user=shop\nid=4 name=sentinel-1-cmd flags=N user=sentinel\n\r\n"
+DOCUMENTED = "user sentinel on -@all +multi +slaveof +exec +config|rewrite +client|kill"
 PONG = "+PONG\r\n"
 
 
@@ -68,6 +69,8 @@ def server(number: int = 1, text: str = CONFIG, **given: Any) -> GivenNode:
         "users": array(DEFAULT_USER, *given.pop("users", ())) + PONG,
         "clients": CLIENTS + PONG,
         "sentinel_words": view(),
+        "sentinel_version": "redis_version:7.0.15",
+        "unknown_directives": array() + PONG,
         "has_sentinel": "1",
         "modules": "",
         "files": {FILE: text},
@@ -280,7 +283,11 @@ def test_a_single_weakness(rule: str, given: dict[str, Any], expected: str) -> N
         ({"text": "rename-command CONFIG c", "sentinel_unit": "unit=a\nrenamed=config"}, ()),
         ({"users": ["user sentinel on -@all +multi +exec +config|rewrite +client"]}, ("SLAVEOF",)),
         ({"users": ["user sentinel on -@all +multi +exec +config +client|kill +slaveof"]}, ()),
-        ({"users": ["user sentinel on +@all -@dangerous"]}, ("SLAVEOF", "CONFIG")),
+        ({"users": ["user sentinel on +@all -@dangerous"]}, ("SLAVEOF", "CONFIG", "CLIENT")),
+        ({"users": ["user sentinel on +@all -config +config|get"]}, ("CONFIG",)),
+        ({"users": [DOCUMENTED], "sentinel_version": "valkey_version:9.0.0"}, ("FAILOVER",)),
+        ({"users": [f"{DOCUMENTED} +failover"], "sentinel_version": "valkey_version:9.0.0"}, ()),
+        ({"users": [DOCUMENTED], "sentinel_version": "valkey_version:9.0.1"}, ()),
         ({"users": ["user sentinel on +@all"]}, ()),
     ],
 )
@@ -329,3 +336,45 @@ def test_the_file_of_a_separate_sentinel_was_replaced() -> None:
 
     assert finding_on("pending-changes", sentinel("10.0.0.2")) is None
     assert finding_on("pending-changes", sentinel("10.0.0.1")).items == ("master",)
+
+
+@pytest.mark.parametrize(("version", "megabytes"), [("7.2.7", 1), ("8.0.0", 10), ("10.0.0", 10)])
+def test_the_defaults_and_names_of_valkey_are_no_changes(version: str, megabytes: int) -> None:
+    text = CONFIG + "primaryuser repl\nprimaryauth newer\n"
+    live = {"masteruser": "repl", "masterauth": "newer", "repl-backlog-size": str(megabytes << 20)}
+    node = server(text=text, live=live, info={"valkey_version": version})
+    assert finding_on("pending-changes", node) is None
+
+
+def test_a_hidden_setting_is_requested_by_its_name() -> None:
+    response, live = array("hidden", "4") + PONG, {"supervised": "systemd"}
+    node = server(text="hidden 4\nhiden 4", live=live, unknown_directives=response)
+    assert node["config_error"] == "unknown directive hiden"
+
+
+def test_a_pending_change_is_never_applied_by_a_restart() -> None:
+    finding = finding_on("pending-changes", server(live={"appendonly": "no"}))
+    assert (finding.fix_restarts, finding.blocks_restarts) == (False, True)
+    assert finding.fix.startswith("keep the server running")
+
+
+@pytest.mark.parametrize("weakness", [{}, {"info": {"aof_enabled": 0}}, {"text": "appendonly no"}])
+def test_automatic_restarts_need_an_append_only_file_on_every_server(weakness: Any) -> None:
+    master = server(restarts=False, restart_policy="Restart=no")
+    finding = finding_on("not-restarted-after-crash", master, server(2), server(3, **weakness))
+    assert ("Restart=on-failure" in finding.fix) == (not weakness)
+
+
+@pytest.mark.parametrize(("state", "expected"), [("online", "none"), ("wait_bgsave", "critical")])
+def test_a_master_with_the_only_copy(state: str, expected: str) -> None:
+    info = {"aof_enabled": 0, "slave0": f"ip=10.0.0.2,port=6379,state={state},offset=1,lag=0"}
+    assert severity("only-copy-in-memory", server(info=info, live={"save": ""})) == expected
+    assert severity("only-copy-in-memory", server(info=info)) == "none"
+
+
+def test_the_next_start_would_not_find_the_data() -> None:
+    rule, live = "data-path-changed", {"dbfilename": "orders.rdb"}
+    assert severity(rule, server(text="dir /other", next_directory="/other")) == "critical"
+    assert severity(rule, server(text="dir /link", next_directory="/var/lib/redis")) == "none"
+    assert severity(rule, server(2, live=live, info={"aof_enabled": 0})) == "warning"
+    assert severity(rule, server(live=live)) == "none"

@@ -147,6 +147,7 @@ def test_only_the_leader_listens_on_the_quorum_port() -> None:
         ("2 3 500\n0 0 0\n1", "has transaction logs"),
         ("2 0 500\n1 3 0\n1", "has snapshots"),
         ("0 3 0\n0 3 0\n0", "has no snapshot"),
+        ("0 0 0\n0 0 0\n0", "has no snapshot"),
     ],
 )
 def test_data_files(listing: str, evidence: str | None) -> None:
@@ -166,3 +167,17 @@ def test_syncing_and_purging() -> None:
     assert finding_on("no-force-sync", server(jvm="-Dzookeeper.forceSync=no"))
     assert finding_on("no-autopurge", server())
     assert finding_on("no-autopurge", server(1, "autopurge.purgeInterval=1")) is None
+
+
+@pytest.mark.parametrize("size", [1, 2, 3])
+def test_a_server_without_a_snapshot_is_emptied_only_if_a_quorum_remains(size: int) -> None:
+    servers = [server(n + 1, data_files="0 3 0\n0 3 0\n0") for n in range(size)]
+    finding = finding_on("data-files-rejected", *servers)
+    assert ("rename" in finding.fix) == finding.fix_restarts == (size == 3)
+
+
+@pytest.mark.parametrize("mode", ["leader", "standalone"])
+def test_a_standalone_server_is_emptied_only_if_the_ensemble_has_a_leader(mode: str) -> None:
+    servers = server(1, mode=f"Mode: {mode}\n"), server(2, mode="Mode: standalone\n")
+    finding = finding_on("standalone-server", *servers)
+    assert ("rename" in finding.fix) == finding.fix_restarts == (mode == "leader")

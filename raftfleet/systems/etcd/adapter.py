@@ -15,7 +15,7 @@ from raftfleet.systems.program import existing_file, program_artifact
 from raftfleet.systems.protocol import JOINS, UNUSED_KEY, Problem, System
 from raftfleet.transport.protocol import Command
 
-from .audit import AUDIT_READERS
+from .audit import AUDIT_READERS, AUDIT_REQUESTS
 from .digest import read_digest, read_revision, read_size
 from .discovery import Discovery
 from .load import EtcdFastWrites
@@ -69,6 +69,7 @@ class Etcd(System):
     secret_variables = ("etcd_password",)
     inapplicable = ("listing", "peers")
     audit_readers = AUDIT_READERS
+    audit_requests = AUDIT_REQUESTS
 
     def __init__(self) -> None:
         self._views: dict[Access, NodeView] = {}

@@ -13,14 +13,22 @@ if TYPE_CHECKING:
 
     from raftfleet.systems.protocol import Access
 
-__all__ = ["AUDIT_READERS"]
+__all__ = ["AUDIT_READERS", "AUDIT_REQUESTS"]
+
+AUDIT_REQUESTS: Final = (
+    "client port: POST /v3/maintenance/status",
+    "client port: POST /v3/cluster/member/list",
+    "client port: GET /debug/vars",
+    "client port: POST /v3/auth/authenticate with etcd_user and etcd_password, if etcd requires a login",
+    "peer port: GET /members, if the member is a learner",
+)
 
 
 def _members(at: Access, timeout: float) -> list[dict[str, object]]:
-    """Return the member list. IDs are hexadecimal, as in etcd's metrics and in etcdctl."""
+    """Read the member list with `POST /v3/cluster/member/list` on the client port."""
     return [
         {
-            "id": f"{member.id:x}",
+            "id": f"{member.id:x}",  # hexadecimal, as in etcd's metrics and in etcdctl
             "name": member.name,
             "learner": member.is_learner,
             "peer_urls": member.peer_urls,

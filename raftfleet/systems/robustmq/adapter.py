@@ -72,6 +72,12 @@ class RobustMQ(System):
     messaging = LISTENERS
     writes_cover = "the meta service"
     why_lacking = MappingProxyType({"timing": UNKNOWN})
+    audit_requests = (
+        "gRPC port: ClusterStatus",
+        "admin port: GET /api/info and GET /metrics, if ClusterStatus fails",
+        "admin port: POST /mcp with the request `initialize`, for the version",
+        "admin port: POST /api/v1/login with robustmq_config.admin, if the API requires a token",
+    )
 
     def __init__(self) -> None:
         self.admins = admins = _Admins()
@@ -85,11 +91,23 @@ class RobustMQ(System):
         self.deploy = _Deploy()
         self.discovery = Discovery()
         self.audit_readers = {
-            "config": lambda at, timeout: dotted_keys(admins.of(at).config(timeout=timeout)),
-            "simulated": lambda at, timeout: self.is_simulated(at, timeout=timeout),
-            "tenant_count": lambda at, timeout: len(stored_tenants(at, "", timeout=timeout)),
+            "config": self._read_config,
+            "simulated": self._read_simulated,
+            "tenant_count": self._read_tenant_count,
         }
         self._storage_nodes = 0
+
+    def _read_config(self, at: Access, timeout: float) -> object:
+        """Read the running settings with `GET /api/cluster/config/get` on the admin port."""
+        return dotted_keys(self.admins.of(at).config(timeout=timeout))
+
+    def _read_simulated(self, at: Access, timeout: float) -> bool:
+        """Read the server's name with the request `initialize` to `POST /mcp` on the admin port."""
+        return self.is_simulated(at, timeout=timeout)
+
+    def _read_tenant_count(self, at: Access, timeout: float) -> int:
+        """Count the tenants in the node's local data with the call `ListTenant` on the gRPC port."""
+        return len(stored_tenants(at, "", timeout=timeout))
 
     def ports(self, node: Node) -> Sequence[Port]:
         """Return the ports that the node listens on, which depend on its RobustMQ roles."""
