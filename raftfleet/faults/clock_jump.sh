@@ -2,7 +2,7 @@
 # Inputs: $program (the source of shift_clock.py), $seconds (the offset).
 clocks() {
   act=$1 by=$2
-  as_root python3 -S -E -c "$program" "$act" "$by" $(family "$life_pid")
+  as_root python3 -I -S -c "$program" "$act" "$by" $(family "$life_pid")
 }
 
 fault_check() {

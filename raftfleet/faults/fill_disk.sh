@@ -82,20 +82,35 @@ check_disk() {
   fi
 }
 
-# tee keeps the file open until the process that feeds its input exits. Output from tee proves that it has opened the
-# file.
-fill_disk() {
-  use_disk "$1"
-  rm -f "$running.$2.pipe" && mkfifo "$running.$2.pipe" || return
+# The node's user can replace the file with a symbolic link at any time. It is therefore created exclusively, and then
+# used only through its descriptor.
+open_filler() {
+  set -C
+  exec 8>"$file"
+  set +C
+  file=/proc/self/fd/8
+  [ -f "$file" ] && run_apart '' sleep infinity && within 500 runs
+}
+
+# A sudoers rule can only name the file by its path. tee keeps the file open until the process that feeds its input
+# exits. Output from tee proves that it has opened the file.
+open_filler_with_sudo() {
+  rm -f "$running.$1.pipe" && mkfifo "$running.$1.pipe" || return
   run_apart '' sh -c '
     $1 tee -a "$2" <"$3.pipe" >"$3.open" &
     exec >"$3.pipe"
     echo
     exec sleep infinity
-  ' sh "$sudo" "$file" "$running.$2"
-  taken=4096 full_since=0 # the newline that tee wrote occupies the first page
-  within 500 test -s "$running.$2.open" && within 1200 stays_full
-  as_root rm -f "$file"
+  ' sh "$sudo" "$file" "$running.$1"
+  taken=4096 # the newline that tee wrote occupies the first page
+  within 500 test -s "$running.$1.open"
+}
+
+fill_disk() {
+  remove_filler "$1" || return
+  taken=0 full_since=0
+  if [ -n "$sudo" ]; then open_filler_with_sudo "$2"; else open_filler; fi && within 1200 stays_full
+  remove_filler "$1"
 }
 
 disk_is_full() { use_disk "$1"; is_full; }

@@ -28,7 +28,7 @@ table inet $table {
 }
 END
   [ -n "$cuts" ] || return 0
-  run_apart "$inspect_processes" python3 -c "$program" "$table" "$slot" "$cuts"
+  run_apart "$inspect_processes" python3 -I -S -c "$program" "$table" "$slot" "$cuts"
   within 1000 filter_runs
 }
 

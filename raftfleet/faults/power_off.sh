@@ -116,7 +116,7 @@ fault_inject() {
   first='chrt -f 1' # real-time priority keeps the hosts in step
   $first true 2>/dev/null || first=
   if command -v python3 >/dev/null; then
-    $first python3 -S -E -c "$cut_power_python" "$places" "$moment" $(processes)
+    $first python3 -I -S -c "$cut_power_python" "$places" "$moment" $(processes)
   else
     $first perl -e "$cut_power_perl" "$places" "$moment" $(processes)
   fi

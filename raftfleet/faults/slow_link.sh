@@ -57,7 +57,7 @@ table inet $table {
   }
 }
 END
-  run_apart net_admin python3 -c "$program" "$table" "$delay" "$jitter" "$loss"
+  run_apart net_admin python3 -I -S -c "$program" "$table" "$delay" "$jitter" "$loss"
   within 500 queue_serves
 }
 

@@ -36,7 +36,11 @@ _SCRIPT = r"""
 if [ -w /run ]; then rf_root=/run/raftfleet
 elif [ -w /var/lib ]; then rf_root=/var/lib/raftfleet
 elif [ -w "${HOME:-/}" ]; then rf_root=$HOME/.raftfleet
-else rf_root=/var/tmp/raftfleet-$(id -u)
+else
+  # Any user can create this path first, and could then replace the records below it.
+  rf_root=/var/tmp/raftfleet-$(id -u)
+  mkdir -m 700 -- "$rf_root" 2>/dev/null || [ ! -e "$rf_root" ] || { [ -O "$rf_root" ] && [ ! -L "$rf_root" ]; } ||
+    { echo "$rf_root is owned by another user, or is a symbolic link" >&2; exit 125; }
 fi
 rf_root=$rf_root/commands rf_mine=$rf_root/$rf_token
 [ -d "$rf_root" ] || (umask 077; mkdir -p -- "$rf_root") || exit 125

@@ -386,3 +386,10 @@ def test_a_healthy_host_raises_no_concern(odd: Odd) -> None:
     assert health.clock[0] <= 0.01
     assert health.clock[1] >= -0.01
     assert health.as_json()["host"] == "n1"
+
+
+def test_records_are_not_kept_below_another_users_directory(odd: Odd) -> None:
+    name = odd.user()
+    odd.do(f"chown root: /home/{name} && mkdir -m 777 /var/tmp/raftfleet-$(id -u {name})")
+    outcome = odd.transport(name).run(Command("true", resumable=True), timeout=TIMEOUT)
+    assert "is owned by another user" in outcome.err

@@ -2,7 +2,10 @@
 # $home.
 # Input: $step is keep, restore, end (the upgrade has finished) or abandon. The host runs abandon by itself if the run
 # dies. If the node is down, that step restores its files and starts it with $start_script.
+# include deployed_code.sh
 cd "$home" || exit 1
+# The backup can contain a unit file, which root installs again.
+[ "$step" = end ] || root_can_trust "$home/before" "$home/bin" "$home/config/start.sh" || exit 0
 
 # Files that did not exist before the upgrade are removed.
 restore() {

@@ -4,6 +4,7 @@
 # cluster/supervisors/), and waiter.sh on standard input. "$@" are the data directories, in which $marker is ignored.
 # Output: `found` (already running), `refused` or `begun`; `held` (whether there was data); and the process records.
 # include unit.sh
+# include deployed_code.sh
 private_directory "$state" || exit 1
 [ -z "$home" ] || { cat >"$state/waiter.part" && mv -f "$state/waiter.part" "$state/waiter"; } || exit 1
 exec 9>"$state/lock"
@@ -30,7 +31,7 @@ if [ -n "$home" ]; then
   done <"$start"
   eval "$functions"
 fi
-can_start || exit 0
+can_start && can_run_deployed_code || exit 0
 if [ $# -gt 0 ]; then
   held=nothing
   for entry in "$@"; do

@@ -2,8 +2,9 @@
 # Input: $cluster, $node and $root (empty for the default). Only the user who started the nodes can read the records.
 # The prelude itself starts no subprocess, because the host may be overloaded.
 if [ -n "$root" ]; then :
-elif [ -w /run ]; then root=/run/raftfleet
-elif [ -w /var/lib ]; then root=/var/lib/raftfleet
+elif { [ -w /run ] && root=/run/raftfleet; } || { [ -w /var/lib ] && root=/var/lib/raftfleet; }; then
+  # The records include scripts that are run later. In some containers, every user can write to /run.
+  [ ! -e $root ] || [ -O $root ] || { echo "$root is owned by another user: remove it, or log in as its owner" >&2; exit 1; }
 else root=$HOME/.raftfleet
 fi
 state=$root/clusters/$cluster/$node
@@ -112,7 +113,7 @@ is_alive() {
 # does nothing if the script is empty.
 # The switch has to outlive the SSH session, whose processes some hosts kill (KillUserProcesses=), so it runs under
 # systemd if possible. Its reference to the node's unit also keeps systemd from discarding the exit status of a unit
-# that is not enabled.
+# that is not enabled. trust.sh needs SUDO_UID to accept the same files as during the run.
 arm() {
   [ -n "$undo_script" ] || return 0
   private_directory "$state/armed" || return 1
@@ -122,7 +123,7 @@ arm() {
   printf '%s\n' "$deadman" >"$part" && mv -f "$part" "$state/deadman" || return 1
   if [ "$(id -u)" = 0 ] && [ -d /run/systemd/system ] && command -v systemd-run >/dev/null; then
     systemd-run --quiet --collect --property=KillMode=process --description="raftfleet: undo the faults on $node if the run dies" \
-      ${unit:+--property=After="$unit"} sh "$state/deadman" && return
+      ${SUDO_UID:+--setenv=SUDO_UID="$SUDO_UID"} ${unit:+--property=After="$unit"} sh "$state/deadman" && return
   fi
   setsid -f sh "$state/deadman" </dev/null >/dev/null 2>&1 7>&- 9>&-
 }

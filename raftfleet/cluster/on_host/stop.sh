@@ -3,10 +3,11 @@
 # end_process.*), $methods (the methods to try, in order) and $undo (lines that identify the run that will restart the
 # node, or empty if it stays down). If $unassisted is set, the supervisor is left to restart the node.
 # include unit.sh
+# include deployed_code.sh
 by_python() {
   for python_binary in /usr/bin/python3 python3; do
     command -v "$python_binary" >/dev/null 2>&1 || continue
-    "$python_binary" -S -E -c "$python" "$pid" "$start" "$signal" "$grace" "$send" "$hold" "$waits"
+    "$python_binary" -I -S -c "$python" "$pid" "$start" "$signal" "$grace" "$send" "$hold" "$waits"
     case $? in 3) ;; 4) refused=yes; return ;; *) return ;; esac
   done
   return 1
@@ -49,6 +50,7 @@ by_shell() {
 }
 
 can_stop || exit 0
+[ -z "$undo" ] || can_run_deployed_code || exit 0 # otherwise the restart would be refused
 
 # A kill stops only the dependents that a crash would stop. All are recorded, because an automatic restart of the node
 # restarts them too, and our hold may interrupt that.

@@ -132,6 +132,7 @@ def stop(
             grace=grace,
             methods=" ".join(methods),
             undo=undo,
+            home=(how_to_start or {}).get("home", ""),
             with_all="yes" if with_all else "",
             unassisted="yes" if unassisted else "",
             **dead_man_scripts(shell, incarnation, undo, how_to_start or {}),

@@ -201,7 +201,10 @@ class Upgrades:
             "files_before.sh", *words, timeout=_TIMEOUT, home=home, step=step, **more
         )
         if "refused" in reply:
+            action = "upgraded" if step == "keep" else "rolled back"
             raise NodeError(
-                f"{name} cannot be rolled back: {reply.last('refused')}",
-                hint="reinstall the previous version on that node, or keep the new version",
+                f"{name} cannot be {action}: {reply.last('refused')}",
+                hint=reply.last(
+                    "hint", "reinstall the previous version on that node, or keep the new version"
+                ),
             )

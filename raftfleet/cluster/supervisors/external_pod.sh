@@ -8,10 +8,11 @@ by_root() { as_root /bin/sh -c "$@"; }
 manifest_text() { by_root 'cat -- "$0" 2>/dev/null || cat -- "$1"' "$manifest" "$aside" 2>/dev/null; }
 
 # find_kubelet: sets $kubelet to the kubelet's PID, and $kubelet_unit to its systemd unit (or empty).
+# Any user can name a process kubelet and choose the name of its cgroup, which becomes part of root's commands.
 find_kubelet() {
-  kubelet=$(grep -lx kubelet /proc/[0-9]*/comm 2>/dev/null | head -n 1)
-  kubelet=${kubelet#/proc/} kubelet=${kubelet%/comm}
-  kubelet_unit=$(sed -n 's|.*/\([^/]*\.service\)$|\1|p' "/proc/${kubelet:-none}/cgroup" 2>/dev/null | head -n 1)
+  kubelet=$(grep -l '^Uid:.0[^0-9]' /dev/null $(grep -lx kubelet /proc/[0-9]*/comm 2>/dev/null | sed 's/comm$/status/') 2>/dev/null | head -n 1)
+  kubelet=${kubelet#/proc/} kubelet=${kubelet%/status}
+  kubelet_unit=$(sed -n 's|.*/\([A-Za-z0-9:_.@-]*\.service\)$|\1|p' "/proc/${kubelet:-none}/cgroup" 2>/dev/null | head -n 1)
 }
 
 # find_main: sets $main to the PID of the running node (or empty) and $main_start to its start time.

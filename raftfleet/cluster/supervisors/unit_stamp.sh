@@ -2,7 +2,7 @@
 # systemd's stamp is on the monotonic clock; the offset between the two is measured to microseconds. Without Python
 # nothing is printed.
 unit_stamp() {
-  python3 -S -E - "$1" "$2" <<'END' 2>/dev/null
+  python3 -I -S - "$1" "$2" <<'END' 2>/dev/null
 import sys, time
 exited, now = int(sys.argv[2]) / 1e6, time.clock_gettime
 boottime = 7  # CLOCK_BOOTTIME, for which Python 3.6 has no name

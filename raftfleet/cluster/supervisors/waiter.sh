@@ -8,8 +8,8 @@ start_process() {
     set -- env --default-signal
   elif perl -e 1 2>/dev/null; then
     set -- perl -e '$SIG{$_} = "DEFAULT" for grep { !/^__/ } keys %SIG; exec { $ARGV[0] } @ARGV'
-  elif python3 -S -E -c 1 2>/dev/null; then
-    set -- python3 -S -E -c 'import os, signal, sys
+  elif python3 -I -S -c 1 2>/dev/null; then
+    set -- python3 -I -S -c 'import os, signal, sys
 for number in range(1, 65):
     try:
         signal.signal(number, signal.SIG_DFL)
