@@ -218,8 +218,8 @@ def _process(
         arguments = _text(reply.last("arguments")).removesuffix("\0").split("\0")
     if program := plain(reply.last("program")):
         _check_program(programs, program, arguments, source)
-    folder = plain(reply.last("folder", ""))
-    return RunningProcess(arguments, environment, folder=folder, started_with=planned)
+    folder, user = (plain(reply.last(key, "")) for key in ("folder", "user"))
+    return RunningProcess(arguments, environment, folder=folder, started_with=planned, user=user)
 
 
 def _check_program(

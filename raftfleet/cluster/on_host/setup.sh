@@ -1,4 +1,4 @@
-# Prints the command line and environment (in base64) of a node, and its host's addresses. It
+# Prints the command line, environment (in base64) and user of a node, and its host's addresses. It
 # reads /proc if the node is running, and also the supervisor's settings.
 # With arguments, it prints the files "$@" instead, relative to the node's working directory.
 # include node_pid.sh
@@ -26,5 +26,13 @@ if [ -n "$life_pid" ]; then
   [ -z "$environment" ] || echo "environment $environment"
   folder=$(readlink "/proc/$life_pid/cwd" 2>/dev/null) && echo "folder $folder"
   output=$(readlink "/proc/$life_pid/fd/2" 2>/dev/null) && [ -f "$output" ] && echo "output $output"
+  owner=$(awk '$1 == "Uid:" { print $2 }' "/proc/$life_pid/status")
+  if [ -n "$container" ]; then # a container has its own user names, and can have its own IDs
+    awk -v id="$owner" 'id >= $2 && id < $2 + $3 { print "user", id - $2 + $1 }' "/proc/$life_pid/uid_map"
+  else
+    owner=$(id -un "$owner" 2>/dev/null) && echo "user $owner"
+  fi
+elif [ -n "$node_unit" ] && [ -z "$container" ]; then
+  echo "user $(systemctl show --property=User --value -- "$node_unit")"
 fi
 planned_setup

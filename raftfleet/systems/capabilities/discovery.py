@@ -28,12 +28,19 @@ class DiscoveryCapability(Protocol):
     """Whether `discovery` needs the environment variables of a node's process."""
     needs_config_files: bool = True
     """Whether it is an error if `discovery` cannot read a node's configuration files."""
+    queries_ports: bool = True
+    """Whether nodes are queried through their ports, and not only through client programs."""
     discovery: Discovery | None = None
     audit_readers: Mapping[str, Callable[[Access, float], object]] = MappingProxyType({})
     """Functions that read a fact for `raftfleet audit`, by the name that its audit file uses.
 
     Each takes a node's API and a timeout in seconds, changes nothing, and returns JSON data. It
-    raises `AccessError` if the fact cannot be read.
+    raises `AccessError` if the fact cannot be read. `audit --plan` prints its docstring.
+    """
+    audit_requests: tuple[str, ...] = ()
+    """The requests with which `status`, `version`, `cluster_id` and `own_settings` read a node.
+
+    `audit --plan` prints each as a line, so name the port and the credentials too.
     """
 
     def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
@@ -57,6 +64,7 @@ class RunningProcess:
         folder: The working directory, or "" if unknown.
         started_with: The command line in the node's unit or container, if it is known. It differs
             from ``arguments`` if the process has changed its title.
+        user: The owner of the process, or "" if unknown. In a container, it is a numeric ID.
     """
 
     arguments: Sequence[str]
@@ -64,6 +72,7 @@ class RunningProcess:
     files: Mapping[str, str] = field(default_factory=dict)
     folder: str = ""
     started_with: Sequence[str] = ()
+    user: str = ""
 
 
 class Discovery(Protocol):

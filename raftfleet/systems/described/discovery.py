@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 __all__ = ["DescribedDiscovery", "read_discovery"]
 
-_NAMES: Final = ("arguments", "options", "environment", "files", "text", "config")
+_NAMES: Final = ("arguments", "options", "environment", "process_user", "files", "text", "config")
 """The variables that the section's expressions can use."""
 _GENERAL: Final = tuple(key for key in keys.DISCOVERY if key.startswith(("api_", "raft_")))
 """The variables that the section can set in addition to the product's own."""
@@ -105,6 +105,7 @@ class DescribedDiscovery:
             "arguments": arguments,
             "options": options_in(arguments),
             "environment": dict(process.environment),
+            "process_user": process.user,
             "files": dict(process.files),
             "text": "\n".join(process.files.values()),
             "config": parse_config(self._part.format, process.files.values()),

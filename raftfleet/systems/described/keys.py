@@ -198,7 +198,8 @@ DISCOVERY: Final = {
 
 Every other key is one of the description's variables, with an expression for its value. The
 expressions can use `arguments` (the command line as a list), `options` (its options by name,
-without dashes), `environment`, `files` (the text of each file by path), `text` (all files together)
+without dashes), `environment`, `process_user` (the owner of the process, which the node cannot forge),
+`files` (the text of each file by path), `text` (all files together)
 and `config` (all files parsed and merged). Inventory variables take precedence. If a file is not
 readable or an expression is undefined, the default applies.
 """
