@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.journal.audit import Audit
+    from raftfleet.session.options import RunOptions
 
     from .options import SharedOptions
 
@@ -34,6 +35,11 @@ _FILE = click.Path(path_type=Path, dir_okay=False)
     type=click.Path(path_type=Path, dir_okay=False, exists=True),
     help="Apply the rules to the facts in a file that --json wrote. No host is contacted.",
 )
+@click.option(
+    "--plan",
+    is_flag=True,
+    help="Print every command, query and connection that the audit can use, with its user. No host is contacted. -v adds the source of the scripts.",
+)
 @TEXTFILE_DIR
 @PUSH_GATEWAY
 def command(
@@ -42,6 +48,8 @@ def command(
     stored: Path | None,
     textfile_dir: Path | None,
     push_gateway: str | None,
+    *,
+    plan: bool,
     **files: Path | None,
 ) -> int:
     """Find what would not survive a crash, a reboot, the loss of a host or zone, or two more weeks.
@@ -63,6 +71,9 @@ def command(
     from raftfleet.session.options import PROJECT
 
     _check_options(shared, files, from_file_and_hosts=bool(stored and hosts))
+    if plan:
+        _show_plan(shared, hosts, {"from": stored, **files})
+        return ExitCode.PASSED
     exports = Exports(ExportOptions(textfile_dir=textfile_dir, push_gateway=push_gateway), PROJECT)
     audits, notes = _audits(shared, hosts, stored)
     terminal = Terminal()
@@ -103,11 +114,35 @@ def _audits(
     """Return the audits, and a message for each discovered cluster that was left out."""
     from raftfleet.report.audit import read_audits
     from raftfleet.session.audit import audit_again, audit_clusters
-    from raftfleet.session.fleet import offline_fleet
 
     options = shared.for_session("audit", localhost=True, keep=False, read_only=True)
     if stored:
         return [audit_again(audit, options) for audit in read_audits(stored)], []
+    if not _needs_discovery(shared, hosts, options):
+        return audit_clusters(options), []
+    from raftfleet.discovery.audit import audit_hosts
+
+    return audit_hosts(options, hosts, shared.connection_variables())
+
+
+def _show_plan(
+    shared: SharedOptions, hosts: Sequence[str], files: Mapping[str, Path | None]
+) -> None:
+    from raftfleet.redaction import escape_controls, mask_concealed
+    from raftfleet.session.audit_plan import audit_plan
+
+    if given := [option for option, path in files.items() if path]:
+        raise UsageError(f"--plan cannot be used with --{given[0]}", hint="leave out one of them")
+    options = shared.for_session("audit", localhost=True, keep=False, read_only=True)
+    searched = hosts if _needs_discovery(shared, hosts, options) else None
+    lines = audit_plan(options, searched, verbose=bool(shared.verbose))
+    click.echo("\n".join(escape_controls(mask_concealed(line)) for line in lines))
+
+
+def _needs_discovery(shared: SharedOptions, hosts: Sequence[str], options: RunOptions) -> bool:
+    """Return whether the clusters have to be discovered, and drop an inventory that does not apply."""
+    from raftfleet.session.fleet import offline_fleet
+
     if hosts and not shared.inventories:
         options.inventories = ()  # also ignore the default inventory from ansible.cfg
     elif not options.inventories:
@@ -115,11 +150,7 @@ def _audits(
             "no hosts were given",
             hint="name the cluster's hosts, as in `raftfleet audit db1 db2 db3`, or pass -i INVENTORY",
         )
-    elif not hosts and ((fleet := offline_fleet(options)).clusters or fleet.hosts):
-        return audit_clusters(options), []
-    from raftfleet.discovery.audit import audit_hosts
-
-    return audit_hosts(options, hosts, shared.connection_variables())
+    return bool(hosts) or not ((fleet := offline_fleet(options)).clusters or fleet.hosts)
 
 
 def _write(

@@ -47,6 +47,7 @@ __all__ = [
     "is_audit_enabled",
     "parse_accepted_findings",
     "read_rules",
+    "selected_clusters",
 ]
 
 _CONNECT_TIMEOUT: Final = 10
@@ -130,6 +131,14 @@ def for_audit(options: RunOptions) -> RunOptions:
     )
 
 
+def selected_clusters(options: RunOptions) -> list[str | None]:
+    """Return the names of the clusters to audit. None stands for the inventory's default cluster."""
+    clusters = offline_fleet(options).clusters
+    if options.cluster or "raft_group" in options.extra_vars or not clusters:
+        return [options.cluster]
+    return [cluster.name for cluster in clusters]
+
+
 def audit_clusters(
     options: RunOptions, missing: Mapping[str, Sequence[str]] | None = None
 ) -> list[Audit]:
@@ -138,11 +147,7 @@ def audit_clusters(
     If ``missing`` is given, its keys name the clusters to audit, and `audit` explains its values.
     """
     options = for_audit(options)
-    names: Sequence[str | None] = [cluster.name for cluster in offline_fleet(options).clusters]
-    if missing:
-        names = [*missing]
-    elif options.cluster or "raft_group" in options.extra_vars or not names:
-        names = [options.cluster]
+    names: Sequence[str | None] = [*missing] if missing else selected_clusters(options)
 
     def audit_one(name: str | None) -> Audit:
         with Session(replace(options, cluster=name)) as session:

@@ -62,6 +62,15 @@ def test_hosts_are_audited_without_an_inventory_and_with_the_rule_of_the_manual(
     assert written == {"audit.json", "raftfleet-etcd+audit.prom"}
 
 
+def test_the_plan_names_every_script_that_an_audit_runs(hosts: Hosts) -> None:
+    for words in (("-i", "found.yml"), hosts.addresses.values()):
+        plan = hosts.fleet.run("audit", *words, "--plan").text
+        log = hosts.fleet.run("--debug", "audit", *words).text
+        commands = {*re.findall(r"(?:exit status \d+|started) after [\d.]+ s: (\S+)", log)}
+        assert "audit_host.sh" in commands
+        assert [name for name in commands if not re.search(f"  {name}: |`{name}`", plan)] == []
+
+
 def test_a_login_that_cannot_read_the_configuration_is_not_an_error(hosts: Hosts) -> None:
     for host in hosts:
         hosts.on(

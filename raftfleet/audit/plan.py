@@ -1,0 +1,153 @@
+"""Lists every command, query and connection that an audit can use. It contacts no host."""
+
+from __future__ import annotations
+
+import inspect
+import json
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.playbook.templating.check_syntax import names_in
+from raftfleet.record import Record
+from raftfleet.systems.described.adapter import Described
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from raftfleet.systems import System
+    from raftfleet.systems.described.description import ConnectionMethod, Description, QueryTemplate
+
+    from .facts import Fact, Script
+    from .rules import RuleSet
+
+__all__ = [
+    "DISCOVERY_SCRIPTS",
+    "HELPER",
+    "HELPER_SUMMARY",
+    "HOST_SCRIPTS",
+    "Action",
+    "product_actions",
+]
+
+NODE_USER: Final = "the user of the node's process"
+HOST_SCRIPTS: Final = {
+    "setup.sh": "Reads the node's command line and environment in /proc, and its configuration files and client certificates with `cat`. Runs `hostname -I` and `systemctl show` or, for a container, the engine's `container inspect` and `cp`. If the unit or container does not exist, it lists the existing ones.",
+    "audit_host.sh": "Reads the node's executable, open files, limits and mounts in /proc. Runs `systemctl show`, `cat`, `is-enabled` and `get-default`, and `df`, `findmnt`, `stat` and `date`.",
+    "audit_paths.sh": "Runs `stat`, `test`, `ls` and `getfacl` on the node's files, as the node's user if that is permitted.",
+    "audit_certificates.sh": "Reads PEM files with `cat`. Runs `openssl s_client` for one TLS handshake with each TLS port of the node, without a login.",
+    "audit_command.sh": "Runs the commands of facts. It changes to the node's user with `setpriv` or `sudo -u`.",
+    "audit_guard.sh": "Runs `ls`, `find`, `head` and `readlink` on each program that a fact or a client needs, to check who can change it.",
+}
+"""The scripts in `cluster/on_host/` that an audit can run, with the commands that they use."""
+
+HELPER: Final = "ask_node.py"
+HELPER_SUMMARY: Final = "Runs in `python3 -I -S`, and sends the queries that start on the node's host. It runs as root if only root can read the node's client certificate. It enters a container with the engine's `exec`, and resolves the names of peers with `getent ahosts`."
+
+DISCOVERY_SCRIPTS: Final = {
+    "running.sh": "Lists processes in /proc. Runs `systemctl show`, and for containers and static pods `ps` and `container inspect` of the engine and `cat` on the manifests, with `sudo -n` if necessary.",
+    "unsupervised.sh": "Reads how a node without a supervisor was started, in /proc. `pgrep` then identifies its process.",
+    "network.sh": "Reads the host's addresses and listening sockets, if a node does not respond. raftfleet then tries the node's other addresses, and a TLS handshake with its API.",
+    "listening.sh": "Lists the listening ports and their processes, with `sudo -n` if that is permitted. It runs only if no node is found.",
+}
+"""The further scripts of an audit that has to discover the clusters first."""
+
+
+class Action(Record, frozen=True):
+    """A command, query or connection. ``how`` names its user, and ``text`` is its exact template."""
+
+    name: str
+    how: str
+    about: str = ""
+    text: str = ""
+
+
+def product_actions(
+    system: System, rules: RuleSet, script_user: str, user_of: Callable[[ConnectionMethod], str]
+) -> Iterator[Action]:
+    """Yield the connections, built-in queries and facts that are specific to a product.
+
+    ``script_user`` runs the scripts on the hosts, and ``user_of`` returns the user of a connection.
+    """
+    of_defects = (name for defect in rules.defects for name in names_in(defect.when))
+    used = rules.with_dependencies([*rules.needed, *of_defects, "data_directories"])
+    facts = [fact for name, fact in rules.facts.items() if name in used]
+    queries = dict(_built_in_queries(system.description)) if isinstance(system, Described) else {}
+    of_facts = [fact.query for fact in facts if fact.query]
+    ways = {query.way.name: query.way for query in (*queries.values(), *of_facts)}
+
+    def through(query: QueryTemplate) -> str:
+        return f"query on the connection `{query.way.name}`, as {user_of(query.way)}"
+
+    yield from (_connection(way, user_of(way)) for way in ways.values())
+    yield from (Action(name, through(query), text=_text(query)) for name, query in queries.items())
+    if not queries:
+        requests = "\n".join(system.audit_requests) or "(the adapter does not list its requests)"
+        yield Action("status, version and settings", "requests to the node's API", text=requests)
+    for fact in facts:
+        if fact.query:
+            text = _script(fact.script) if fact.script else _text(fact.query)
+            yield Action(f"fact {fact.name}", through(fact.query), fact.about, text)
+        elif fact.source not in {"", "function"}:
+            how, text = _request(fact, system, script_user)
+            yield Action(f"fact {fact.name}", how, fact.about, text)
+
+
+def _built_in_queries(description: Description) -> Iterator[tuple[str, QueryTemplate]]:
+    sections = {
+        "status": description.status,
+        "version": description.version,
+        "settings": description.settings,
+        "cluster ID": description.cluster_id,
+        "coordinators": description.votes.store,
+    }
+    for name, section in sections.items():
+        if section:
+            yield name, section.ask
+            yield from (
+                (f"{name} ({key})", ask) for key, ask in getattr(section, "also", {}).items()
+            )
+
+
+def _connection(way: ConnectionMethod, user: str) -> Action:
+    if way.kind == "program":
+        how = f"client program on the node's host, as {user}"
+    else:
+        target = (
+            f"the first reachable host in `{way.hosts}`, or else the node"
+            if way.hosts
+            else "the node"
+        )
+        how = f"{way.kind.upper()} from the node's host to the port `{way.port}` of {target}, as {user}"
+    parts = {
+        "": " ".join(way.program),
+        "on connecting: ": way.login,
+        "before facts: ": way.read_only,
+        "after each query: ": way.mark,
+    }
+    text = "\n".join(label + part.strip() for label, part in parts.items() if part)
+    return Action(f"connection {way.name}", how, text=text)
+
+
+def _text(query: QueryTemplate) -> str:
+    if query.way.kind != "http":
+        return query.text
+    lines = [f"{query.method} {query.text}", *map(": ".join, query.headers.items())]
+    return "\n".join([*lines, json.dumps(query.body)] if query.body else lines)
+
+
+def _script(script: Script) -> str:
+    return "\n".join([*map("=".join, script.variables.items()), script.text])
+
+
+def _request(fact: Fact, system: System, script_user: str) -> tuple[str, str]:
+    """Return the fields ``how`` and ``text`` for a fact that uses no connection of a description."""
+    match fact.source:
+        case "command":
+            binary = f"binary={fact.binary}\n" if fact.binary else ""
+            text = _script(fact.script) if fact.script else fact.request
+            return f"command, as {NODE_USER if fact.as_node else script_user}", binary + text
+        case "http":
+            return f"HTTP to the port `{fact.port}`, without a login", f"GET {fact.request}"
+        case "adapter":
+            text = inspect.getdoc(system.audit_readers[fact.request]) or fact.request
+            return "requests to the node's API, with the same login as the status", text
+    return f"audit_{fact.source}.sh, as {script_user} or {NODE_USER}", fact.request
