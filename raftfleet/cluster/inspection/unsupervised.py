@@ -24,6 +24,7 @@ _OF_THE_LOGIN: Final = re.compile(
     r"(SSH|XDG|DBUS|SUDO|TMUX|LESS|HIST|BASH_FUNC).*|LS_COLORS|TERM|SHLVL|OLDPWD|MAIL|MOTD_SHOWN|_"
 )
 """Environment variables that describe the login session in which a node was started."""
+_OPEN_OUTPUT: Final = 'true >>"$0" && exec >>"$0" 2>&1; exec "$@"'
 _SUPERVISORS: Final = ("supervisord", "runsv", "s6-")
 _UNSAFE: Final = re.compile(r"://[^/\s]*@|\{[{%#]|[\x00-\x1f\x7f\ufffd]")
 """Text that must not get into an inventory: URLs with credentials, templates and binary data."""
@@ -73,9 +74,6 @@ def unsupervised_commands(transport: Transport, pid: str) -> dict[str, str]:
 
 def _start_command(reply: Reply, arguments: Sequence[str], environment: Mapping[str, str]) -> str:
     words = ["env", "-i", *(f"{name}={value}" for name, value in environment.items()), "nohup"]
-    if "owner" in reply:
-        user, group = reply.last("owner").split()
-        words = ["setpriv", f"--reuid={user}", f"--regid={group}", "--init-groups", *words]
     limits = "".join(
         f"{command} {reply.last(key)}; "
         for command, key in (("ulimit -Sn", "files"), ("umask", "umask"))
@@ -83,7 +81,16 @@ def _start_command(reply: Reply, arguments: Sequence[str], environment: Mapping[
     )
     output = shlex.quote(reply.last("output", "/dev/null"))
     folder = shlex.quote(reply.last("folder"))
-    return f"cd {folder} || exit; {limits}{shlex.join([*words, *arguments])} >>{output} 2>&1 &"
+    command, redirection = shlex.join([*words, *arguments]), f">>{output} 2>&1 &"
+    if "owner" in reply:
+        if (
+            "untrusted" in reply
+        ):  # root must not open a file that another user can replace with a link
+            command = f"/bin/sh -c {shlex.quote(_OPEN_OUTPUT)} {output} {command}"
+            redirection = ">/dev/null 2>&1 &"
+        user, group = reply.last("owner").split()
+        command = f"setpriv --reuid={user} --regid={group} --init-groups {command}"
+    return f"cd {folder} || exit; {limits}{command} {redirection}"
 
 
 def _words(encoded: str) -> list[str]:

@@ -26,7 +26,7 @@ for folder in /proc/[0-9]*; do
     parent=$(sed -n 's/^PPid:[[:space:]]*//p' "$folder/status")
     echo "parent ${folder#/proc/} $parent"
     ! grep -qas /waiter "/proc/$parent/cmdline" ||
-      echo "waiter ${folder#/proc/} $(stat -c %U "/proc/$parent") $(base64 <"/proc/$parent/cmdline" | tr -d '\n')"
+      echo "waiter ${folder#/proc/} $(id -un "$(awk '/^Uid:/ {print $2}' "/proc/$parent/status")") $(base64 <"/proc/$parent/cmdline" | tr -d '\n')"
     started="$started ${folder#/proc/}"
     while read -r line; do
       echo "cgroup ${folder#/proc/} $line"

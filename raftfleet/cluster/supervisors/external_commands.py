@@ -8,8 +8,9 @@ restarts the node.
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from pathlib import Path
-from shlex import quote
+from shlex import quote, shlex
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import SourceError, UsageError, nearest
@@ -18,7 +19,7 @@ from raftfleet.inventory.marked import MarkedDict, mark_of
 from .external import ExternalSupervisor
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
     from raftfleet.errors import Mark
     from raftfleet.systems.protocol import Node, System
@@ -32,6 +33,11 @@ _KEYS: Final = {
 }
 _OPTIONAL: Final = "stop"
 _PATH: Final = re.compile(r"/\S+")
+_BEFORE_PROGRAM: Final = re.compile(r"[;&|(]+")
+_LAUNCHER: Final = re.compile(
+    r"(/usr)?(/bin/)?(exec|env|nohup|setsid|sh|bash|python3?|[.])|-.*|\w+=.*"
+)
+_TRUST: Final = Path(__file__).parents[1] / "on_host" / "trust.sh"
 
 
 class ExternalCommands(ExternalSupervisor):
@@ -40,7 +46,9 @@ class ExternalCommands(ExternalSupervisor):
     variable = "raft_commands"
     no_output = "set raft_output_file to the file that receives the node's output"
     keeps_output = False
-    functions = Path(__file__).with_suffix(".sh").read_text(encoding="utf-8")
+    functions = "".join(
+        path.read_text(encoding="utf-8") for path in (_TRUST, Path(__file__).with_suffix(".sh"))
+    )
 
     def __init__(self, system: System, node: Node, cluster: str, root: str = "") -> None:
         super().__init__(system, node, cluster, root)
@@ -64,10 +72,27 @@ class ExternalCommands(ExternalSupervisor):
             **commands,
             "pid_command": f"sh -c {quote(find)}",
             "stop_signal": signal,
+            "pid_programs": " ".join(_programs_in(find)),
+            "control_programs": " ".join(
+                [*_programs_in(self.commands["start"]), *_programs_in(self.commands["stop"])]
+            ),
         }
 
     def __str__(self) -> str:
         return f"`{self.commands['start']}`"
+
+
+def _programs_in(command: str) -> Iterator[str]:
+    """Yield the quoted absolute paths of the programs and scripts that a shell command starts."""
+    words = shlex(command, posix=True, punctuation_chars=True)
+    words.whitespace_split = is_program = True
+    with suppress(ValueError):  # the shell reports a quote that is never closed
+        for word in words:
+            if is_program and word.startswith("/"):
+                yield quote(word)
+            is_program = bool(
+                _BEFORE_PROGRAM.fullmatch(word) or (is_program and _LAUNCHER.fullmatch(word))
+            )
 
 
 def _read(node: str, variables: Mapping[str, object]) -> dict[str, str]:

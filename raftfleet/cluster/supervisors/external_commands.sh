@@ -2,10 +2,22 @@
 # $stop_signal is the signal that $stop_command sends.
 exit_wait=0 # the exit is never recorded
 
+# can_run PROGRAMS: fails, and prints the reason, if a less privileged user can change one of these quoted paths.
+can_run() {
+  [ -n "$1" ] || return 0
+  [ -n "$sudo" ] && executing_uid=0 || executing_uid=$(id -u)
+  distrusted=$(eval "check_trust $executing_uid $1") && return 0
+  printf '%s\n' "refused ${distrusted#untrusted }" \
+    "hint make root the owner of that path, or begin the command in raft_commands with \`runuser -u OWNER --\`"
+  return 1
+}
+
 # find_main: sets $main to the PID of the running node (or empty) and $main_start to its start time. If the output of
 # $pid_command is invalid, $odd describes the problem.
 find_main() {
   main= odd=
+  [ -n "$pid_is_trusted" ] || can_run "$pid_programs" >/dev/null || return 0
+  pid_is_trusted=yes
   pid_output=$(eval "as_root $pid_command" 2>/dev/null </dev/null)
   answer=$?
   case $pid_output in
@@ -25,6 +37,7 @@ update_record() {
 }
 
 can_start() {
+  can_run "$pid_programs" || return 1
   find_main
   if [ -z "$main$odd" ] && [ -n "$sudo" ]; then
     odd=$(eval "as_root $pid_command" 2>&1 >/dev/null </dev/null | sed -n 's/^sudo: /cannot be run: &/p')
@@ -35,11 +48,12 @@ can_start() {
   echo "hint that command has to print one number, the pid of the node's process, and nothing while the node does not run"
   return 1
 }
-can_stop() { can_start; }
+can_stop() { can_start && can_run "$control_programs"; }
 
 # The command's output is discarded, because the node could keep writing to it for months.
 start_process() {
   rm -f "$state/started"
+  can_run "$control_programs" >/dev/null || { echo 126 >"$state/started"; return 0; }
   setsid -f sh -c "$sudo$start_command; echo \$? >'$state/started'" </dev/null >/dev/null 2>&1 7>&- 9>&-
 }
 
@@ -50,6 +64,7 @@ start_rejected() {
 }
 
 explain() {
+  can_run "$control_programs" || return 0
   if start_rejected; then
     echo "refused \`start\` of raft_commands ended with status $started"
     echo "hint run that command on the host to see why it fails"

@@ -99,6 +99,21 @@ def test_why_it_was_not_started_is_said(
         node(bench, **commands).start()
 
 
+@pytest.mark.parametrize("key", ["start", "stop", "pid"])
+def test_a_script_that_other_users_can_change_is_not_run(bench: Bench, key: str) -> None:
+    script = bench.folder / "control"
+    script.write_text(f"touch {bench.folder}/ran")
+    script.chmod(0o777)
+    unsafe = {key: f"cd /; MODE=1 nohup sh {script}"}
+    with pytest.raises(NodeError, match="every user can write to"):
+        node(bench, **unsafe).start()
+    node(bench).start()
+    with pytest.raises(TaskError, match="every user can write to"):
+        node(bench, **unsafe).stop("INT", 10.0)
+    assert node(bench).found()
+    assert not (bench.folder / "ran").exists()
+
+
 def test_a_stop_that_fails_is_said(bench: Bench) -> None:
     process = node(bench, stop="echo not today >&2; exit 1")
     process.start()
