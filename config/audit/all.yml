@@ -36,6 +36,9 @@ facts:
   serves_clients:
     about: Whether the node serves applications. `keeps_quorum` is false if a finding affects all such nodes.
     value: "true"
+  stores_data:
+    about: Whether the node's data directories hold data that has to survive a stop.
+    value: "true"
 
   needed_files: {paths: required_files}
   data_paths: {paths: data_directories}
@@ -62,7 +65,9 @@ rules:
     consequence: &quorum_consequence >-
       the cluster accepts no writes until those nodes return
       {%- if dependents %}, and {{ dependents | join(', ') }} cannot fail over{% endif %}
-    fix: run at least three voters, each on its own host
+    fix: >-
+      run at least three voters, each on its own host. Change the membership one node at a time, and remove a node only after its
+      replacement has caught up. A new node copies the data, which adds load
 
   quorum-in-one-zone:
     about: The loss of one zone would cost the cluster its quorum. Zones come from `raft_zone`, or from the product's own settings.
@@ -74,7 +79,9 @@ rules:
     critical: true
     evidence: *quorum_evidence
     consequence: *quorum_consequence
-    fix: spread the voters over at least three zones, so that no zone holds half of them
+    fix: >-
+      spread the voters over at least three zones, so that no zone holds half of them. Move one node at a time, and remove it only
+      after its replacement has caught up. Latency between the zones can slow down writes
 
   node-down:
     about: A node is not running, so the cluster has less redundancy than it was given.
@@ -84,7 +91,10 @@ rules:
     evidence: the node's process is not running
     consequence: >-
       {{ voters | difference(affected) | length }} of {{ voters | length }} voters are running, and {{ quorum }} are needed
-    fix: find the cause in the node's log and start it, or remove it from the cluster
+    fix: >-
+      find the cause in the node's log, correct it, and start the node with its existing data. If it cannot return, replace it, and keep
+      its disks until the replacement has caught up
+    blocks_restarts: true
 
   not-started-at-boot:
     about: A node does not start when its host boots. That is critical if rebooting each host in turn would end the quorum.
@@ -95,7 +105,7 @@ rules:
     evidence: "{{ boot_unit or service }} does not start at boot (it {{ 'is' if boot_unit else 'has' }} {{ boot_state }})"
     consequence: after a reboot, the node stays down until someone starts it
     fix: >-
-      {% if not boot_unit %}give the container the restart policy `always`
+      {% if not boot_unit %}give the container the restart policy `always` with the engine's `update --restart`, which does not stop it
       {% elif boot_state == 'disabled' %}run `systemctl enable {{ boot_unit }}`
       {% else %}install {{ boot_unit }} unmasked and with `WantedBy=multi-user.target`, and run `systemctl enable {{ boot_unit }}`{% endif %}
 
@@ -107,9 +117,26 @@ rules:
     evidence: "{{ service }} has {{ restart_policy }}"
     consequence: after a crash, the node stays down until someone starts it
     fix: >-
-      {% if restart_policy is match('Restart=') %}set `Restart=on-failure` in a drop-in of {{ service }}
+      {% if restart_policy is match('Restart=') %}set `Restart=on-failure` in a drop-in of {{ service }}, and run `systemctl daemon-reload`, which does not stop the node
       {% elif restart_policy is search('ExitStatus=') %}remove that value from `{{ restart_policy.split('=')[0] }}=`
       {% else %}change the restart policy of {{ service }} to always restart{% endif %}
+    fix_restarts: supervisor != 'systemd'
+
+  data-lost-at-stop:
+    about: A stop of the node destroys a data directory, for example in a private /tmp, a runtime directory or a container that is removed.
+    kind: return
+    applies: not deployed and running and stores_data
+    for_each: volatile_data
+    item: item.path
+    critical: true
+    evidence: "{{ item.path }} is in {{ item.cause }}"
+    consequence: a crash, a stop or a restart deletes the node's data. Data without a replica on a running node is then lost for good
+    fix: >-
+      first take a backup while the nodes run, and verify it by a restore elsewhere. An ordinary stop deletes the data, so do this
+      instead on each node in turn: configure a persistent directory for its next start, pause all its processes with `kill -STOP`,
+      copy `/proc/PID/root/PATH` there with `cp -a`, compare the two with `diff -r`, end the processes with `kill -KILL`, and start the node
+    fix_restarts: true
+    refuses: [restart]
 
   data-lost-at-reboot:
     about: A data directory is in memory or under /tmp. That is critical if rebooting each host in turn would end the quorum.
@@ -121,7 +148,10 @@ rules:
     critical: not keeps_quorum
     evidence: "{{ item.path }} is {{ 'under /tmp, which the system cleans' if item.place == 'tmp' else 'in memory (' ~ item.type ~ ')' }}"
     consequence: after a reboot, the node has lost its data
-    fix: move the data directory to a persistent disk
+    fix: >-
+      do not reboot yet. Move the data during a restart: while the node is stopped, copy the directory to a persistent disk with `cp -a`,
+      compare the two with `diff -r`, and configure the new path. Keep the original until the node has rejoined
+    fix_restarts: true
 
   file-lost-at-reboot:
     about: A configuration file, or another file that the next start needs, is under /tmp or /dev/shm.
@@ -130,7 +160,7 @@ rules:
     for_each: temporary_files
     evidence: "{{ item }} is in a directory that the system cleans"
     consequence: after a reboot, the node cannot start unless something creates the file again
-    fix: move the file to a persistent directory, such as /etc
+    fix: copy the file to a persistent directory with `cp -a`, and configure the new path for the next start. Keep the original, which the running node can still read
 
   data-not-mounted-at-boot:
     about: A data directory is on a file system that the next boot does not mount. That is critical if rebooting each host in turn would end the quorum.
@@ -142,7 +172,9 @@ rules:
     critical: not keeps_quorum
     evidence: "{{ item.mount }} has no enabled mount unit, and its entry in /etc/fstab is missing, has `noauto` or names a source that does not exist"
     consequence: after a reboot, the node fails to start or starts without its data
-    fix: add or correct the entry in /etc/fstab, and set `RequiresMountsFor=` in the node's unit
+    fix: >-
+      add or correct the entry in /etc/fstab, and check it with `findmnt --verify`, because a wrong entry stops the boot. Then set
+      `RequiresMountsFor=` in the node's unit. Do not unmount or mount anything under the running node
 
   data-mount-not-awaited:
     about: A data directory is mounted with `nofail`, and the node's unit does not wait for the mount.
@@ -163,7 +195,10 @@ rules:
     item: item.path
     evidence: "{{ item.path }} is not in a volume"
     consequence: the node loses its data when its container is created again, for example by an upgrade
-    fix: move the data directory to a volume
+    fix: >-
+      move the data during a restart: while the container is stopped, copy the directory to a volume with its owner and modes, and
+      create a container that mounts it. Keep the old container until the node has rejoined with its data
+    fix_restarts: true
 
   unit-cannot-start:
     about: The node's unit or a unit that it requires is masked or deleted, its binary is missing or not executable, or its environment file or working directory does not exist.
@@ -183,7 +218,7 @@ rules:
     when: needs_reload
     evidence: "systemd has not loaded the current files of {{ service }}"
     consequence: the change takes effect at the next reload or reboot, and the audit has checked the earlier version
-    fix: run `systemctl daemon-reload`, and repeat the audit
+    fix: review the unit with `systemctl cat`, run `systemctl daemon-reload`, which does not stop the node, and repeat the audit
 
   binary-replaced:
     about: The node's binary was replaced or deleted after the node started.
@@ -192,7 +227,10 @@ rules:
     when: replaced_binary
     evidence: "{{ replaced_binary }} is no longer the file that the node runs"
     consequence: the next crash or restart runs another binary, at a time that nobody chose
-    fix: restart one node at a time
+    fix: >-
+      check in the release notes that the installed version supports a rolling upgrade from the running version, and restore the earlier
+      binary if it does not. Otherwise take a backup, because an upgrade can be irreversible, and restart the nodes
+    fix_restarts: true
 
   missing-configuration:
     about: A configuration file that the node's command line or environment names does not exist.
@@ -215,7 +253,7 @@ rules:
     critical: not keeps_quorum
     evidence: "{{ item.path }} is not writable for {{ user }}"
     consequence: the node cannot start again after a crash, a restart or a reboot
-    fix: correct the owner and the mode of the directory, or mount its file system read-write
+    fix: correct the owner and the mode of the directory. If its file system is read-only, rule out disk errors in the kernel's log before you remount it
     refuses: [restart]
 
   missing-file:
@@ -238,7 +276,7 @@ rules:
     critical: not keeps_quorum
     evidence: "{{ config_error }}"
     consequence: the node cannot start again after a crash, a restart or a reboot
-    fix: correct the configuration
+    fix: correct the configuration while the node keeps running, and repeat the audit
     refuses: [restart]
 
   pending-changes:
@@ -251,7 +289,10 @@ rules:
       {{ item }} is {{ next_settings.get(item, 'not set') }} in {{ settings_source }},
       but {{ running_settings.get(item, 'not set') }} in the running process
     consequence: the next crash or restart changes the node's behaviour, at a time that nobody chose
-    fix: restart the node to apply the change, or make the configuration match the running process
+    fix: >-
+      make the configuration match the running process, which needs no restart. Apply the change with a restart only if it is intended,
+      and affects neither the node's identity and addresses nor the location and format of its data
+    fix_restarts: true
 
   certificate-expiry:
     about: A certificate that is served or on disk expires within 30 days. That is critical within 14 days.
@@ -263,7 +304,10 @@ rules:
     critical: items | map(attribute='expires') | min - now < 14 * 86400
     evidence: "the certificate {{ item.subject }} ({{ item.source }}) {{ 'expired' if item.expires < now else 'expires' }} on {{ item.date }}"
     consequence: from then on, new connections of clients and peers fail, and a restarted node cannot rejoin
-    fix: renew the certificate, and reload or restart one node at a time
+    fix: >-
+      renew the certificate with the same names. If its CA changes, first make all nodes and clients trust both CAs. Then reload one
+      node at a time, and restart only if the product cannot reload certificates
+    fix_restarts: true
 
   settings-differ:
     about: A setting that all nodes should share differs between them.
@@ -273,7 +317,10 @@ rules:
     evidence: >-
       {{ item.name }} is {% for value, names in item['values'] %}{{ value }} on {{ names | join(', ') }}{{ '' if loop.last else '; ' }}{% endfor %}
     consequence: the cluster behaves differently after a failover
-    fix: give all nodes the same value
+    fix: >-
+      give all nodes the same value. Choose the value that the application relies on, and do not reduce durability, or a limit below its
+      current use. Restart only for a setting that cannot be changed at run time
+    fix_restarts: true
 
   versions-differ:
     about: The nodes run different versions.
@@ -282,7 +329,8 @@ rules:
     evidence: >-
       {% for group in nodes | groupby('version') %}{{ group[0] }} on {{ group[1] | map(attribute='node') | join(', ') }}{{ '' if loop.last else '; ' }}{% endfor %}
     consequence: a failover changes the version that serves clients, and products support mixed versions only during an upgrade
-    fix: complete the upgrade
+    fix: take a backup, and upgrade the older nodes as the release notes describe. Do not downgrade a node, because its data can have the newer format
+    fix_restarts: true
 
   clocks-differ:
     about: The clocks of two hosts differ by more than one second.
@@ -292,7 +340,7 @@ rules:
       {% set ahead = nodes | max(attribute='clock_offset.min') %}{% set behind = nodes | min(attribute='clock_offset.max') %}
       the clock of {{ ahead.node }} is at least {{ (ahead.clock_offset['min'] - behind.clock_offset['max']) | round(1) }} s ahead of {{ behind.node }}
     consequence: after a failover, leases and keys expire at the wrong time, and timestamps can go backwards
-    fix: synchronize the clocks with NTP
+    fix: synchronize the clocks with NTP, one host at a time. Let it slew the clock, because a step can expire leases and keys at once
 
   open-files:
     about: The node uses more than 80% of its limit of open files.
@@ -301,7 +349,7 @@ rules:
     when: open_files.limit and open_files.used > 0.8 * open_files.limit
     evidence: "{{ open_files.used }} of {{ open_files.limit }} file descriptors are in use"
     consequence: the node cannot accept the clients of a failed node, or open new data files
-    fix: raise the limit, for example with `LimitNOFILE=`
+    fix: raise the limit of the running process with `prlimit --pid PID --nofile=LIMIT`, and that of the next start with `LimitNOFILE=` or its equivalent
 
   disk-inodes:
     about: Less than 10% of the inodes of a data directory's file system are free.
@@ -311,7 +359,7 @@ rules:
     when: item.free_inodes < item.inodes / 10
     evidence: "{{ item.mount }} has {{ item.free_inodes }} of {{ item.inodes }} inodes free"
     consequence: without a free inode, the node cannot create log segments or snapshots
-    fix: delete small files, or enlarge the file system
+    fix: enlarge the file system, or move unrelated files to another. Never delete files in the data directory by hand
 
   disk-space:
     about: Less than 10% of the file system of a data directory is free.
@@ -321,7 +369,7 @@ rules:
     when: item.free < item.size / 10
     evidence: "{{ item.mount }} has {{ item.free | human_readable }} free of {{ item.size | human_readable }}"
     consequence: a node with a full disk stops or refuses writes, and a snapshot or a resynchronization needs additional space
-    fix: free or add disk space
+    fix: enlarge the file system, or move unrelated files to another. Never delete files in the data directory by hand, including its write-ahead logs
 
   known-defects:
     about: The running version has known defects that affect availability or data.
@@ -330,5 +378,8 @@ rules:
     for_each: known_defects
     item: item.reference
     evidence: "{{ item.reference }} affects {{ item.version }}: {{ item.symptom }} ({{ item.remedy }})"
-    consequence: an ordinary fault can trigger these defects
-    fix: upgrade to a release that fixes them
+    consequence: "{{ items | map(attribute='triggered_by', default='a fault or an upgrade') | unique | join(' or ') }} can trigger these defects"
+    fix: >-
+      take a backup, and upgrade to the newest patch release of the running minor version. If a fix needs a later version, continue from
+      there as its release notes describe
+    fix_restarts: true

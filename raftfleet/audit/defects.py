@@ -96,7 +96,7 @@ def load_defects(paths: Iterable[Path], facts: Collection[str]) -> tuple[Defect,
 
 
 def _defect(entries: Section, reference: str, facts: Collection[str]) -> Defect:
-    entry = entries.section(reference, {*keys.DEFECT, "trigger"})
+    entry = entries.section(reference, keys.DEFECT)
     entry.need("symptom", "versions")
     if not isinstance(ranges := entry.given["versions"], list):
         raise entry.error("versions", "must be a list", "write [{first: 1.2.0, fixed: 1.2.5}]")

@@ -161,7 +161,8 @@ def _script(parent: Section, key: str, names: Collection[str], directory: Path) 
         if not (name.isascii() and name.isidentifier()):
             raise variables.error(name, "is not a valid name for a shell variable")
     return Script(
-        read_text(path, str(path)), {n: variables.expression(n, names) for n in variables}
+        read_text(path, str(path)).replace("\r\n", "\n"),
+        {n: variables.expression(n, names) for n in variables},
     )
 
 

@@ -12,6 +12,7 @@ from raftfleet.cluster.supervisors import ExternalContainer, ExternalPod, unit_o
 from raftfleet.systems.queries import Response
 
 from .unknown import ROOT, UnknownFactError
+from .volatile import volatile_data
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -41,6 +42,7 @@ HOST_FACTS: Final = (
     "host_id",
     "user",
     "disks",
+    "volatile_data",
     "clock_offset",
     *_BOOT_FACTS,
     *_RESTART_FACTS,
@@ -84,6 +86,7 @@ def read_host(
         "host_id": reply.last("machine"),
         "user": plain(reply.last("user")),
         "disks": _disks(reply, directories),
+        "volatile_data": volatile_data(reply, directories),
         "clock_offset": _clock_offset(reply),
         **_boot_facts(reply),
         **_restart_facts(reply, in_container=_is_in_container(shell)),

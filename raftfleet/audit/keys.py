@@ -28,7 +28,7 @@ FACT: Final = {
     "runs": "An expression for a list of the other programs, plugins and code directories that `command` loads, apart from the system's standard tools. The fact is unknown if another user than root and the executing user can change one of them, or `binary`.",
     "function": "A function in `raftfleet/audit/products/`, as `MODULE.NAME`. It computes `answer` from other facts.",
     "paths": "An expression for a list of paths. `answer` describes each with `path`, `exists`, `directory`, `readable`, `writable`, `executable`, `size` and `changed`. The permissions are those of the node's user, and `changed` is true if the file is newer than the node's process.",
-    "certificates": "An expression for a list of PEM files and TLS ports. A port is a number, or `{port, starttls}` with a protocol of `openssl s_client`. `answer` describes each certificate with `source`, `subject`, `expires` (Unix time) and `date`.",
+    "certificates": "An expression for a list of PEM files and TLS ports. A port is a number, or `{port, starttls}` with a protocol of `openssl s_client` other than `mysql`. `answer` describes each certificate with `source`, `subject`, `expires` (Unix time) and `date`.",
     "value": "An expression for the fact. After `ask`, `http` or `command`, it can use `answer`, `json`, `fields` and `status`. The default is `answer`. If the expression fails or is undefined, the fact is unknown.",
     "secret": "`true` if the value can hold a password. Other facts can use it, but rules cannot, so it is never stored.",
     "needs": "The privilege that the fact requires. It is shown if the fact cannot be read.",
@@ -69,6 +69,7 @@ DEFECT: Final = {
     "link": "The address of the report.",
     "versions": "A list of ranges, each with the optional keys `first`, `last` and `fixed`. Without `last`, a range ends before `fixed`. Required.",
     "when": "A further condition on the facts of a node.",
+    "trigger": "What causes it: `fault`, `upgrade`, `membership-change` or `normal-operation`. The default is `upgrade` or `membership-change` if `faults` lists only `raft_upgrade` or only `raft_member`, and otherwise `fault`.",
     "workaround": "What to do, apart from upgrading to `fixed`.",
     "checks": "The checks that the defect violates in a drill.",
     "faults": "The task modules that can trigger it, such as `raft_kill`. A drill has to use one of them. By default any drill can trigger it.",
@@ -114,7 +115,7 @@ NODE_FACTS: Final = {
     "ports": "The node's ports, by name.",
     "running": "Whether the node's process is running.",
     "version": "The product version that the node reports.",
-    "known_defects": "The known defects of that version, with `reference`, `link`, `symptom`, `version` and `remedy`. It is none if no defects are listed for the product.",
+    "known_defects": "The known defects of that version, with `reference`, `link`, `symptom`, `version`, `remedy`, `trigger` and `triggered_by` (the trigger as a phrase). It is none if no defects are listed for the product.",
     "leader": "Whether the node is leader.",
     "state": "The node's status in the main Raft group, with fields such as `role`, `alarms`, `no_failover`, `cannot_lead` and `not_ready`.",
     "supervisor": "What runs the node: `systemd`, `container`, `pod` or `commands`. It is `none` for a node that raftfleet runs without a supervisor.",
@@ -133,6 +134,7 @@ NODE_FACTS: Final = {
     "clock_offset": "The seconds by which the host's clock is ahead of the controller's, as the bounds `min` and `max`.",
     "user": "The user of the node's process.",
     "data_directories": "The node's data directories.",
+    "volatile_data": "The data directories that a stop of the node destroys, each with its `path` and the `cause`.",
     "disks": "For each data directory: `path`, `mount`, `type`, `device`, `size` and `free` (bytes), `inodes`, `free_inodes`, `place` (`host`, `tmp` or `container`) and `mounted_at_boot` (`yes`, `no`, `unordered` or `unknown`).",
 }
 

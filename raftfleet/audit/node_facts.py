@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from contextlib import suppress
 from dataclasses import replace
+from pathlib import PurePosixPath
 from shlex import quote
 from typing import TYPE_CHECKING, Any, Final
 
@@ -29,7 +30,7 @@ from . import host, keys
 from .unknown import ROOT, UnknownFactError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from raftfleet.cluster import Cluster
     from raftfleet.systems import Node
@@ -172,6 +173,7 @@ class NodeFacts:
         defects = [
             {"reference": d.reference, "link": d.link, "symptom": d.symptom}
             | {"version": version, "remedy": remedy}
+            | {"trigger": d.trigger.value, "triggered_by": d.trigger.phrase}
             for d in self._rules.defects
             if (remedy := d.remedy(version))
             and (not d.when or _value(self._scope(names_in(d.when)), d.when))
@@ -297,9 +299,21 @@ class NodeFacts:
             raise UnknownFactError(f"`{fact.source}` of the fact `{fact.name}` is not a list")
         wanted = [entry for entry in request if entry]
         if fact.source == "paths":
-            paths = [*dict.fromkeys(map(str, wanted))]
-            return {"answer": host.read_paths(self._shell, paths, self._seconds())}
+            return {"answer": self._read_paths([*dict.fromkeys(map(str, wanted))])}
         return {"answer": host.read_certificates(self._shell, wanted, self._seconds())}
+
+    def _read_paths(self, paths: Sequence[str]) -> list[dict[str, Any]]:
+        """Describe paths. Those in a data directory that the host cannot see are unknown, not missing."""
+        described = host.read_paths(self._shell, paths, self._seconds())
+        missing = [entry for entry in described if not entry["exists"]]
+        volatile = self.outcome("volatile_data") if missing else []
+        directories = [entry["path"] for entry in volatile] if isinstance(volatile, list) else []
+        if private := [
+            e for e in missing if any(map(PurePosixPath(e["path"]).is_relative_to, directories))
+        ]:
+            reason = "the data directory exists only while the node runs"
+            raise UnknownFactError(reason, partial=[e for e in described if e not in private])
+        return described
 
     def _call(self, fact: Fact, function: Callable[..., Any]) -> Any:
         arguments = {name: self.get(name) for name in fact.parameters}

@@ -233,7 +233,10 @@ def _report_findings(session: Session, steps: Sequence[Step], say: Callable[[str
     is_running = session.fleet.externally_managed or session.recorder.cluster_state.live()
     result = (audit if is_running and is_audit_enabled(session.fleet) else audit_inventory)(session)
     for finding in result.findings:
-        say(finding_line(finding) + ("" if finding.accepted else f". Fix: {one_line(finding.fix)}"))
+        say(
+            finding_line(finding)
+            + ("" if finding.accepted else f". Fix: {one_line(finding.short_fix)}")
+        )
     if unchecked := unchecked_line(result):
         say(unchecked)
     if any(step.path.stem in HOST_AND_ZONE_DRILLS for step in steps):

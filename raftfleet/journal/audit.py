@@ -21,6 +21,7 @@ __all__ = [
 ]
 
 _LISTED: Final = 5
+_SHORT_FIX: Final = 200
 
 
 class Unknown(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -141,6 +142,11 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
     def fails(self) -> bool:
         """Whether the finding is critical and has not been accepted."""
         return self.critical and self.accepted is None
+
+    @property
+    def short_fix(self) -> str:
+        """The fix for a summary. A long fix is not shortened, because that could drop a precaution."""
+        return self.fix if len(self.fix) <= _SHORT_FIX else "`raftfleet audit` prints the steps"
 
     @property
     def observations(self) -> list[str]:

@@ -92,7 +92,8 @@ def unchecked_lines(audit: Audit) -> list[str]:
 
 def _show_row(terminal: Terminal, label: str, text: str, indent: int, style: str = "") -> None:
     width = max(min(terminal.width, _WIDEST) - indent - _LABEL, 20)
-    for number, line in enumerate(wrapped(one_line(text), width, most=_MOST_LINES)):
+    most = len(text) if label == "fix" else _MOST_LINES  # half of a procedure is dangerous
+    for number, line in enumerate(wrapped(one_line(text), width, most=most)):
         head = " " * indent + ("" if number else label).ljust(_LABEL)
         terminal.parts((head, style), (line, ""))
 

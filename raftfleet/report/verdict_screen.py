@@ -205,9 +205,11 @@ def _recommended(
         for advice in recommendations:
             lines += _lines(ResultRow("recommend", advice.change))
             for label, text in advice.details[:shown]:
-                lines += _lines(ResultRow("", f"{label}: {text}"), most=3)
-        if shown < 2:
-            lines.append(ResultRow("", f"evidence and trade-offs: {details}"))
+                lines += _lines(ResultRow("", f"{label}: {text}"), most=len(text))
+        if any(
+            label != "nodes" for advice in recommendations for label, _ in advice.details[shown:]
+        ):
+            lines.append(ResultRow("", f"before you apply it, read: {details}"))
         if len(lines) <= room:
             return lines
     more = f" and {len(recommendations) - 1} more" * (len(recommendations) > 1)

@@ -83,7 +83,7 @@ def show_recommendations(terminal: Terminal, advice: Iterable[Recommendation]) -
     for recommendation in advice:
         show_wrapped(terminal, f"recommended: {recommendation.change}", 2, "bold")
         for label, text in recommendation.details:
-            show_wrapped(terminal, f"{label}: {text}", 4)
+            show_wrapped(terminal, f"{label}: {text}", 4, most=len(text))
 
 
 def show_cluster_audit(terminal: Terminal, audit: Audit, findings: Iterable[AuditFinding]) -> None:
@@ -94,8 +94,9 @@ def show_cluster_audit(terminal: Terminal, audit: Audit, findings: Iterable[Audi
             show_finding(terminal, finding, 4)
             continue
         entry = finding.accepted
-        remark = f"Until {entry.expires}: {entry.reason}" if entry else f"Fix: {finding.fix}"
-        show_wrapped(terminal, f"{finding_line(finding)}. {remark}", 4, "dim" if entry else "")
+        remark = f"Until {entry.expires}: {entry.reason}" if entry else f"Fix: {finding.short_fix}"
+        text = f"{finding_line(finding)}. {remark}"
+        show_wrapped(terminal, text, 4, "dim" if entry else "", most=len(text))
     if unchecked := unchecked_line(audit):
         show_wrapped(terminal, unchecked, 4, "yellow")
 

@@ -83,7 +83,12 @@ def test_init_finds_the_unit_and_the_container(fleet: Fleet) -> None:
 @only_in_soak
 def test_an_audit_reads_the_unit_and_the_volume(fleet: Fleet) -> None:
     audit = run_audit(fleet, "-i", fleet.inventory)
-    rules = {"not-started-at-boot", "not-restarted-after-crash", "unit-cannot-start"}
+    rules = {
+        "not-started-at-boot",
+        "not-restarted-after-crash",
+        "unit-cannot-start",
+        "data-lost-at-stop",
+    }
     assert rules <= {*audit.passed}
     assert findings_of(audit)["data-lost-at-reboot"].items == ("/etcd",)
 

@@ -28,7 +28,8 @@ def shipped_rules() -> dict[str, list[Rule]]:
     by_file = {}
     for path in paths:
         loaded = load_rules(system_named("etcd" if path.stem == GENERAL else path.stem, ())).rules
-        by_file[path.stem] = [loaded[name] for name in load_yaml(path=path).get("rules", ())]
+        defined = load_yaml(path=path).get("rules", {})
+        by_file[path.stem] = [loaded[name] for name in defined if "about" in defined[name]]
     return by_file
 
 
@@ -72,6 +73,8 @@ def audit_keys() -> Iterator[str]:
         f"A fact has at most one source: {names(keys.SOURCES)}. It can use the variables of the product's description, and other facts."
     )
     yield _meanings("key", keys.FACT)
+    yield "The text of `command`, or of a query for a client program, can be a mapping that names a file:"
+    yield _meanings("key", keys.SCRIPT)
     yield "## A rule"
     yield inline(
         "A rule is evaluated for each node, or once if it uses only facts about the cluster. `nodes` lists the facts of all nodes. If a rule needs a fact that is unknown, it is reported as unchecked."

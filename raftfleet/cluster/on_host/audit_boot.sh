@@ -7,6 +7,7 @@ lasting_units='/etc/systemd/system /lib/systemd/system /usr/lib/systemd/system /
 load_unit() {
   read_unit "$1" Id Names LoadState FragmentPath SourcePath Transient NeedDaemonReload Restart RestartUSec RestartPreventExitStatus \
     SuccessExitStatus ExecStartPre ExecStart EnvironmentFiles WorkingDirectory RootDirectory RootImage Requires After \
+    ExecStop ExecStopPost RuntimeDirectory RuntimeDirectoryPreserve RootEphemeral \
     TriggeredBy WantedBy RequiredBy BoundBy UpheldBy InactiveExitTimestampMonotonic ActiveEnterTimestampMonotonic
 }
 
@@ -48,7 +49,7 @@ starts_at_boot() (
 mode_of() {
   status=$(LC_ALL=C stat -L -c %A -- "$1" 2>&1) ||
     { [ -n "$sudo" ] && is_permitted /bin/sh -c : && status=$(as_root /bin/sh -c 'LC_ALL=C stat -L -c %A -- "$0"' "$1" 2>&1); }
-  case $status in *"No such file"* | *"Not a directory") echo missing ;; *" "*) echo hidden ;; *) echo "$status" ;; esac
+  case $status in *"No such file"* | *"Not a directory"*) echo missing ;; *" "*) echo hidden ;; *) echo "$status" ;; esac
 }
 
 # is_gone SOURCE: tests whether the device or directory of an entry in /etc/fstab does not exist. It does not use

@@ -16,6 +16,7 @@ for source; do
     *)
       command -v openssl >/dev/null || { echo "failed openssl is not installed"; continue; }
       set -- $source
+      [ "$3" != mysql ] || { echo "failed a handshake without a login would count towards max_connect_errors"; continue; }
       text=$(timeout 3 openssl s_client -showcerts -connect "$2" ${3:+-starttls "$3"} 2>/dev/null </dev/null)
       case $text in *"BEGIN CERTIFICATE"*) ;; *) echo "failed it served no certificate"; continue ;; esac
       ;;

@@ -118,3 +118,4 @@ $usage
 END
   echo "disk $place $(mount_at_boot "$mount_point" "$type" </dev/null) $usage"
 done
+# include audit_storage.sh

@@ -5,6 +5,14 @@
 describe='
 started=$1 as=$2 uid=$3 groups=$4 root=$5
 shift 5
+# from_acl PATH GROUP: prints the effective permissions of the node in the access control list of a file with this group.
+from_acl() {
+  acl=$(getfacl --access --omit-header --numeric --all-effective -- "$1" 2>/dev/null) || return 1
+  entries=$(echo "$acl" | grep "^user:$uid:") ||
+    entries=$(echo "$acl" | sed "s/^group::/group:$2:/" | grep -E "^group:($(echo "$groups" | tr , "|")):") ||
+    entries=$(echo "$acl" | grep "^other:")
+  echo "$entries" | sed "s/.*://" | tr -cd rwx
+}
 for path; do
   flags=- size=0
   case $path in /*) path=$root$path ;; esac
@@ -21,12 +29,13 @@ for path; do
       case ,$groups, in *,$4,*) bits=5-7 ;; *) bits=8-10 ;; esac
       [ "$3" != "$uid" ] && [ "$uid" != 0 ] || bits=2-4
       [ "$uid" != 0 ] || flags=${flags}rw
-      flags=$flags$(echo "$5" | cut -c "$bits" | tr st xx | tr -cd rwx)
+      permitted=$(echo "$5" | cut -c "$bits" | tr st xx | tr -cd rwx)
       # An access control list overrides the bits of the group and of others.
-      [ "$bits" = 2-4 ] || case $(ls -Ld -- "$path") in ??????????+*) flags="?" ;; esac
+      [ "$bits" = 2-4 ] || case $(ls -lLd -- "$path") in ??????????+*) permitted=$(from_acl "$path" "$4") || permitted="?" ;; esac
+      [ "$permitted" = "?" ] && flags="?" || flags=$flags$permitted
     fi
   else
-    case $as$status in login*"Permission denied") flags="?" ;; *"Permission denied") flags=e ;; esac
+    case $as$status in login*"Permission denied"*) flags="?" ;; *"Permission denied"*) flags=e ;; esac
     # An absolute symlink in a container would be resolved on the host.
     [ -z "$root" ] || [ ! -L "$path" ] || flags="?"
   fi

@@ -35,7 +35,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             f"the finding {finding.rule} on {', '.join(finding.nodes)} {origin}: "
             f"{'; '.join(finding.observations)}. Effect: {finding.consequence}"
         )
-        yield Finding(_NAME, severity, text, t=after.t, stated=True, hint=finding.fix)
+        yield Finding(_NAME, severity, text, t=after.t, stated=True, hint=finding.short_fix)
     for rule, reason in after.unchecked.items():
         if rule not in before.unchecked:
             text = f"the audit rule {rule} could not be checked after the drill: {reason}"

@@ -1,0 +1,97 @@
+"""The fixes of one audit agree with each other about restarts."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import pytest
+import yaml
+
+from raftfleet.audit import evaluate, load_rules
+from raftfleet.cli import run
+from raftfleet.errors import SourceError
+from raftfleet.report.audit import audit_json
+from raftfleet.systems import system_named
+
+from .helpers import cluster_facts, findings_of, rules_of
+from .test_evaluate import TEXTS
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from raftfleet.journal.audit import Audit
+
+RESTARTS = {"fix": "set it", "fix_restarts": True}
+
+
+def audited(directory: Path, **rules: dict[str, Any]) -> Audit:
+    defined = {name: TEXTS | {"when": "node == 'n2'"} | keys for name, keys in rules.items()}
+    (directory / "audit").mkdir()
+    text = yaml.safe_dump({"restart_procedure": "one by one", "rules": defined})
+    (directory / "audit/etcd.yml").write_text(text)
+    return evaluate(
+        cluster_facts("etcd", {}, {}, {}), load_rules(system_named("etcd", ()), [directory])
+    )
+
+
+def test_a_fix_with_a_restart_has_the_procedure_and_the_unchecked_risks(tmp_path: Path) -> None:
+    findings = findings_of(audited(tmp_path, change=RESTARTS, other={"refuses": ["reboot"]}))
+    assert findings["change"].fix.startswith("set it. Before you stop a node")
+    assert "invalid-configuration" in findings["change"].fix
+    assert findings["change"].fix.endswith("one by one")
+    assert findings["other"].fix == "add"
+
+
+@pytest.mark.parametrize(
+    "blocker",
+    [
+        {"refuses": ["restart"]},
+        {"refuses": ["quick-restart"]},
+        {"refuses": ["failover"]},
+        {"blocks_restarts": True},
+        {"blocks_restarts": "leader"},  # an unknown fact
+        {"refuses": ["restart"], **RESTARTS},
+    ],
+)
+def test_no_restart_is_advised_while_it_would_cause_damage(
+    tmp_path: Path, blocker: dict[str, Any]
+) -> None:
+    findings = findings_of(audited(tmp_path, change=RESTARTS, broken=blocker))
+    assert findings["change"].fix.startswith("do not stop any node yet. Resolve broken (n2) first")
+    assert "set it" not in findings["change"].fix
+    assert "do not stop" not in findings["broken"].fix
+
+
+def test_two_fixes_do_not_wait_for_each_other(tmp_path: Path) -> None:
+    both = {"refuses": ["restart"], **RESTARTS}
+    findings = findings_of(audited(tmp_path, first=both, second=both))
+    assert "second (n2), and apply them together: set it" in findings["first"].fix
+
+
+def test_a_long_fix_is_printed_whole(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    audit = audited(tmp_path, long={"fix": "step " * 900 + "precaution"})
+    (tmp_path / "stored.json").write_text(audit_json([audit]))
+    monkeypatch.chdir(tmp_path)
+    run(["audit", "--from", "stored.json"])
+    assert "precaution" in capsys.readouterr().out
+    assert "step step" not in findings_of(audit)["long"].short_fix
+
+
+def test_a_rule_can_replace_only_the_fix_of_another(tmp_path: Path) -> None:
+    (tmp_path / "audit").mkdir()
+    path, etcd = tmp_path / "audit/etcd.yml", system_named("etcd", ())
+    path.write_text("rules: {missing-file: {extends: true, fix: see the runbook}}")
+    rule, built_in = (
+        load_rules(etcd, [tmp_path]).rules["missing-file"],
+        rules_of("etcd").rules["missing-file"],
+    )
+    assert (rule.fix, rule.when, rule.refuses) == (
+        "see the runbook",
+        built_in.when,
+        built_in.refuses,
+    )
+    path.write_text("rules: {missing-fil: {extends: true}}")
+    with pytest.raises(SourceError, match="needs an earlier rule"):
+        load_rules(etcd, [tmp_path])
