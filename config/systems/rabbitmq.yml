@@ -20,8 +20,8 @@ variables:
   rabbitmq_password: guest
   # The virtual host for the drills' queues.
   rabbitmq_vhost: /
-  # The Erlang cookie, which grants full control of the nodes. If it is empty, drills read `rabbitmq_erlang_cookie_file` as
-  # `rabbitmq_system_user`. The role requires it.
+  # The Erlang cookie, which grants full control of the nodes. If it is empty, drills read `rabbitmq_erlang_cookie_file`.
+  # The role requires it.
   rabbitmq_erlang_cookie: ""
   # The value of `RABBITMQ_CTL_ERL_ARGS`, for example for TLS between the nodes.
   rabbitmq_erl_args: ""
@@ -33,7 +33,8 @@ variables:
   rabbitmq_start_timeout: 120
   # The Erlang node name, as NAME or NAME@HOST. It is read from the node's process and its rabbitmq-env.conf.
   rabbitmq_node_name: rabbit
-  # The system user that runs the node. It is read from the node's process.
+  # The system user that runs the node, and so raftfleet's Erlang client. It is read from the node's process. If it is empty, the
+  # client runs as the login user, which allows the broker to run code as that user.
   rabbitmq_system_user: rabbitmq
   # The file with the Erlang cookie. Its path is read from the node's process.
   rabbitmq_erlang_cookie_file: /var/lib/rabbitmq/.erlang.cookie
@@ -72,7 +73,7 @@ discovery:
       | default(directory ~ '/conf.d')
     name: environment.RABBITMQ_NODENAME | default(config.RABBITMQ_NODENAME) | default(config.NODENAME)
   rabbitmq_node_name: name | regex_replace('@.*[$`].*', '')
-  rabbitmq_system_user: environment.USER | default('root' if options.home == '/root' else none)
+  rabbitmq_system_user: process_user
   rabbitmq_erlang_cookie_file: options.home ~ '/.erlang.cookie'
   rabbitmq_erl: options.root ~ '/bin/erl'
   rabbitmq_erl_args: environment.RABBITMQ_CTL_ERL_ARGS | default(config.RABBITMQ_CTL_ERL_ARGS) | default(config.CTL_ERL_ARGS)
@@ -83,9 +84,14 @@ discovery:
 
 # One hidden Erlang node stays running on each host. It listens on no port and starts no epmd. It reads the node's name and
 # cookie, and then has the node evaluate each query. It reports errors without exiting, so it outlives a node that is down.
+#
+# The broker can run any code in a connected Erlang node, so the client always runs as the broker's user. The broker also keeps
+# each client's name as an atom forever. Clients therefore reuse their names, which they reserve with an abstract Unix socket.
+# `-setcookie` keeps Erlang from creating a cookie file, and `no_dot_erlang` keeps it from running ~/.erlang.
 ways:
   erlang:
-    user: "{{ '' if rabbitmq_erlang_cookie else rabbitmq_system_user }}"
+    user: "{{ rabbitmq_system_user }}"
+    runs: ["{{ rabbitmq_erl }}"]
     login: "{{ '{' }}{{ [rabbitmq_node_name, rabbitmq_erlang_cookie, rabbitmq_erlang_cookie_file] | map('string') | map('to_json') | join(', ') }}}."
     mark: '"{{ mark }}".'
     timeout: 20
@@ -97,6 +103,8 @@ ways:
       - ERL_FLAGS={{ rabbitmq_erl_args }}
       - "{{ rabbitmq_erl }}"
       - -noshell
+      - -boot
+      - no_dot_erlang
       - +Bd
       - +S
       - "1:1"
@@ -114,7 +122,14 @@ ways:
         {ok, ThisHost} = inet:gethostname(),
         [Name, Host | _] = string:split(Given, "@") ++ string:split(ThisHost, "."),
         Node = list_to_atom(Name ++ "@" ++ Host),
-        {ok, _} = net_kernel:start(list_to_atom("raftfleet-" ++ os:getpid() ++ "@" ++ Host), #{
+        Reserve = fun Next(Number) ->
+          Client = "raftfleet-client-" ++ integer_to_list(Number),
+          case gen_udp:open(0, [{ifaddr, {local, list_to_binary([0, Client])}}, {active, false}]) of
+            {ok, _} -> Client;
+            {error, eaddrinuse} -> Next(Number + 1)
+          end
+        end,
+        {ok, _} = net_kernel:start(list_to_atom(Reserve(1) ++ "@" ++ Host), #{
           name_domain => case lists:member($., Host) of true -> longnames; false -> shortnames end,
           dist_listen => false, hidden => true, net_ticktime => 4}),
         Cookie = case GivenCookie of "" -> file:read_file(CookieFile); _ -> {ok, GivenCookie} end,
@@ -153,7 +168,8 @@ unreachable: >-
   of `erl`
 
 version: {ask: {erlang: "rabbit:base_product_version()."}, value: answer}
-cluster_id: {ask: {erlang: "rabbit_nodes:persistent_cluster_id()."}, value: answer}
+# `rabbit_nodes:persistent_cluster_id` would store a new ID if it found none.
+cluster_id: {ask: {erlang: "[Id || Id <- [rabbit_runtime_parameters:value_global(internal_cluster_id)], is_binary(Id)]."}, value: answer}
 
 settings:
   ask:
@@ -306,4 +322,6 @@ recommendations:
     trade_off: >-
       RabbitMQ raised its default from 1000 to 5000 to avoid unnecessary elections. With 1000, a CPU stall or congestion between
       the nodes of about 2 s causes elections in all queues that a node leads, which adds to the load
-    how: first test it at your peak load and with all your queues. Then set it in rabbitmq.conf, and restart one node at a time
+    how: >-
+      first test it at your peak load and with all your queues. Then set it in rabbitmq.conf, and restart one node at a time, each only if
+      `rabbitmq-queues check_if_node_is_quorum_critical` succeeds on it

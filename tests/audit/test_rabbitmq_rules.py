@@ -77,3 +77,21 @@ def test_only_a_queue_with_its_majority_in_one_zone_is_named() -> None:
     finding = check_rule("rabbitmq", rule, *nodes, queues={"placements": placements})
     assert finding
     assert finding.items == ("close",)
+
+
+@pytest.mark.parametrize(
+    ("rule", "weakness", "shortage"),
+    [
+        ("disk-free-limit", {"disk_limit": 1, "disk_free": 4 * GB}, {"disk_free": 3 * GB}),
+        ("disk-free-limit", {"disk_limit": 1, "disk_free": 4 * GB}, {"disk_free": None}),
+        ("memory-watermark", {"memory_limit": 9 * GB}, {"memory_used": 5 * GB}),
+    ],
+)
+def test_a_limit_is_advised_only_if_every_node_has_room_for_it(
+    rule: str, weakness: dict[str, Any], shortage: dict[str, Any]
+) -> None:
+    roomy, short = {"broker": BROKER | weakness}, {"broker": BROKER | weakness | shortage}
+    for last_node in (roomy, short):
+        finding = check_rule("rabbitmq", rule, roomy, roomy, last_node)
+        assert finding
+        assert ("`rabbitmqctl set_" in finding.fix) == (last_node is roomy)

@@ -217,14 +217,17 @@ def sandbox_fleet(
 
 @contextmanager
 def shipped_fleet(
-    folder: Path, system: str, *, systemd: bool = True, **variables: object
+    folder: Path, system: str, *options: str, systemd: bool = True, **variables: object
 ) -> Iterator[Fleet]:
     """Run a system on three hosts with its bundled sandbox inventory.
 
     ``variables`` override the inventory's variables. A value of None removes the variable.
     """
     need(*_PROGRAMS.get(system, ()))
-    with sandbox_hosts(folder, f"{system}-{os.getpid()}", systemd=systemd) as (made, text):
+    with sandbox_hosts(folder, f"{system}-{os.getpid()}", *options, systemd=systemd) as (
+        made,
+        text,
+    ):
         hosts = yaml.safe_load(text)
         shipped = yaml.safe_load((REPOSITORY / f"inventory/{system}-sandbox.yml").read_text())
         settings = shipped["all"]["children"]["raft"]["vars"] | variables

@@ -29,10 +29,10 @@ def rabbitmq_prefix(version: str = VERSION) -> str:
 
 
 @contextmanager
-def rabbitmq_fleet(folder: Path, **variables: object) -> Iterator[Fleet]:
+def rabbitmq_fleet(folder: Path, *options: str, **variables: object) -> Iterator[Fleet]:
     """Run three nodes with the bundled sandbox inventory, whose variables can be overridden."""
     variables = {"rabbitmq_prefix": rabbitmq_prefix(), **variables}
-    with shipped_fleet(folder, "rabbitmq", systemd=True, **variables) as fleet:
+    with shipped_fleet(folder, "rabbitmq", *options, systemd=True, **variables) as fleet:
         yield fleet
 
 

@@ -77,7 +77,7 @@ def test_a_node_that_cannot_be_observed_gets_a_hint(error: str, hint: str) -> No
 def test_the_cookie_is_on_no_command_line_and_in_no_log() -> None:
     cookie = {"rabbitmq_erlang_cookie": "ABCDEFGHIJKL"}
     query = status_query(**cookie)
-    assert (query.user, status_query().user) == ("", "rabbitmq")
+    assert (query.user, status_query().user) == ("rabbitmq", "rabbitmq")
     assert '"ABCDEFGHIJKL"' in query.login
     assert "ABCDEFGHIJKL" not in " ".join(query.program)
     assert b"ABCDEFGHIJKL" not in rabbitmq(**cookie).redact(b"-setcookie ABCDEFGHIJKL")
@@ -107,9 +107,8 @@ def test_discovery_finds_the_node_name_and_the_cookie(
     line: str, environment: dict[str, str], name: str
 ) -> None:
     files = {"/etc/rabbitmq/rabbitmq-env.conf": line}
-    assert discovered("rabbitmq", SERVER, files, USER="mq", **environment) == {
+    assert discovered("rabbitmq", SERVER, files, USER="root", **environment) == {
         "rabbitmq_node_name": name,
-        "rabbitmq_system_user": "mq",
         "rabbitmq_erlang_cookie_file": "/srv/mq/.erlang.cookie",
         "rabbitmq_erl": "/usr/lib/erlang/bin/erl",
     }
@@ -159,6 +158,13 @@ def test_an_error_is_not_taken_for_the_absence_of_policies() -> None:
 def test_a_stopped_node_is_queried_with_the_erlang_that_the_role_uses() -> None:
     assert "erl" in status_query().program
     assert "/opt/mq/bin/erl" in status_query(rabbitmq_prefix="/opt/mq").program
+
+
+def test_a_node_cannot_choose_the_user_of_the_client() -> None:
+    discovery = rabbitmq().discovery
+    assert discovery
+    process = RunningProcess(SERVER.split(), {"USER": "root"}, user="mq")
+    assert discovery.variables(process)["rabbitmq_system_user"] == "mq"
 
 
 def test_other_erlang_programs_are_not_taken_for_a_node() -> None:
