@@ -1,4 +1,11 @@
 # The audit rules for NATS JetStream. docs/reference/audit-rules.md documents the keys.
+restart_procedure: >-
+  begin only if all servers are running, and `nats stream report` shows no offline or outdated replica in any account. Restart one server
+  at a time. After each server, wait until /healthz on its monitoring port returns 200 and its replicas are current again, and do not
+  continue otherwise. Its clients have to reconnect, and its streams and consumers with fewer than three replicas are unavailable
+  meanwhile
+recommendations_with_restart: [sync-interval]
+
 facts:
   # No rule uses these two facts directly, so they are not stored.
   varz: {http: {monitoring: /varz}, value: json}
@@ -73,18 +80,20 @@ facts:
 
   # The paths of a container are not those of its host.
   config_file: next_options.c | default(next_options.config) | default(none) if supervisor not in ['container', 'pod'] else none
+  checkable_file: {applies: config_file, function: nats.checkable_file}
   # The check runs without the server's environment, so it cannot resolve the variables that come from there.
   config_error:
+    about: The error from `nats-server -t`, which parses the configuration and exits before it creates a server.
     applies: config_file
-    command: "{{ next_arguments[0] | quote }} -t -c {{ config_file | quote }} 2>&1"
-    as_node: true
+    binary: next_arguments[0]
+    command: '"$binary" -t -c {{ checkable_file | quote }}'
     value: >-
       '' if status == 0 else answer | trim | truncate(200) if status == 1 and 'variable reference' not in answer
       else undef('`nats-server -t` cannot check this configuration')
   changed_files:
     about: The configuration files that were modified after the server last loaded them.
     applies: config_file
-    command: find -L {{ files | map('quote') | join(' ') }} -prune -newermt {{ varz.config_load_time | quote }}
+    command: find -L {{ files | map('regex_replace', '^(?=[^/.\w])', './') | map('quote') | join(' ') }} -prune -newermt {{ varz.config_load_time | quote }}
     as_node: true
     value: answer.splitlines() if status == 0 else undef('cannot read the modification times')
 
@@ -96,11 +105,38 @@ rules:
     when: item.replicas < 3
     critical: true
     evidence: the stream {{ item.name }} has num_replicas={{ item.replicas }} and {{ item.storage }} storage
-    consequence: >-
-      while one of its servers is down, the stream accepts no messages
-      {%- if items | selectattr('storage', 'eq', 'memory') | selectattr('replicas', 'eq', 1) | list %}, and a restart empties a stream
-      whose only replica is in memory{% endif %}
-    fix: run `nats stream edit NAME --replicas 3`
+    consequence: while one of its servers is down, the stream accepts no messages
+    fix: &replicate >-
+      with three servers running that have room for the stream, run `nats stream edit NAME --replicas 3` for one stream at a time. Wait
+      until `nats stream info NAME` shows all replicas as current. The stream can refuse messages while it is copied, and each replica
+      counts towards the account's storage limit
+
+  stream-lost-at-restart:
+    about: A stream's only replica is in memory.
+    kind: restart
+    for_each: streams | selectattr('storage', 'eq', 'memory') | selectattr('replicas', 'eq', 1)
+    critical: true
+    evidence: the stream {{ item.name }} is stored only in the memory of this server
+    consequence: a restart or a crash of the server deletes the stream's messages
+    fix: *replicate
+    refuses: [restart]
+
+  # A server that has just started lists no peers, so all servers of the stream have to agree.
+  stream-missing-peers:
+    about: A stream has fewer peers than `num_replicas`, as after `peer-remove` without a spare server. That is critical below three peers.
+    kind: data
+    for_each: streams
+    when: >-
+      item.servers | length < item.replicas and nodes | map(attribute='streams') | flatten | selectattr('name', 'eq', item.name)
+      | map(attribute='servers') | map('length') | max < item.replicas
+    critical: &no_spare_peer items | map(attribute='servers') | map('length') | min < 3
+    evidence: the stream {{ item.name }} has num_replicas={{ item.replicas }}, but is stored only on {{ item.servers | sort | join(', ') }}
+    consequence: the stream tolerates fewer failures than configured, and the removed peer is not added again when its server restarts
+    fix: >-
+      start all servers, and check that `nats stream info NAME` shows every remaining peer as current. Run
+      `nats stream edit NAME --replicas PEERS` with the number of those peers, including the leader. Then run
+      `nats stream edit NAME --replicas REPLICAS` with the original number, and wait until the new replica is current
+    blocks_restarts: *no_spare_peer
 
   consumer-not-replicated:
     about: A durable consumer of a replicated stream has fewer than three replicas.
@@ -110,7 +146,9 @@ rules:
     critical: true
     evidence: the consumer {{ item.name }} has num_replicas={{ item.replicas }}
     consequence: while one of its servers is down, the consumer delivers no messages, although the stream is available
-    fix: set the consumer's `num_replicas` to 0, so that it inherits the replicas of its stream
+    fix: >-
+      with all servers of its stream running, update the consumer to `num_replicas` 0, so that it inherits the stream's replicas. Change
+      that in the application too. Do not delete the consumer, because it would lose its position
 
   stream-replica-offline:
     about: A replica of a stream is offline. That is critical if the stream cannot lose another one.
@@ -119,7 +157,11 @@ rules:
     critical: items | map(attribute='spare') | min < 1
     evidence: the replica of {{ item.name }} on {{ item.offline | join(' and ') }} is offline
     consequence: the stream accepts no messages once half of its replicas are offline
-    fix: start the server, or move its replica with `nats stream cluster peer-remove`
+    fix: >-
+      start the server, and wait until `nats stream info NAME` shows its replica as current. If the server is lost for good, first add a
+      server that matches the stream's placement and has room for it. Only then run `nats stream cluster peer-remove NAME SERVER`, because
+      without a spare server NATS removes the replica and does not replace it
+    blocks_restarts: true
 
   stream-in-memory:
     about: A replicated stream, or a durable consumer of a stream on disk, is stored only in memory.
@@ -129,7 +171,13 @@ rules:
       + weak_consumers | selectattr('in_memory') | list
     evidence: "{{ item.name }} is stored in memory"
     consequence: if all of its servers stop at the same time, a stream loses its messages and a consumer loses its position
-    fix: create it again with file storage
+    fix: >-
+      the storage type cannot be changed, so move the application to a new stream, bucket or consumer with file storage. For a stream with
+      limits retention, run `nats stream add NEW --source NAME --storage file --replicas 3 --defaults`, set the same limits, and pause the
+      publishers. Only when both streams have the same number of messages, run `nats stream rm NAME` and
+      `nats stream edit NEW --subjects SUBJECTS`. Sequence numbers and consumers are not copied. Start a new consumer at the first message
+      that the old consumer has not acknowledged
+    refuses: [restart-all]
 
   stream-in-one-zone:
     about: One zone holds at least half of a stream's replicas. Zones come from `raft_zone`, or from a server tag `az:`, `zone:` or `rack:`.
@@ -142,7 +190,12 @@ rules:
     critical: true
     evidence: at least half of the replicas of {{ item.name }} are in zone {{ declared_zone or zone }}
     consequence: the stream accepts no messages while that zone is down
-    fix: tag each server with its zone, set `unique_tag` in the `jetstream` block, and move a replica with `nats stream cluster peer-remove`
+    fix: >-
+      run servers in three zones, tag each with its zone, set `unique_tag` in the `jetstream` block, and restart them. Then check that all
+      replicas are current, and that a server in a zone without a replica has room for the stream. Only then run
+      `nats stream cluster peer-remove NAME SERVER` for one replica at a time, and wait until its replacement is current. Without a spare
+      server, NATS deletes the replica and does not replace it
+    fix_restarts: true
 
   placement-tags-unmatched:
     about: Fewer servers have a stream's placement tags than the stream has replicas.
@@ -151,7 +204,9 @@ rules:
     when: nodes | length == cluster_size and nodes | selectattr('tags', 'superset', item.tags) | list | length < item.replicas
     evidence: the stream {{ item.name }} needs {{ item.replicas }} servers with the tags {{ item.tags | join(', ') }}
     consequence: NATS cannot replace a lost replica of the stream
-    fix: add the tags to `server_tags`, or change the stream's placement
+    fix: >-
+      add the tags to `server_tags` of enough servers, and reload them with SIGHUP. Changing the stream's placement instead makes NATS
+      move the stream
 
   sync-interval-over-objective:
     about: JetStream syncs its files less often than `max_data_loss` allows.
@@ -160,7 +215,10 @@ rules:
     when: not nats_sync_always and nats_sync_interval > objectives.data_loss
     evidence: sync_interval is {{ nats_sync_interval | int }} s, and max_data_loss is {{ objectives.data_loss }} s
     consequence: if a majority of a stream's servers lose power together, the messages since their last sync are lost
-    fix: "set `sync_interval: always` in the `jetstream` block (NATS 2.10 or later), which lowers the throughput"
+    fix: >-
+      on NATS 2.10 or later, set `sync_interval: always` in the `jetstream` block and restart the servers. Older servers do not start with
+      that setting, so upgrade them first. Every message then waits for an fsync, which lowers the throughput
+    fix_restarts: true
 
   jetstream-storage-limit:
     about: A server uses more than 90% of its JetStream storage limit.
@@ -169,7 +227,9 @@ rules:
     when: 0 < item.limit * 0.9 < item.used
     evidence: "{{ item.used | human_readable }} of {{ item.name }} ({{ item.limit | human_readable }}) are used"
     consequence: at the limit, the server's streams refuse messages
-    fix: raise the limit in the `jetstream` block, or shorten the retention of the streams
+    fix: >-
+      add disk space or memory if the host has none to spare. Then raise the limit in the `jetstream` block, and restart the server
+    fix_restarts: true
 
   stream-nearly-full:
     about: A stream that discards new messages has reached 90% of `max_bytes` or `max_msgs`.
@@ -177,7 +237,8 @@ rules:
     for_each: streams | selectattr('full')
     evidence: the stream {{ item.name }} has reached 90% of its limit
     consequence: at the limit, the stream refuses messages
-    fix: raise the limit, or find out why the stream's consumers are behind
+    fix: >-
+      find out why the stream's consumers are behind, or raise the limit if its servers have room for more messages
 
   routes-incomplete:
     about: A server has no route to another running server, or its configuration lists fewer than two routes.
@@ -187,7 +248,10 @@ rules:
     evidence: the server has routes to {{ routed_servers }} of {{ cluster_size - 1 }} servers, and its configuration lists {{ seed_routes }}
     consequence: >-
       messages do not reach a server without a direct route, and a server that restarts while its only seed is down cannot join the cluster
-    fix: list all servers in `cluster.routes`, and check that their cluster ports are reachable
+    fix: >-
+      add the missing servers to `cluster.routes`, and check that their cluster ports are reachable. Reload one server at a time with
+      SIGHUP. Leave the existing entries unchanged, because a reload closes the routes that were removed
+    blocks_restarts: routed_servers < cluster_size - 1
 
   configuration-not-loaded:
     about: A configuration file was modified after the server last loaded it.
@@ -196,4 +260,13 @@ rules:
     for_each: changed_files
     evidence: "{{ item }} was modified after the server loaded it"
     consequence: the next crash or restart changes the server's behaviour, at a time that nobody chose
-    fix: apply the change with `nats-server --signal reload`, or undo it
+    fix: >-
+      review the change, and undo it unless it is intended. Then reload one server at a time with SIGHUP, and check its log for a rejected
+      setting. A reload disconnects the clients that the new configuration does not authorize
+
+  settings-differ:
+    extends: true
+    fix: >-
+      give all servers the same value, and restart those that change. Choose the highest `max_payload` and `max_connections`, because a
+      lower limit rejects clients. Choose the `cluster.name` and `jetstream.domain` with which the streams were created
+    fix_restarts: true

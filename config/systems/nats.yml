@@ -285,4 +285,4 @@ recommendations:
     proposed: always
     symptom: {figure: data_loss, over: 0, after: [power-off-all]}
     trade_off: every message waits for an fsync, which lowers the throughput
-    how: set it in the `jetstream` block, and restart one server at a time
+    how: set it in the `jetstream` block, and restart one server at a time, each only while all replicas are current

@@ -7,6 +7,8 @@ from typing import Any
 import pytest
 
 from raftfleet.audit import load_rules
+from raftfleet.audit.products.nats import checkable_file
+from raftfleet.audit.unknown import UnknownFactError
 from raftfleet.playbook.templating import Scope
 from raftfleet.systems import system_named
 
@@ -56,6 +58,12 @@ def server(
         ("abc", {"num_replicas": 2}, {}, ["stream-not-replicated"]),
         ("abc", {}, {"durable_name": "c", "num_replicas": 1}, ["consumer-not-replicated"]),
         ("abc", {"storage": "memory"}, {}, ["stream-in-memory"]),
+        (
+            "a",
+            {"storage": "memory", "num_replicas": 1},
+            {},
+            ["stream-not-replicated", "stream-lost-at-restart"],
+        ),
         ("aab", {}, {}, ["stream-in-one-zone"]),
         ("abc", {"placement": {"tags": ["az:a"]}}, {}, ["placement-tags-unmatched"]),
         ("abc", {"max_bytes": 1000}, {}, ["stream-nearly-full"]),
@@ -101,3 +109,19 @@ def test_routes() -> None:
     finding = check_rule("nats", "routes-incomplete", *nodes)
     assert finding
     assert finding.nodes == ("n2", "n3")
+
+
+def test_a_peer_is_missing_only_if_no_server_lists_it() -> None:
+    first, second = (server(n, "a", {}, {}, {"replicas": [{"name": f"s{1 - n}"}]}) for n in (0, 1))
+    finding = check_rule("nats", "stream-missing-peers", first, second)
+    assert finding
+    assert finding.critical
+    assert finding.blocks_restarts
+    assert not check_rule("nats", "stream-missing-peers", first, server(1, "a", {}, {}))
+
+
+@pytest.mark.parametrize("line", ["resolver {", '"Resolver": {', "account_resolver = $BLOCK"])
+def test_a_configuration_with_a_directory_resolver_is_not_checked(line: str) -> None:
+    with pytest.raises(UnknownFactError):
+        checkable_file("/a", f"port: 1\n{line}")
+    assert checkable_file("/a", f"# {line}\nresolver: MEMORY\nresolver_preload: {{}}") == "/a"
