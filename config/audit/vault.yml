@@ -1,4 +1,11 @@
 # The audit rules for Vault with integrated storage. docs/reference/audit-rules.md documents the keys.
+restart_procedure: >-
+  begin only if `vault operator raft autopilot state` shows all servers as healthy and a failure tolerance of at least 1. A restarted node
+  is sealed, so have enough unseal keys at hand, or check that the auto-unseal service works. Restart and unseal one node at a time, the
+  active node last. After each node, wait until autopilot reports it as healthy, and do not continue otherwise. Requests fail for some
+  seconds when the active node stops. Before an upgrade, take a snapshot and set `disable_mlock`, which Vault 1.20 and later require
+recommendations_with_restart: [performance-multiplier]
+
 facts:
   # --- the configuration, in HCL or JSON ---------------------------------------------------------------------------------
   statements:
@@ -33,6 +40,9 @@ facts:
       'the configuration has an unterminated string' if '"' in syntax and '<<' not in syntax
       else 'the braces in the configuration do not match' if syntax.count('{') != syntax.count('}')
       else 'the configuration has no `storage` stanza' if statements is not search('\b(storage|backend)\b') else ''
+  sets_mlock:
+    applies: files | length > 0
+    value: "'disable_mlock' in statements | lower or next_environment.VAULT_DISABLE_MLOCK | default('') != ''"
   config_paths: {paths: files | list}
   next_api_address: next_environment.VAULT_API_ADDR | default(assigned.api_addr) | default('')
   next_node_id: next_environment.VAULT_RAFT_NODE_ID | default(assigned.node_id) | default('')
@@ -44,7 +54,7 @@ facts:
   plugins:
     applies: assigned.plugin_directory is defined
     as_node: true
-    command: ls {{ assigned.plugin_directory | quote }}
+    command: ls -- {{ assigned.plugin_directory | quote }}
     value: answer.split() | sort | join(', ') if status == 0 else ''
   shared_settings: >-
     {'seal': next_seal, 'performance_multiplier': assigned.performance_multiplier | default(5) | int or 5,
@@ -106,7 +116,12 @@ rules:
     consequence: >-
       after a crash or a reboot, the node stays sealed until someone unseals it. The service stops once fewer than {{ quorum }}
       nodes are unsealed
-    fix: "migrate to auto-unseal with a `seal` stanza, or set `vault_unsealed_externally: true` if a tool unseals the nodes"
+    fix: >-
+      if a tool unseals the nodes, set `vault_unsealed_externally: true`. Otherwise take a snapshot, and follow Vault's seal migration
+      guide in a maintenance window. Restart each standby with the `seal` stanza, and run `vault operator unseal -migrate` on it. Then
+      step down the active node, and wait until its successor has completed the migration before you restart it with the stanza. From then
+      on, losing the key in the seal service loses all data, including that of new snapshots
+    fix_restarts: true
 
   node-sealed:
     about: A node is running but sealed. That is critical if the cluster could not lose another node.
@@ -116,7 +131,9 @@ rules:
     critical: voters | difference(affected) | length <= quorum
     evidence: the node is sealed
     consequence: the node does not vote or replicate, although its unit is active
-    fix: run `vault operator unseal` on the node. With auto-unseal, find the cause in its log
+    fix: >-
+      unless it was sealed on purpose, run `vault operator unseal` on the node. With auto-unseal, find the cause in its log
+    blocks_restarts: true
 
   autopilot-unhealthy:
     about: >-
@@ -127,7 +144,10 @@ rules:
     critical: autopilot.tolerance < 1
     evidence: "the server {{ item }} is unhealthy, and the failure tolerance of the {{ autopilot.voters }} voters is {{ autopilot.tolerance }}"
     consequence: the cluster loses its quorum if {{ 'more than ' ~ autopilot.tolerance ~ ' further voters fail' if autopilot.tolerance else 'one more voter fails' }}
-    fix: start and unseal the server, or remove it with `vault operator raft remove-peer`
+    fix: >-
+      start and unseal the server, and wait until it has caught up. Run `vault operator raft remove-peer ID` only for a server that is
+      lost for good, and join a replacement unless three healthy voters remain. A removed server cannot rejoin with its data
+    blocks_restarts: true
 
   seal-changed:
     about: The configuration has another kind of seal than the running node.
@@ -136,7 +156,20 @@ rules:
     when: next_seal != seal.kind
     evidence: the node runs with {{ seal.kind }}, but its configuration selects {{ next_seal }}
     consequence: after its next start, the node cannot be unsealed without a seal migration
-    fix: restore the `seal` stanza, or complete the migration with `vault operator unseal -migrate`
+    fix: >-
+      restore the seal configuration with which the node was started. If a seal migration is in progress, complete it as Vault's guide
+      describes
+    refuses: [restart]
+
+  mlock-not-configured:
+    about: The configuration does not set `disable_mlock`, which Vault 1.20 and later require with integrated storage.
+    kind: restart
+    applies: sets_mlock is not none
+    when: not sets_mlock and version is not match('v?1[.]1?[0-9][.]')
+    critical: not keeps_quorum
+    evidence: the configuration does not set `disable_mlock`
+    consequence: the node cannot start again after a crash, a restart or a reboot
+    fix: set `disable_mlock = true`, and check that the host's swap is disabled or encrypted
     refuses: [restart]
 
   node-id-changed:
@@ -146,7 +179,7 @@ rules:
     when: next_node_id not in node_ids
     evidence: "`node_id` is {{ next_node_id }}, but the cluster's servers are {{ node_ids | join(', ') }}"
     consequence: after its next start, the node is not a member under that id and cannot become the active node
-    fix: restore the `node_id`, or join the node to the cluster
+    fix: restore the `node_id` that `vault operator raft list-peers` shows for the node's address
     refuses: [restart]
 
   configuration-changed:
@@ -157,7 +190,9 @@ rules:
     when: item.changed
     evidence: "{{ item.path }} was changed after the node started"
     consequence: the next crash or restart applies an untested configuration, at a time that nobody chose
-    fix: restart and unseal one node at a time, the active node last
+    fix: >-
+      review the change, and undo it unless it is intended. Then restart the node
+    fix_restarts: true
 
   api-address-loopback:
     about: A node advertises a loopback address as `api_addr`.
@@ -165,7 +200,9 @@ rules:
     when: next_api_address is search('//(127[.]|localhost|\[::1\])') and address is not match('127[.]|::1$|localhost$')
     evidence: "`api_addr` is {{ next_api_address }}"
     consequence: while this node is active, the standbys redirect clients to an address that they cannot reach
-    fix: set `api_addr` to the node's network address
+    fix: >-
+      set `api_addr` to an address that clients can reach and that the node's certificate is valid for, and restart the node
+    fix_restarts: true
 
   audit-file-not-writable:
     about: >-
@@ -177,6 +214,7 @@ rules:
     evidence: "{{ user }} cannot create or write {{ item }}"
     consequence: without a working audit device, this node cannot serve requests as the active node
     fix: create the directory on every node, and make it writable for Vault's user
+    blocks_restarts: has_no_audit_device
 
   single-audit-device:
     about: Only one audit device is enabled, and Vault refuses every request that it cannot log.
@@ -184,4 +222,13 @@ rules:
     when: audit_devices | length == 1
     evidence: "the only audit device is {{ audit_devices[0] }}"
     consequence: if that device fails, for example because its disk is full, Vault stops serving requests and does not fail over
-    fix: enable a second audit device with another destination
+    fix: >-
+      prepare another destination on every node, such as a rotated file on another disk, and then enable a second audit device for it.
+      Avoid a destination that can block, such as a TCP socket, because requests wait for every device
+
+  settings-differ:
+    extends: true
+    fix: >-
+      give all nodes the value of the active node, and restart those whose configuration changes. Copy missing plugins, and delete none.
+      Another kind of seal than the running one needs a seal migration
+    fix_restarts: true

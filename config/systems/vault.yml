@@ -21,7 +21,7 @@ variables:
   vault_port: 8200
   # The port for traffic between the nodes. The default is `vault_port` plus 1.
   vault_cluster_port: "{{ vault_port | int + 1 }}"
-  # The token for the drills.
+  # The token for drills and audits. It must have no use limit, because every request would count towards it.
   vault_token: ""
   # At least as many key shares as the threshold. Auto-unseal needs none.
   vault_unseal_keys: []
@@ -205,4 +205,6 @@ recommendations:
     proposed: "1"
     symptom: {figure: failover, over: 5}
     trade_off: a CPU, disk or network stall of 0.5 s can then end the leader's lease, which causes an election
-    how: set it in the `storage "raft"` stanza, and restart and unseal one node at a time, the active node last
+    how: >-
+      set it in the `storage "raft"` stanza, and restart and unseal one node at a time, the active node last, each only while autopilot
+      reports all servers as healthy

@@ -124,3 +124,16 @@ def test_audit_files_on_standbys() -> None:
 @pytest.mark.parametrize(("files", "fires"), [("", False), ("/a", True), ("/a stdout", False)])
 def test_a_single_audit_device(files: str, *, fires: bool) -> None:
     assert bool(finding_on("single-audit-device", node(files=files))) == fires
+
+
+@pytest.mark.parametrize(
+    ("version", "line", "fires"),
+    [
+        ("1.20.0", "# disable_mlock = true", True),
+        ("2.0.1+ent", "", True),
+        ("1.19.5", "", False),
+        ("1.20.0", "disable_mlock = false", False),
+    ],
+)
+def test_recent_versions_require_disable_mlock(version: str, line: str, *, fires: bool) -> None:
+    assert bool(finding_on("mlock-not-configured", node(CONFIG + line, version=version))) == fires
