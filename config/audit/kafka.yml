@@ -1,4 +1,11 @@
 # The audit rules for Kafka. docs/reference/audit-rules.md documents the keys.
+restart_procedure: >-
+  begin only if all nodes are running, and `kafka-topics.sh --describe --under-replicated-partitions` lists nothing. Restart one node at a
+  time, the active controller last. After each node, wait until that list is empty again and
+  `kafka-metadata-quorum.sh describe --replication` shows that the node has caught up, and do not continue otherwise. Clients have to
+  retry while the node's partitions change their leader. A topic with no more replicas than `min.insync.replicas` refuses writes meanwhile
+recommendations_with_restart: [min-insync-replicas]
+
 facts:
   # No rule uses these two facts directly, so an audit stores only the affected topics.
   all_topics: {once: true, adapter: topics}
@@ -58,7 +65,7 @@ facts:
       else class_path | select('search', '[*]$') | map('dirname') | list
   listed_jars:
     applies: jar_directories
-    command: "cd {{ folder | quote }}; ls {{ jar_directories | map('quote') | join(' ') }} | grep '^kafka_2'"
+    command: "cd {{ folder | quote }}; ls -- {{ jar_directories | map('quote') | join(' ') }} | grep '^kafka_2'"
     value: answer.split()
   version: >-
     (class_path + (listed_jars or [])) | join(' ') | regex_findall('kafka_2[.]\d+-(\d+[.]\d+[.]\d+)[.]jar') | first
@@ -122,7 +129,10 @@ rules:
     critical: true
     evidence: the topic {{ item.name }} has one replica
     consequence: while one broker is down, its partitions cannot be read or written, and the loss of its disk loses their messages
-    fix: raise the replication factor to 3 with `kafka-reassign-partitions.sh`
+    fix: >-
+      with all brokers running, keep the existing replica of each partition and add two with
+      `kafka-reassign-partitions.sh --execute --throttle RATE`. The added brokers need disk space for a full copy, and RATE has to exceed
+      the topic's write rate. Repeat the command with `--verify` until the reassignment is complete, which also removes the throttle
 
   topic-needs-all-replicas:
     about: A topic has no more replicas than `min.insync.replicas`. Internal topics are included.
@@ -131,7 +141,11 @@ rules:
     critical: true
     evidence: the topic {{ item.name }} has {{ item.replicas }} replicas and min.insync.replicas={{ item.min_in_sync }}
     consequence: while one broker is down, even for a restart, its partitions refuse writes with acks=all (NOT_ENOUGH_REPLICAS)
-    fix: use three replicas (`kafka-reassign-partitions.sh`) with min.insync.replicas=2 (`kafka-configs.sh`)
+    fix: >-
+      lower a `min.insync.replicas` of 3 or more to 2 with `kafka-configs.sh`. If the topic has two replicas, keep them and add a third
+      with `kafka-reassign-partitions.sh --execute --throttle RATE`. The added brokers need disk space for a full copy, and RATE has to
+      exceed the topic's write rate. Repeat the command with `--verify` until the reassignment is complete, which also removes the
+      throttle
 
   topic-in-one-zone:
     about: The loss of one zone would leave a partition with fewer replicas than `min.insync.replicas`. Zones come from `raft_zone` or `broker.rack`.
@@ -143,8 +157,10 @@ rules:
       {{ 'without a replica' if item.min_in_sync in [none, 1] else 'with fewer than ' ~ item.min_in_sync ~ ' replicas' }}
     consequence: those partitions refuse writes with acks=all until the zone returns
     fix: >-
-      run brokers in three zones, set `broker.rack`, and spread the existing replicas with `kafka-reassign-partitions.sh`,
-      because Kafka considers racks only when it creates a partition
+      run brokers in three zones, each with `broker.rack`. Kafka considers racks only when it creates a partition, so move one replica of
+      each partition at a time with `kafka-reassign-partitions.sh --execute --throttle RATE`. The added brokers need disk space for a full
+      copy, and RATE has to exceed the topic's write rate. Repeat the command with `--verify` until the reassignment is complete, which
+      also removes the throttle
 
   under-replicated-partitions:
     about: A partition has replicas that are not in sync. That is critical if it cannot lose another one.
@@ -155,7 +171,10 @@ rules:
       {{ item.name }} is under-replicated in {{ item.under_replicated }} of its partitions
       {{- ', with fewer in-sync replicas than min.insync.replicas' if item.spare_in_sync < 0 else '' }}
     consequence: a partition refuses writes with acks=all when fewer than min.insync.replicas of its replicas are in sync
-    fix: list them with `kafka-topics.sh --describe --under-replicated-partitions`, and start or repair the brokers that are behind
+    fix: >-
+      list them with `kafka-topics.sh --describe --under-replicated-partitions`. Start or repair the brokers that are behind, and wait
+      until the list is empty. Keep the in-sync replicas running meanwhile
+    blocks_restarts: true
 
   unclean-leader-election:
     about: A topic allows a replica that is not in sync to become leader.
@@ -163,7 +182,9 @@ rules:
     for_each: unclean_topics
     evidence: the topic {{ item }} has unclean.leader.election.enable=true
     consequence: if the last in-sync replica fails, a replica that is behind takes over, and acknowledged messages are lost
-    fix: set `unclean.leader.election.enable=false` for the topic and in the brokers' defaults
+    fix: >-
+      run `kafka-configs.sh --alter --topic TOPIC --add-config unclean.leader.election.enable=false`, and remove the setting from the
+      brokers' defaults. A partition that loses all in-sync replicas then stays unavailable until one of them returns
 
   topic-acknowledged-by-one-replica:
     about: A topic with three or more replicas overrides `min.insync.replicas` with 1.
@@ -171,7 +192,9 @@ rules:
     for_each: topics_with_one_acknowledgement
     evidence: the topic {{ item }} has min.insync.replicas=1
     consequence: a leader whose followers are out of sync acknowledges messages alone, and they are lost if its host then loses power
-    fix: set `min.insync.replicas=2` for the topic with `kafka-configs.sh`
+    fix: >-
+      when all replicas of the topic are in sync, run `kafka-configs.sh --alter --topic TOPIC --add-config min.insync.replicas=2`. A
+      partition with only one in-sync replica then refuses writes with acks=all
 
   fragile-topic-defaults:
     about: New topics, including the internal ones that Kafka creates on first use, would not survive the loss of one broker.
@@ -184,7 +207,12 @@ rules:
     when: shared_settings[item[0]] | int <= shared_settings[item[1]] | int
     evidence: "{{ item[0] }} is {{ shared_settings[item[0]] }}, and {{ item[1] }} is {{ shared_settings[item[1]] }}"
     consequence: a topic that is created with these defaults refuses writes while one broker is down
-    fix: set the replication factors to 3, and the minimum of in-sync replicas to 2
+    fix: >-
+      {% set needed = [3, items | map('last') | map('extract', shared_settings) | map('int') | max + 1] | max %}
+      only with at least {{ needed }} brokers, set {% for pair in items %}`{{ pair[0] }}={{ needed }}`, {% endfor %}and restart the
+      brokers. With fewer brokers, creating a topic would fail. Existing topics keep their replicas. Do not raise `min.insync.replicas`
+      along with this, because it also applies to them
+    fix_restarts: true
 
   broker-without-rack:
     about: Only some of the brokers have a `broker.rack`.
@@ -193,7 +221,9 @@ rules:
     when: not zone and nodes | selectattr('broker') | selectattr('zone') | list
     evidence: broker.rack is not set, but other brokers have one
     consequence: Kafka cannot spread the replicas of new partitions over the racks reliably
-    fix: set `broker.rack` on every broker
+    fix: >-
+      set `broker.rack` on these brokers, and restart them. Existing replicas stay where they are
+    fix_restarts: true
 
   controlled-shutdown-disabled:
     about: A broker does not hand over the leadership of its partitions before it stops.
@@ -202,4 +232,23 @@ rules:
     when: shared_settings['controlled.shutdown.enable'] == 'false'
     evidence: controlled.shutdown.enable is false
     consequence: each planned restart makes the broker's partitions unavailable for as long as a crash does
-    fix: remove the setting, and restart the broker
+    fix: >-
+      set `controlled.shutdown.enable=true`, and restart the broker. That restart still interrupts its partitions as a crash does
+    fix_restarts: true
+
+  pending-changes:
+    extends: true
+    fix: >-
+      make the configuration match the running node, which needs no restart. Restart only if the change is intended, and affects neither
+      the identity of the node nor the location of its data. A shorter retention or another `log.cleanup.policy` deletes messages of
+      existing topics, so first set the current value on each topic. A higher `min.insync.replicas` has to stay below the replication
+      factor of every topic
+    fix_restarts: true
+
+  settings-differ:
+    extends: true
+    fix: >-
+      give all brokers the same value, and restart those that change. Choose the longest retention and the highest size limit, and create
+      the ACLs before you enable an authorizer. A shorter retention or another `log.cleanup.policy` deletes messages of existing topics,
+      so first set the current value on each topic. A higher `min.insync.replicas` has to stay below the replication factor of every topic
+    fix_restarts: true

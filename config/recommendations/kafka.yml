@@ -18,7 +18,7 @@ recommendations:
       host then loses power
     trade_off: a partition with only one in-sync replica refuses messages with acks=all, so topics need three replicas
     how: >-
-      first check that `offsets.topic.replication.factor` is at least 3, and that the topics which ACLs hide from raftfleet have
-      three replicas too. Then set it in server.properties, and restart one broker at a time. A cluster that was created with
-      Kafka 4.1 or later ignores that change and needs `kafka-configs.sh --entity-type brokers --entity-default`. Try that command
-      on a test cluster first, because nodes of Kafka 4.1.0 can fail to restart afterwards (see docs/products/kafka.md)
+      first check that `offsets.topic.replication.factor` is at least 3, and that the topics which ACLs hide from raftfleet have three
+      replicas too. Then set it in server.properties, and restart one broker at a time, each only while no partition is under-replicated.
+      A cluster that was created with Kafka 4.1 or later ignores that change, so set it there for each topic with `kafka-configs.sh`. Do
+      not change the cluster-wide default on Kafka 4.1.0, because nodes can fail to restart afterwards (see docs/products/kafka.md)

@@ -111,6 +111,7 @@ def test_defaults_for_new_topics(default: str, items: tuple[str] | None) -> None
     broker = {"broker": True, "shared_settings": settings}
     finding = check_rule("kafka", "fragile-topic-defaults", broker, {"broker": False})
     assert (finding and finding.items) == items
+    assert not finding or "set `default.replication.factor=3`, and restart" in finding.fix
 
 
 def test_a_controller_needs_no_rack() -> None:

@@ -65,6 +65,14 @@ class Kafka(System):
         "Kafka closes the connection if the listener requires a SASL login: check `kafka_user`, "
         "`kafka_password`, `kafka_client_sasl` and `kafka_controller_sasl`"
     )
+    audit_requests = (
+        "each port with SASL: one login with `kafka_user` and `kafka_password` per connection",
+        "controller port: Fetch of the metadata log in epoch 0, which is rejected with the leader's ID",
+        "controller port of the active controller: DescribeQuorum",
+        "client port: Metadata for all topics, without topic creation",
+        "client port: DescribeConfigs for the broker and for topics",
+        "client port: ListOffsets for partitions of the broker",
+    )
     # Only the active controller reports the voters, so the nodes' lists cannot be compared.
     inapplicable = ("listing", "peers", "store", "digests", "voters")
     why_lacking = MappingProxyType(
@@ -212,7 +220,10 @@ class Kafka(System):
         return super().redact(redact(text))
 
     def _topics(self, at: Access, timeout: float) -> object:
-        """Describe all topics. A controller cannot list them, so any broker is queried instead."""
+        """Send Metadata (without topic creation) and DescribeConfigs for all topics to one broker.
+
+        DescribeConfigs also names the topic `no-such-topic.raftfleet`, to detect restrictive ACLs.
+        """
         with self._lock:
             views = dict(self._views)
         zones = {a.node.identity.id: str(a.node.variables.get("raft_zone") or "") for a in views}
@@ -226,6 +237,7 @@ class Kafka(System):
         raise failure
 
     def _node_config(self, at: Access, timeout: float) -> object:
+        """Send DescribeConfigs for the node's own settings to its client or controller listener."""
         view = self._view(at)
         listener = view.client if view.variables.is_broker else view.controller
         return read_node_config(listener.until(time.monotonic() + timeout), at.node.identity.id)

@@ -35,6 +35,9 @@ MECHANISMS: Final = ("SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN")
 
 _HANDSHAKE: Final = (17, 1)
 _AUTHENTICATE: Final = (36, 1)
+_CHECK_LOGIN: Final = "check `kafka_user` and `kafka_password`"
+_RETRY_AFTER: Final = 3600.0
+"""The seconds before a password that the listener has never accepted is sent again."""
 
 
 class Connection:
@@ -48,6 +51,8 @@ class Connection:
         self._mechanism = variables.client_sasl if port == CLIENT else variables.controller_sasl
         self._user, self._password = variables.user, variables.password
         self._listener = f"the {port} listener of {at.node.name}"
+        self._was_accepted = False
+        self._rejection, self._retry_at = "", 0.0
 
     def until(self, deadline: float) -> Exchange:
         """Return a function that sends a request, and waits for its response until ``deadline``."""
@@ -104,9 +109,23 @@ class Connection:
             )
         step = partial(self._step, exchange)
         if mechanism == "PLAIN":
-            step(f"\0{self._user}\0{self._password}".encode())
+            self._plain(step)
         else:
             _scram(step, f"sha{mechanism[-3:]}", self._user, self._password)
+
+    def _plain(self, step: Exchange) -> None:
+        """Log in with PLAIN, which a broker can pass on to a directory that locks accounts out.
+
+        A password that has worked is always retried, because a fault can disconnect that directory.
+        """
+        if self._rejection and not self._was_accepted and time.monotonic() < self._retry_at:
+            raise AuthenticationError(self._rejection, hint=_CHECK_LOGIN)
+        try:
+            step(f"\0{self._user}\0{self._password}".encode())
+        except AuthenticationError as error:
+            self._rejection, self._retry_at = error.message, time.monotonic() + _RETRY_AFTER
+            raise
+        self._was_accepted = True
 
     def _step(self, exchange: Exchange, message: bytes) -> bytes:
         reader = call(exchange, _AUTHENTICATE, pack("i", len(message)) + message)
@@ -114,7 +133,7 @@ class Connection:
         if error:
             raise AuthenticationError(
                 f"{self._listener} rejected the login of {self._user}: {reason}",
-                hint="check `kafka_user` and `kafka_password`",
+                hint=_CHECK_LOGIN,
             )
         return reader.blob()
 

@@ -223,6 +223,32 @@ def test_a_listener_that_unexpectedly_requires_sasl_names_the_variables(kafka: S
         kafka.check_allowed(at, writes=False, timeout=5)
 
 
+@pytest.mark.parametrize(("accepted", "sent"), [(0, 1), (1, 4)])
+def test_a_password_is_retried_only_if_it_has_worked(
+    kafka: System, accepted: int, sent: int
+) -> None:
+    logins: list[bytes] = []
+
+    def respond(message: bytes) -> bytes:
+        if b"secret" not in message:
+            return bytes(10)
+        logins.append(message)
+        return bytes(4) + (b"\0\x3a" if len(logins) > accepted else bytes(2)) + bytes(6)
+
+    class Reconnecting(Replay):
+        def exchange(self, *_: Any, login: Callable[[Exchange], None], **__: Any) -> bytes:
+            login(respond)
+            raise AccessError("connection reset")
+
+    at = Reconnecting(
+        "healthy", 1, kafka_client_sasl="PLAIN", kafka_user="u", kafka_password="secret"
+    )
+    for attempt in range(4):
+        with pytest.raises(AccessError if attempt < accepted else AuthenticationError):
+            kafka.cluster_id(at, timeout=1)
+    assert len(logins) == sent
+
+
 def test_a_broker_reports_its_settings_and_its_cluster(kafka: System) -> None:
     settings = kafka.own_settings(Replay("healthy", 1), timeout=1)
     assert settings["kafka_session_timeout"] == 4000
