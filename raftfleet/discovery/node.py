@@ -116,7 +116,7 @@ def found_node(
         routed = with_variables(member, route)
         with suppress(AccessError, RaftfleetError):
             return query_node(system, routed)
-        if api and "api_scheme" not in setup and uses_tls(routed.node, api, transport):
+        if api and "api_scheme" not in setup and uses_tls(system, routed.node, api, transport):
             routed = with_variables(routed, {"api_scheme": {api.name: "https"}})
             with suppress(AccessError, RaftfleetError):
                 return query_node(system, routed)

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from .connection import Connector
 
-__all__ = ["ENDPOINT_SETTINGS", "connection_hint"]
+__all__ = ["ENDPOINT_SETTINGS", "connection_hint", "is_rejection"]
 
 _OPTIONS: Final = ("user", "password", "vhost", "ca_file", "cert_file", "key_file", "server_name")
 ENDPOINT_SETTINGS: Final = {
@@ -63,11 +63,25 @@ _HINTS: Final = {
     ),
 }
 """The hint for each pattern in a library's error message. The first match applies."""
+_REJECTED: Final = re.compile(
+    r"access denied for user|authentication failed|invalid username-password|WRONGPASS|ACCESS_REFUSED"
+    r"|authorization violation|certificate.verify.failed|alert.(certificate|bad.certificate|unknown.ca)"
+    r"|insecure transport|SSL is required",
+    re.IGNORECASE,
+)
 _UNREACHABLE: Final = re.compile(
     r"connection refused|no route to host|unreachable|(cannot connect|connection setup).*"
     r"(timed out|no response)",
     re.IGNORECASE,
 )
+
+
+def is_rejection(error: str) -> bool:
+    """Return whether a client's error reports a rejected login or certificate.
+
+    Such a connection must not be retried, because servers lock accounts and block hosts for it.
+    """
+    return bool(_REJECTED.search(error))
 
 
 def connection_hint(
@@ -93,6 +107,8 @@ def connection_hint(
 
 def _expects_tls(target: Target, connector: Connector) -> bool:
     """Return whether a client is configured for plaintext, but its first server accepts TLS."""
+    if getattr(connector.client, "negotiates_tls", False):
+        return False
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE  # nothing is sent after the handshake

@@ -85,3 +85,8 @@ def test_the_message_never_contains_the_password() -> None:
     refusal = refused("redis", {"redis_password": "s3cret"}, {**ANSWERS, "INFO": "-NOAUTH"})
     assert "-NOAUTH" in refusal
     assert "s3cret" not in refusal
+
+
+def test_a_port_that_no_query_uses_is_not_probed_for_tls() -> None:
+    # A probe would fail on the missing transport.
+    assert refused("galera", {}, {"": AccessError("no answer in time")}) == ""

@@ -13,7 +13,7 @@ from .settings import route_to
 
 if TYPE_CHECKING:
     from raftfleet.journal.values import Port
-    from raftfleet.systems.protocol import Node
+    from raftfleet.systems.protocol import Node, System
     from raftfleet.transport.protocol import Transport
 
 __all__ = ["uses_tls"]
@@ -21,8 +21,10 @@ __all__ = ["uses_tls"]
 _TIMEOUT: Final = 2.0
 
 
-def uses_tls(node: Node, port: Port, transport: Transport) -> bool:
+def uses_tls(system: System, node: Node, port: Port, transport: Transport) -> bool:
     """Return whether a node's port accepts a TLS handshake, to detect a wrong `api_scheme`."""
+    if not system.queries_ports:
+        return False  # MariaDB blocks a host that keeps abandoning its handshake
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE

@@ -87,7 +87,7 @@ def _tls_mismatch(
             return None
         text = f"{node.name}: port {port.number} does not use TLS, but `api_scheme` is https"
         return AuthenticationError(text, hint="set `api_scheme: http` in the inventory")
-    if "refused" in reason or not uses_tls(node, port, transport):
+    if "refused" in reason or not uses_tls(system, node, port, transport):
         return None
     return AuthenticationError(
         f"{node.name}: port {port.number} uses TLS, but `api_scheme` is not https",

@@ -76,6 +76,7 @@ class Described(System):
         self.lists_topics = description.topics is not None
         self.description = description
         self.driver = description.driver
+        self.queries_ports = any(way.kind != "program" for way in description.ways.values())
         self.messaging = listeners_of(description)
         self.inapplicable = ("listing", "peers", *_unreported(description.status))
         self.processes = description.processes

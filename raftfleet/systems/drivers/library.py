@@ -34,6 +34,8 @@ class LibraryClient(Client, Generic[Connection]):
 
     has_timeouts = True
     """Whether the library times out by itself. If not, it is called in a background thread."""
+    negotiates_tls = False
+    """Whether TLS starts inside the product's protocol, so that a bare handshake is a protocol error."""
 
     def __init__(self, target: Target, servers: Sequence[Server]) -> None:
         super().__init__(target)

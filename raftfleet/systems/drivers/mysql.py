@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import socket
+import threading
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import pymysql
 
-from raftfleet.systems.protocol import Ack, Refused, Unknown
+from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown
 
-from .library import LibraryClient
+from .library import LibraryClient, in_background
 from .settings import Settings, container_name
 
 if TYPE_CHECKING:
@@ -37,6 +39,9 @@ _ROLLED_BACK: Final = {
     1836: "read-only mode",
 }
 """The codes of the errors after which a statement has certainly had no effect."""
+_LATE_GREETING: Final = 300.0
+"""The seconds for which a connection that has timed out still waits to complete its handshake."""
+_late_handshakes = threading.Semaphore(100)
 
 
 class MysqlClient(LibraryClient[_Connection]):
@@ -45,13 +50,15 @@ class MysqlClient(LibraryClient[_Connection]):
     If the endpoint names no database, the client creates one for its table.
     """
 
+    negotiates_tls = True
+
     def __init__(self, target: Target) -> None:
         self._settings = settings = Settings(target, _SCHEMES, 3306, ("database", "table"))
         super().__init__(target, settings.servers)
         database, table = settings.text("database", settings.path), settings.text("table")
         self._owns_database, self._owns_table = not (database or table), not table
-        self._database = _quoted(database or container_name(target))
-        self._table = f"{self._database}.{_quoted(table or container_name(target))}"
+        self._names = (database or container_name(target), table or container_name(target))
+        self._database, self._table = _quoted(self._names[0]), ".".join(map(_quoted, self._names))
 
     def connect(self, server: Server, timeout: float) -> _Connection:
         """Connect and log in to one server."""
@@ -68,7 +75,14 @@ class MysqlClient(LibraryClient[_Connection]):
             write_timeout=self.target.timeout,
             defer_connect=True,
         )
-        connection.connect(settings.connect(server, timeout, tls=False))
+        sock = settings.connect(server, timeout, tls=False)
+        try:
+            sock.settimeout(self.target.timeout)
+            sock.recv(1, socket.MSG_PEEK)
+        except OSError:
+            in_background(lambda: _complete_handshake(connection, sock))
+            raise
+        connection.connect(sock)
         return connection
 
     def disconnect(self, connection: _Connection) -> None:
@@ -85,6 +99,7 @@ class MysqlClient(LibraryClient[_Connection]):
                 "(name VARCHAR(255) PRIMARY KEY, value LONGTEXT) "
                 "ENGINE InnoDB CHARACTER SET utf8mb4 COLLATE utf8mb4_bin"
             )
+        self.call(self._refuse_view)
 
     def put(self, connection: _Connection, key: str, value: str) -> WriteOutcome:
         """Replace a row. The connection stays open after an error such as "read-only"."""
@@ -110,6 +125,7 @@ class MysqlClient(LibraryClient[_Connection]):
         elif self._owns_table:
             self._run(f"DROP TABLE IF EXISTS {self._table}")
         else:
+            self.call(self._refuse_view)
             self.delete(keys)
 
     def delete(self, keys: Sequence[str]) -> None:
@@ -117,8 +133,36 @@ class MysqlClient(LibraryClient[_Connection]):
         statement = f"DELETE FROM {self._table} WHERE name IN %s"  # noqa: S608
         self.in_batches(lambda connection, batch: _execute(connection, statement, batch), keys)
 
+    def _refuse_view(self, connection: _Connection) -> None:
+        statement = (
+            "SELECT definer FROM information_schema.views "
+            "WHERE table_schema = %s AND table_name = %s AND security_type = 'INVOKER'"
+        )
+        if _execute(connection, statement, *self._names):
+            raise AccessError(
+                f"{self._table} is a view whose functions would run as the endpoint's user. "
+                "Drop it, or set `options.table` to a table"
+            )
+
     def _run(self, statement: str) -> None:
         self.call(lambda connection: _execute(connection, statement))
+
+
+def _complete_handshake(connection: _Connection, sock: socket.socket) -> None:
+    """Log in and out once a paused server responds.
+
+    The server counts abandoned handshakes towards `max_connect_errors`, and then blocks the client's
+    address. That can be the address of a proxy that the application uses too.
+    """
+    with sock:
+        if _late_handshakes.acquire(blocking=False):
+            try:
+                sock.settimeout(_LATE_GREETING)
+                sock.recv(1, socket.MSG_PEEK)
+                connection.connect(sock)
+                connection.close()
+            finally:
+                _late_handshakes.release()
 
 
 def _execute(connection: _Connection, statement: str, *values: object) -> Any:

@@ -16,7 +16,7 @@ from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from psycopg.sql import SQL, Identifier
 
 from raftfleet.redaction import conceal
-from raftfleet.systems.protocol import Ack, Refused, Unknown
+from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown
 from raftfleet.systems.setting_errors import nearest_hint
 
 from .library import LibraryClient
@@ -41,6 +41,13 @@ _ROLLED_BACK: Final = ("22", "23", "25", "28", "3D", "3F", "40001", "40P01", "42
 
 Classes 08 and 57 are missing, because a pooler or a shutdown can report them after the commit.
 """
+_OTHER_OWNER: Final = """
+    SELECT pg_catalog.pg_get_userbyid(relowner), rolsuper FROM pg_catalog.pg_class c, pg_catalog.pg_roles
+    WHERE c.oid OPERATOR(pg_catalog.=) pg_catalog.to_regclass(%s)::pg_catalog.oid
+    AND rolname OPERATOR(pg_catalog.=) session_user
+    AND NOT pg_catalog.pg_has_role(relowner, CASE WHEN rolsuper THEN rolname ELSE current_user END, 'member')
+"""
+"""Selects a table's owner if it is missing the user's privileges, and whether the user is a superuser."""
 _FILES: Final = {"ca_file": "sslrootcert", "cert_file": "sslcert", "key_file": "sslkey"}
 _OWN_OPTIONS: Final = ("table", "tls", "server_name", *_FILES)
 _FORMS: Final = (
@@ -50,9 +57,14 @@ _FORMS: Final = (
 
 
 class PostgresqlClient(LibraryClient[_Connection]):
-    """Writes rows to a PostgreSQL table, with one transaction for each write."""
+    """Writes rows to a PostgreSQL table, with one transaction for each write.
+
+    Types, operators and functions are qualified with `pg_catalog`, because other roles can define
+    their own. Setting `search_path` would affect other clients of a transaction pooler.
+    """
 
     has_timeouts = False
+    negotiates_tls = True
 
     def __init__(self, target: Target) -> None:
         options = {name: str(value) for name, value in target.options.items() if value is not None}
@@ -92,8 +104,9 @@ class PostgresqlClient(LibraryClient[_Connection]):
     def set_up(self) -> None:
         """Create the table for the keys, unless the option `table` names an existing one."""
         if self._owns_table:
-            statement = "CREATE TABLE IF NOT EXISTS {} (key text PRIMARY KEY, value text)"
+            statement = "CREATE TABLE IF NOT EXISTS {} (key pg_catalog.text PRIMARY KEY, value pg_catalog.text)"
             self.call(lambda connection: self._execute(connection, statement))
+        self.call(self._check_owner)
 
     def put(self, connection: _Connection, key: str, value: str) -> WriteOutcome:
         """Insert or update a row. The connection stays open after an error such as "read-only"."""
@@ -113,11 +126,12 @@ class PostgresqlClient(LibraryClient[_Connection]):
 
     def get(self, connection: _Connection, keys: Sequence[str]) -> Mapping[str, str]:
         """Select the rows with these keys."""
-        statement = "SELECT key, value FROM {} WHERE key = ANY(%s)"
+        statement = "SELECT key, value FROM {} WHERE key OPERATOR(pg_catalog.=) ANY(%s)"
         return dict(self._execute(connection, statement, list(keys)).fetchall())
 
     def clean_up(self, keys: Sequence[str]) -> None:
         """Drop the table that `set_up` created, or delete the keys from the user's table."""
+        self.call(self._check_owner)
         if self._owns_table:
             self.call(lambda connection: self._execute(connection, "DROP TABLE IF EXISTS {}"))
         else:
@@ -125,8 +139,18 @@ class PostgresqlClient(LibraryClient[_Connection]):
 
     def delete(self, keys: Sequence[str]) -> None:
         """Delete the rows with these keys."""
-        statement = "DELETE FROM {} WHERE key = ANY(%s)"
+        statement = "DELETE FROM {} WHERE key OPERATOR(pg_catalog.=) ANY(%s)"
         self.in_batches(lambda opened, batch: self._execute(opened, statement, list(batch)), keys)
+
+    def _check_owner(self, connection: _Connection) -> None:
+        """Refuse another role's table, unless the option `table` names it for an ordinary user."""
+        table = self._table.as_string(connection)
+        for owner, is_superuser in connection.execute(_OTHER_OWNER, [table]):
+            if self._owns_table or is_superuser:
+                raise AccessError(
+                    f"the table {table} belongs to the role {owner}, whose triggers would run as the "
+                    "endpoint's user. Connect as that role, or set `options.table` to another table"
+                )
 
     def _execute(
         self, connection: _Connection, statement: str, *values: object

@@ -143,6 +143,18 @@ def test_an_endpoint_that_does_not_work_is_reported_without_its_password(
     assert recorder.journal().of(ev.EndpointDescribed)[0].address == "db://db"
 
 
+def test_a_rejected_login_is_not_retried(recorder: Recorder) -> None:
+    class Rejected(Fake):
+        def open(self) -> None:
+            super().open()
+            raise PermissionError("Access denied for user 'app'")
+
+    server = Server()
+    with running(endpoint_of(Rejected, server), recorder) as through:
+        assert "Access denied" in str(through.begin())
+    assert server.opened == 1
+
+
 def test_a_client_that_cannot_read_its_writes_does_not_start_a_drill(recorder: Recorder) -> None:
     class Blind(Fake):
         def read(self, keys: Sequence[str]) -> dict[str, str]:  # noqa: ARG002

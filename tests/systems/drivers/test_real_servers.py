@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.systems import Ack, Refused, UnsentError
+from raftfleet.systems import AccessError, Ack, Refused, UnsentError
 from raftfleet.systems.client import Target
 from raftfleet.transport.via import Via
 from tests.e2e.conftest import only_in_soak
@@ -195,3 +195,47 @@ def test_only_the_objects_that_the_driver_created_are_dropped(
     assert "raftfleet_endpoint_app" in query(server, listing)
     client.clean_up([])
     assert "raftfleet" not in query(server, listing)
+
+
+def test_an_object_whose_code_would_run_as_the_user_is_refused(server: Server) -> None:
+    name = "raftfleet_endpoint_taken"
+    if server.driver == "postgresql":
+        psql(server, f"CREATE ROLE ann; CREATE TABLE {name} (); ALTER TABLE {name} OWNER TO ann")
+        query, drop = psql, f"DROP TABLE {name}"
+    elif server.driver == "mysql":
+        mariadb(
+            server,
+            f"CREATE DATABASE {name}; CREATE SQL SECURITY INVOKER VIEW {name}.{name} AS SELECT 1",
+        )
+        query, drop = mariadb, f"DROP DATABASE {name}"
+    else:
+        pytest.skip("this product has no tables")
+    with (
+        closing(server.client(name="taken")) as client,
+        pytest.raises(AccessError, match="would run as"),
+    ):
+        client.set_up()
+    query(server, drop)
+
+
+def test_an_operator_in_the_search_path_is_not_used(server: Server, client: Client) -> None:
+    if server.driver != "postgresql":
+        pytest.skip("this product has no search path")
+    psql(server, "CREATE OPERATOR public.= (LEFTARG = text, RIGHTARG = text, FUNCTION = textne)")
+    assert client.write("k-1", "one") == Ack()
+    with closing(server.client({"options": "-c search_path=public,pg_catalog"})) as reader:
+        assert reader.read(["k-1"]) == {"k-1": "one"}
+
+
+def test_a_handshake_with_a_paused_server_is_completed_later(server: Server) -> None:
+    if server.driver != "mysql":
+        pytest.skip("this product does not block hosts for abandoned handshakes")
+    mariadb(server, "SET GLOBAL userstat = ON")
+    server.send(signal.SIGSTOP)
+    try:
+        with pytest.raises(UnsentError):
+            server.client(timeout=2).open()
+    finally:
+        server.send(signal.SIGCONT)
+    logins = "SELECT total_connections FROM information_schema.user_statistics WHERE user = 'app'"
+    eventually(lambda: int(mariadb(server, logins)))

@@ -11,7 +11,7 @@ from raftfleet.clock import Deadline
 from raftfleet.features.endpoints import events as ev
 from raftfleet.features.endpoints.analysis import IN_A_ROW, works_since
 from raftfleet.workload.connection import ClientError, Connector
-from raftfleet.workload.connection_hints import ENDPOINT_SETTINGS, connection_hint
+from raftfleet.workload.connection_hints import ENDPOINT_SETTINGS, connection_hint, is_rejection
 
 from .connection import Connection
 from .writer import CONNECTIONS, EndpointWriter
@@ -51,6 +51,8 @@ def remove_keys(
                 connection.clean_up(keys)
             except ClientError as error:
                 reason = str(error)
+                if is_rejection(reason):
+                    break
             else:
                 reason = ""
                 break
@@ -110,7 +112,8 @@ class EndpointTraffic:
         )
         deadline = Deadline.after(_START_TIMEOUT, self._clock)
         with self._recorder.waiting(f"endpoint {endpoint.name} to work", deadline.seconds) as wait:
-            problem = self._until(self._set_up, deadline) or self._first_operations(deadline)
+            problem = self._until(self._set_up, deadline, is_final=is_rejection)
+            problem = problem or self._first_operations(deadline)
             if problem and not self._stop.is_set():
                 hint = connection_hint(problem, self._target, self._connector, ENDPOINT_SETTINGS)
                 problem = ". ".join(filter(None, (problem, hint)))
@@ -197,16 +200,20 @@ class EndpointTraffic:
         return None
 
     def _until(
-        self, problem_now: Callable[[], str | bool | None], deadline: Deadline
+        self,
+        problem_now: Callable[[], str | bool | None],
+        deadline: Deadline,
+        is_final: Callable[[str], bool] = lambda _: False,
     ) -> str | None:
         """Poll the function ``problem_now`` until it returns a false value, and then return None.
 
         If the deadline passes or the run stops first, its last result is returned as an error
-        message.
+        message. So is a result for which ``is_final`` is true.
         """
         wakeup = threading.Condition()
         while problem := problem_now():
-            if deadline.passed or self._stop.is_set() or self._connector.bug:
+            stopped = self._stop.is_set() or self._connector.bug
+            if stopped or deadline.passed or is_final(str(problem)):
                 return str(problem)
             with wakeup:
                 self._clock.wait(wakeup, min(_CHECK_INTERVAL, deadline.left))
