@@ -1,4 +1,11 @@
 # The audit rules for MariaDB Galera. docs/reference/audit-rules.md documents the keys.
+restart_procedure: >-
+  begin only if `wsrep_local_state_comment` is Synced on all nodes. Move the clients off one node, and restart its service, never
+  with `galera_new_cluster`. Before the next node, wait until all nodes are Synced again and `wsrep_cluster_size` has its former
+  value. Do not continue otherwise. A node that misses more writes than the GCache holds gets a full state transfer, which slows or
+  blocks its donor
+recommendations_with_restart: [suspect-timeout]
+
 facts:
   server:
     secret: true
@@ -15,19 +22,24 @@ facts:
 
   # --- the next restart ------------------------------------------------------------------------------------------------
   plugins:
+    about: The libraries in mysql.plugin that the running server has loaded.
     needs: *client
-    ask: {sql: "SELECT DISTINCT CONCAT('library=', dl) FROM mysql.plugin;"}
+    ask:
+      sql: >-
+        SELECT DISTINCT CONCAT('library=', dl) FROM mysql.plugin
+        WHERE BINARY dl IN (SELECT BINARY plugin_library FROM information_schema.plugins);
     value: answer | regex_findall('(?m)^library=(.*)') if answer is not search('ERROR') else undef('the query failed')
-  # With --help, the server parses its options and prints their values. The other options keep it away from every file of the
-  # node. It then cannot read mysql.plugin, so the plugins in that table are named, or their options would be unknown.
   parsed:
+    about: The options of the next start, from `mariadbd --help --verbose`.
     secret: true
-    as_node: true
-    command: >-
-      { {{ arguments | reject('match', '--wsrep[-_](new[-_]cluster|start[-_]position)') | map('quote') | join(' ') }}
-      {{ plugins | map('regex_replace', '^', '--plugin-load-add=') | map('quote') | join(' ') }} --help --verbose
-      --datadir=/dev/null/none --loose-aria-log-dir-path=/dev/null/none --skip-log-bin --skip-log-error 2>&1; echo "exit $?"; }
-      | sed -n -e "s/\(unknown variable '[^=]*\)=.*/\1'/" -e '/^wsrep-sst-auth/d; /^[a-z-]*password/d' -e '/\[ERROR\]/p; /^error:/p; /^exit /p; /^-----/,${/^[a-z]/p;}'
+    binary: arguments[0]
+    runs: "[server.plugin_dir] + files | list"    # the option files choose the plugins
+    command:
+      file: galera/parse_options.sh
+      with:
+        arguments: arguments[1:] | reject('match', '--$|--wsrep[-_](new[-_]cluster|start[-_]position)') | list
+        plugin_directory: server.plugin_dir
+        plugins: plugins
     value: answer
   planned:
     secret: true
@@ -76,7 +88,18 @@ facts:
     + planned_provider | dictsort | selectattr(0, 'in', ['socket.ssl_ca', 'socket.ssl_cert', 'socket.ssl_key']) | selectattr(1) | list
   certificate_files: tls_files | rejectattr(0, 'search', 'key$') | map('last') | unique | list
   required_files: tls_files | map('last') | unique | list + [planned.wsrep_provider] | select('match', '/') | list
-  tls_ports: "[{'port': ports.client, 'starttls': 'mysql'}] if server.have_ssl == 'YES' and server.ssl_cert else []"
+  certificates_on_disk: {certificates: certificate_files}
+  # A TLS handshake on the client port would count towards max_connect_errors.
+  served_expiry:
+    about: When the running server's certificate expires. The mariadb client logs in with TLS through the local socket.
+    applies: server.have_ssl == 'YES' and server.ssl_cert
+    needs: *client
+    ask:
+      files: >-
+        mariadb --no-defaults --socket={{ server.socket | quote }} --skip-ssl-verify-server-cert --ssl
+        -NBe "SHOW STATUS LIKE 'Ssl_server_not_after'" </dev/null 2>&1
+    value: fields.Ssl_server_not_after | default('')
+  certificates: {function: galera.certificates}
   shared_settings: >-
     dict(server | dictsort | selectattr(0, 'in', ['wsrep_sst_method', 'wsrep_sync_wait', 'wsrep_mode', 'wsrep_max_ws_size',
     'wsrep_gtid_mode', 'wsrep_gtid_domain_id', 'wsrep_auto_increment_control', 'binlog_format', 'innodb_autoinc_lock_mode',
@@ -104,7 +127,7 @@ facts:
     command: |-
       known=" $(ss -Htn state established | awk '{sub(/:[0-9]+$/, "", $4); gsub(/[][]|::ffff:/, "", $4); print $4}' | tr '\n' ' ')"
       own=" $(hostname -I) 127.0.0.1 127.0.1.1 ::1 "
-      resolve() { getent ahosts "$1" | cut -d' ' -f1 | grep . || echo "$1"; }
+      resolve() { getent -- ahosts "$1" | cut -d' ' -f1 | grep . || echo "$1"; }
       for name in {{ counters.wsrep_incoming_addresses.split(',') | select | reject('match', 'AUTO') | map('regex_replace', ':\d+$', '') | map('quote') | join(' ') }}; do
         known="$known $(resolve "$name" | tr '\n' ' ') "
       done
@@ -173,33 +196,32 @@ facts:
     value: answer | regex_findall('(?m)^table=(.*)') | sort if answer is not search('(?m)^ERROR') else undef('the query failed')
 
   # --- state transfers -------------------------------------------------------------------------------------------------
-  # The password stays on the host.
+  sst_setup:
+    about: The missing programs of the node's `wsrep_sst_method`, and the login in `wsrep_sst_auth`. The login is not tried.
+    secret: true
+    as_node: true
+    runs: "['my_print_defaults']"
+    command:
+      file: galera/sst_setup.sh
+      with:
+        method: planned.wsrep_sst_method
+        node_path: environment.PATH | default('/usr/local/bin:/usr/bin:/bin')
+        defaults_options: arguments | select('match', '--defaults-') | list
+    value: answer if status == 0 else undef('the command failed')
+  sst_user: sst_setup | regex_findall('(?m)^user=(.*)') | join
+  sst_account:
+    about: The password hash and the privileges of the user in `wsrep_sst_auth`.
+    secret: true
+    applies: sst_user
+    needs: *tables
+    ask:
+      sql: >-
+        SELECT COALESCE((SELECT Priv FROM mysql.global_priv WHERE User = {{ sst_user }} AND 'localhost' LIKE Host
+        ORDER BY Host = 'localhost' DESC, LENGTH(Host) DESC LIMIT 1), '{}');
+    value: json
   sst_problems:
     about: What the node is missing as the donor or the joiner of a state snapshot transfer.
-    as_node: true
-    command: |-
-      PATH={{ environment.PATH | default('/usr/local/bin:/usr/bin:/bin') | quote }}:$PATH
-      method={{ planned.wsrep_sst_method | quote }}
-      need() { for program; do ! command -v "$program" >/dev/null || return 0; done; echo "problem=wsrep_sst_method is $method, but $1 is not installed"; }
-      option() { my_print_defaults {{ arguments | select('match', '--defaults-') | map('quote') | join(' ') }} "$1" | sed -n "s/^--$2=//p" | tail -n 1; }
-      [ "$method" = skip ] || need "wsrep_sst_$method"
-      case $method in
-        rsync*) need rsync; need lsof ss sockstat ;;
-        mariabackup)
-          need mariadb-backup mariabackup; need mbstream
-          case $(option sst transferfmt) in nc) need nc ;; *) need socat ;; esac ;;
-      esac
-      login=$(option --mysqld 'wsrep[-_]sst[-_]auth')
-      if [ "$method" = mariabackup ] && [ -n "$login" ]; then
-        user=${login%%:*}
-        case $login in *:*) export MYSQL_PWD="${login#*:}" ;; esac
-        if grants=$(mariadb --no-defaults --socket={{ server.socket | quote }} --user="$user" -Ne 'SHOW GRANTS' 2>/dev/null); then
-          for privilege in RELOAD PROCESS; do
-            echo "$grants" | grep -Eq "(ALL PRIVILEGES|$privilege).* ON \*\.\*" || echo "problem=$user, the user in wsrep_sst_auth, does not have the privilege $privilege"
-          done
-        else echo "problem=the login in wsrep_sst_auth is rejected"; fi
-      fi
-    value: answer | regex_findall('(?m)^problem=(.*)')
+    function: galera.sst_problems
   only_donor:
     about: The donor in `wsrep_sst_donor` if it is the only node that may be used, or an empty string.
     value: planned.wsrep_sst_donor if ',' not in planned.wsrep_sst_donor else ''
@@ -211,16 +233,30 @@ facts:
 
 rules:
   unreplicated-tables:
-    about: >-
-      Tables use a storage engine that Galera does not replicate, such as MyISAM or Aria. That is critical unless they are MEMORY
-      tables.
+    about: Tables use a storage engine on disk that Galera does not replicate, such as MyISAM or Aria.
     kind: data
-    for_each: engine_tables
+    for_each: engine_tables | rejectattr(1, 'equalto', 'MEMORY')
     item: item[0]
-    critical: items | rejectattr(1, 'equalto', 'MEMORY') | list
+    critical: true
     evidence: the table {{ item[0] }} uses {{ item[1] }}
     consequence: each row exists only on the node that wrote it, and is lost with that node or with its next state snapshot transfer
-    fix: copy the rows of all nodes into an InnoDB table, and set `enforce_storage_engine=InnoDB`
+    fix: &convert_to_innodb >-
+      stop the writes to the table, and dump it on every node, because each node has different rows. Merge the rows into a new
+      InnoDB table through one node, and swap the tables with `RENAME TABLE`. Keep the dumps until you have verified the rows on all
+      nodes. Do not use `ALTER TABLE ... ENGINE=InnoDB`, which leaves the nodes inconsistent
+    blocks_restarts: true    # a state snapshot transfer replaces the node's rows
+
+  # The rows are not counted, because opening a MEMORY table for the first time writes to the binary log.
+  memory-tables:
+    about: Tables use the MEMORY engine, whose rows are neither stored nor replicated.
+    kind: data
+    for_each: engine_tables | selectattr(1, 'equalto', 'MEMORY')
+    item: item[0]
+    critical: true
+    evidence: the table {{ item[0] }} uses MEMORY
+    consequence: stopping a node deletes the rows that it has written. That is acceptable only if the application can rebuild them
+    fix: *convert_to_innodb
+    refuses: [restart]
 
   table-without-primary-key:
     about: Tables have no primary key.
@@ -228,7 +264,10 @@ rules:
     for_each: keyless_tables
     evidence: the table {{ item }} has no primary key
     consequence: other nodes scan the table for each changed row, which can stall all writes, and Galera does not support DELETE on it
-    fix: add a primary key
+    fix: >-
+      in a maintenance window, run `ALTER TABLE ... ADD PRIMARY KEY` through one node, with existing columns that are unique and
+      never NULL. It blocks all writes in the cluster, and needs space for a copy of the table. If there are no such columns, copy
+      the rows into a new table, because an added AUTO_INCREMENT column can differ between the nodes
 
   bootstrap-left-on:
     about: A node would bootstrap a cluster at its next start, instead of joining this one.
@@ -240,7 +279,9 @@ rules:
     consequence: >-
       after a crash or restart, the node refuses to start because bootstrapping is not safe. If grastate.dat marks it as safe, it
       founds a second cluster that accepts writes
-    fix: list all nodes in `wsrep_cluster_address`, and remove `wsrep_new_cluster` from the option files and the unit
+    fix: >-
+      list all nodes in `wsrep_cluster_address` in the option files, and remove `wsrep_new_cluster` from them and from the unit. No
+      restart is needed. Do not use `SET GLOBAL wsrep_cluster_address`, which disconnects the node
     refuses: [restart]
 
   incomplete-cluster-address:
@@ -249,7 +290,9 @@ rules:
     when: not bootstrap_setting and seeds[0] < seeds[1]
     evidence: wsrep_cluster_address names {{ seeds[0] }} of the {{ seeds[1] }} other members
     consequence: the node may not find the cluster when it restarts while the members that it names are down
-    fix: list all nodes in `wsrep_cluster_address` in the option files
+    fix: >-
+      list all nodes in `wsrep_cluster_address` in the option files. Do not use `SET GLOBAL`, which disconnects the node
+    blocks_restarts: seeds[0] == 0
 
   weight-on-one-node:
     about: Because of `pc.weight`, one node holds at least half of the cluster's weight.
@@ -259,7 +302,10 @@ rules:
     critical: true
     evidence: its pc.weight is {{ weight }} of a total of {{ total_weight }}
     consequence: if the node crashes, the other nodes lose the primary component and refuse all queries
-    fix: give all nodes the same `pc.weight`, in the option files and with `SET GLOBAL wsrep_provider_options`
+    fix: >-
+      check that the cluster has at least three members, and that all nodes are Synced. On each node whose weight is not 1, run
+      `SET GLOBAL wsrep_provider_options = 'pc.weight=1'`, and wait until `wsrep_cluster_weight` changes before the next node. Also
+      remove `pc.weight` from the option files
 
   weight-in-one-zone:
     about: One zone holds at least half of the cluster's weight. Without `raft_zone`, each `gmcast.segment` counts as a zone.
@@ -274,7 +320,9 @@ rules:
       {{ site }} has a weight of {{ nodes | selectattr('site', 'equalto', site) | sum(attribute='weight') }}
       of a total of {{ total_weight }}
     consequence: if that zone fails, the other nodes lose the primary component and refuse all queries
-    fix: spread the weight over at least three zones. An arbitrator (garbd) is enough in the third
+    fix: >-
+      spread the weight over at least three zones. An arbitrator (garbd) is enough in the third. Add one member at a time, and wait
+      until all nodes are Synced before you remove a member. A new node's state transfer slows or blocks its donor
 
   node-not-synced:
     about: A running node is outside the primary component, desynchronized, in a state transfer, or set to reject queries.
@@ -282,7 +330,11 @@ rules:
     when: node_state != 'Synced'
     evidence: the node is {{ node_state }}
     consequence: the node cannot take over the clients of a failed node, or serve as its donor
-    fix: wait for a state transfer or a backup to end. Otherwise reset `wsrep_desync` and `wsrep_reject_queries`, or see the node's log
+    fix: >-
+      wait for a state transfer, a backup or a schema change to end. Only then turn `wsrep_desync` off, which can stall all writes
+      until the node has caught up, and reset `wsrep_reject_queries`. For a node outside the primary component, see its log. Do not
+      bootstrap it while another node is Primary
+    blocks_restarts: true
 
   quorum-ignored:
     about: "`pc.ignore_sb` or `pc.ignore_quorum` lets a node accept writes without a quorum."
@@ -291,7 +343,10 @@ rules:
     when: quorum_options[item]
     evidence: "{{ item }} is on"
     consequence: in a partition, both sides can accept writes, and the writes of one side are lost
-    fix: remove the option from `wsrep_provider_options`
+    fix: >-
+      check that all nodes report the same `wsrep_cluster_size`, and add an arbitrator first if it is 2. Then run
+      `SET GLOBAL wsrep_provider_options = '{{ items | join('=false; ') }}=false'` on each affected node, and remove the option from
+      its option files. A node without a quorum then refuses queries
 
   no-automatic-recovery:
     about: "`pc.recovery` is off, so the nodes do not store the primary component."
@@ -299,7 +354,9 @@ rules:
     when: not quorum_options['pc.recovery']
     evidence: pc.recovery is off
     consequence: after a power loss of all nodes, the cluster stays down until someone bootstraps it
-    fix: remove `pc.recovery` from `wsrep_provider_options`, and restart one node at a time
+    fix: >-
+      remove `pc.recovery` from `wsrep_provider_options` in the option files, keep the other options, and restart the node
+    fix_restarts: true
 
   commits-not-synced:
     about: InnoDB does not sync its log at each commit.
@@ -307,7 +364,10 @@ rules:
     when: galera_flush_log | int not in [1, 3]
     evidence: innodb_flush_log_at_trx_commit is {{ galera_flush_log }}
     consequence: a power loss of all nodes loses the last second of acknowledged writes
-    fix: set it to 1, or accept the finding if the nodes cannot lose power together
+    fix: >-
+      accept the finding if the nodes cannot lose power together. Otherwise run `SET GLOBAL innodb_flush_log_at_trx_commit = 1` on
+      one node at a time, and also set it in the option files. Check the commit latency after each node, because one slow disk then
+      throttles the whole cluster
 
   sst-unusable:
     about: A node is missing a program or a valid login that its `wsrep_sst_method` needs.
@@ -315,7 +375,11 @@ rules:
     for_each: sst_problems
     evidence: "{{ item }}"
     consequence: a state snapshot transfer to or from this node fails, so a node that needs a full copy cannot rejoin
-    fix: install the method's programs on every node, and give the user in `wsrep_sst_auth` the privileges that mariadb-backup needs
+    fix: >-
+      install the method's programs on every node, in the server's version, because a package upgrade restarts the server. Correct
+      `wsrep_sst_auth` in the option files and with `SET GLOBAL`, and give its user the privileges that mariadb-backup needs. Do not
+      change that user's password, because the other nodes use it
+    blocks_restarts: true
 
   single-sst-donor:
     about: "`wsrep_sst_donor` names one node, without the trailing comma that allows other donors."
@@ -333,4 +397,39 @@ rules:
       gcache.size is {{ gcache.size | human_readable }}, which holds about
       {{ (gcache.size * gcache.seconds / gcache.written) | int }} s of writes
     consequence: a node that is down for longer needs a full state snapshot transfer, which also slows or blocks its donor
-    fix: raise `gcache.size` in `wsrep_provider_options`, and restart one node at a time
+    fix: >-
+      check that the GCache's disk has room for the new size, because the node allocates the whole file when it starts. Raise
+      `gcache.size` within the existing `wsrep_provider_options`, and restart the node at a time with few writes
+    fix_restarts: true
+
+  # --- the fixes of general rules --------------------------------------------------------------------------------------
+  node-down:
+    extends: true
+    fix: >-
+      find the cause in the node's log, and start one node at a time. Never run `galera_new_cluster` while another node is running.
+      If all nodes are down, run it only on the node with the latest data, because the other nodes' data is replaced
+
+  pending-changes:
+    extends: true
+    fix: >-
+      {% if items | intersect(['wsrep_on', 'wsrep_cluster_name']) %}restore the running `wsrep_on` and `wsrep_cluster_name` in the
+      option files, and do not restart before that. The node would not rejoin the cluster{% else %}make the option files match the
+      running process, or restart the node to apply the change{% endif %}
+    fix_restarts: not items | intersect(['wsrep_on', 'wsrep_cluster_name'])
+    blocks_restarts: items | intersect(['wsrep_on', 'wsrep_cluster_name'])
+
+  settings-differ:
+    extends: true
+    fix: >-
+      give all nodes the same value in their option files, and restart those that change.
+      {%- if items | selectattr('name', 'equalto', 'lower_case_table_names') | list %} Do not change `lower_case_table_names` on a
+      node with data, because its tables can become inaccessible. Replace that node instead.{% endif %}
+      {%- if items | selectattr('name', 'equalto', 'read_only') | list %} Keep `read_only` off on the nodes that the application
+      writes to.{% endif %}
+    fix_restarts: true
+
+  disk-space:
+    extends: true
+    fix: >-
+      enlarge the file system, or delete old logs. Never delete files in the data directory by hand. Use `PURGE BINARY LOGS` only
+      for logs that every replica and a verified backup have

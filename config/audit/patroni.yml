@@ -1,4 +1,10 @@
 # The audit rules for PostgreSQL under Patroni. docs/reference/audit-rules.md documents the keys.
+restart_procedure: >-
+  begin only if `patronictl list` shows a leader, and every replica without lag. Restart Patroni's service on one replica at a time,
+  and wait until that replica streams again without lag. Do not continue if it does not. Then run `patronictl switchover`, and
+  restart the former primary last. The switchover disconnects the primary's clients. With `synchronous_mode_strict`, commits wait
+  while no replica is running
+
 facts:
   # --- Patroni's configuration -----------------------------------------------------------------------------------------
   config_files: files | select('search', '[.]ya?ml$') | list
@@ -170,7 +176,7 @@ facts:
     about: The distribution's own PostgreSQL units that start at boot, with the data directory or the port of this node.
     applies: supervisor == 'systemd'
     command: |-
-      directory=$(readlink -m {{ data_directories[0] | quote }})
+      directory=$(readlink -m -- {{ data_directories[0] | quote }})
       enabled() { [ "$(systemctl is-enabled "$1" 2>/dev/null)" = enabled ]; }
       setting() { sed -n "s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*'\{0,1\}\([^'#[:space:]]*\).*/\1/p" "$2" | tail -n 1; }
       for file in /etc/postgresql/*/*/postgresql.conf; do
@@ -180,12 +186,12 @@ facts:
         enabled "$unit" || { enabled postgresql.service && ! grep -Eqs '^[[:space:]]*(manual|disabled)' "${file%/*}/start.conf" &&
           [ "$(systemctl is-enabled "$unit" 2>/dev/null)" != masked ]; } || continue
         data=$(setting data_directory "$file")
-        if [ "$(readlink -m "$data")" = "$directory" ]; then echo "$unit: data directory"
+        if [ "$(readlink -m -- "$data")" = "$directory" ]; then echo "$unit: data directory"
         elif [ "$(setting port "$file")" = {{ patroni_postgresql_port | int }} ] && [ -d "$data" ]; then echo "$unit: port"; fi
       done
       for unit in /etc/systemd/system/*.wants/postgresql*.service; do
         data=$(systemctl show --property=Environment "${unit##*/}" 2>/dev/null | sed -n 's/.*PGDATA=\([^ ]*\).*/\1/p')
-        [ -z "$data" ] || [ "$(readlink -m "$data")" != "$directory" ] || echo "${unit##*/}: data directory"
+        [ -z "$data" ] || [ "$(readlink -m -- "$data")" != "$directory" ] || echo "${unit##*/}: data directory"
       done
     value: answer | regex_findall('(?m)^(\S+[.]service):.(data directory|port)$')
 
@@ -210,23 +216,21 @@ facts:
     value: >-
       members | map(attribute='name') | map('lower') | map('regex_replace', '[-.]', '_') | list
       + dynamic.slots | default({}, true) | dictsort | selectattr('1.plugin', 'undefined') | map('first') | list
-  catalog:
-    about: The unlogged tables that hold data, and the libraries of C functions, in the first 50 databases.
+  database_catalogs:
+    about: The unlogged tables and the C functions of the first 50 databases. psql connects to each through the local socket, read-only.
     once: true
     needs: *superuser
     ask:
-      shell: |-
-        (sql() { {{ patroni_psql | quote }} -XAtw --host={{ patroni_socket_dir | quote }} -p {{ patroni_postgresql_port | int }} -c "$1" </dev/null 2>&1; }
-        export PGOPTIONS='-c statement_timeout=3s -c lock_timeout=1s' PGDATABASE={{ patroni_database | quote }}
-        cd /; databases=$(sql 'SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY oid LIMIT 50') || { echo "$databases"; exit; }
-        printf '%s\n' "$databases" | while IFS= read -r PGDATABASE; do
-          sql "(SELECT 'unlogged ' || current_database() || '.' || oid::regclass FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r'
-            AND (pg_stat_file(pg_relation_filepath(oid), true)).size > 0 LIMIT 200)
-            UNION SELECT 'library ' || probin FROM pg_proc WHERE oid >= 16384 AND probin <> ''" || exit
-        done && echo complete)
+      shell:
+        file: patroni/catalog.sh
+        with: {psql: patroni_psql, socket_directory: patroni_socket_dir, port: patroni_postgresql_port, database: patroni_database}
+    value: answer | regex_findall('(?m)^[{].*') | map('from_json') | list if answer is search('(?m)^complete$') else undef('the request failed')
+  catalog:
+    about: The unlogged tables that hold data, and the libraries of C functions, in the first 50 databases.
+    once: true
     value: >-
-      {'unlogged': answer | regex_findall('(?m)^unlogged (.*)') | sort, 'libraries': answer | regex_findall('(?m)^library (.*)') | unique | list}
-      if answer is search('complete$') else undef('the request failed')
+      {'unlogged': database_catalogs | map(attribute='unlogged') | flatten | sort,
+      'libraries': database_catalogs | map(attribute='libraries') | flatten | unique | list}
   primary_plugins:
     once: true
     value: slots | map(attribute='plugin') | select | unique | list
@@ -397,40 +401,38 @@ facts:
       else 'pg_rewind needs data checksums or wal_log_hints, and both are off' if 'on' not in [server.data_checksums, server.wal_log_hints]
       else 'pg_rewind needs full_page_writes, which is off' if server.full_page_writes == 'off'
       else unusable | selectattr(0, 'equalto', 'use_pg_rewind') | map('last') | first | default('')
-  # A standby accepts the same logins as a primary. The passwords are sent on standard input, so no process list shows them.
-  refused_logins:
-    about: The logins to other members that fail from this node, each as the purpose, the member and the error.
+  peer_credentials: {secret: true, function: patroni.peer_credentials}
+  peer_roles: peer_credentials.values() | map(attribute='PGUSER') | list
+  login_policy:
+    about: The password verifiers of the roles for replication and pg_rewind, and the settings with which failed logins can lock a role out.
+    secret: true
+    needs: *superuser
+    ask:
+      sql: >-
+        SELECT jsonb_build_object('max_auth_failure', current_setting('credcheck.max_auth_failure', true),
+        'external', ARRAY(SELECT to_jsonb(entries) FROM (SELECT database, user_name, auth_method FROM pg_hba_file_rules
+        WHERE type <> 'local' AND auth_method IN ('ldap', 'pam', 'radius', 'bsd')) entries),
+        'verifiers', (SELECT coalesce(json_object_agg(rolname, rolpassword), '{}') FROM pg_authid
+        WHERE rolname IN ({{ peer_roles | join(', ') }}) AND coalesce(rolvaliduntil > now(), true)));
+    value: json
+  login_plan: {secret: true, function: patroni.login_plan}
+  # A standby accepts the same logins as a primary.
+  login_results:
+    about: >-
+      psql connects over TCP to up to six other members, as the roles for replication and pg_rewind. It sends a password only if that
+      matches the role's verifier.
+    secret: true
     needs: *psql
     ask:
-      shell: |-
-        (cd /; export PGCONNECT_TIMEOUT=4 PGAPPNAME=raftfleet
-        attempt() {
-          result=$({{ patroni_psql | quote }} -XAtw -d "$3" -c "$4" 2>&1 </dev/null) && [ "$result" != f ] && return
-          [ "$result" != f ] || result="the role $PGUSER is not allowed to execute the file functions that pg_rewind uses"
-          echo "$1|$2|$(echo "$result" | sed -n '1{s/^psql: error: //; s/^connection to server.* failed: //; s/FATAL: *//; p}')"
-        }
-        {% for purpose in ['replication'] + (['rewind'] if rewinds else []) %}
-        {% set role = 'superuser' if purpose == 'rewind' and not (logins.rewind or 'PATRONI_REWIND_USERNAME' in patroni_variables) else purpose %}
-        (export PGUSER={{ ('postgres' if role == 'superuser' else 'replicator') }}
-        {% for key in ['username', 'password', 'sslmode', 'sslcert', 'sslkey', 'sslrootcert', 'sslcrl', 'gssencmode'] %}
-        {% set value = patroni_variables['PATRONI_' ~ role | upper ~ '_' ~ key | upper] | default(logins[role][key]) | default('', true) %}
-        {% if value %}
-        export PG{{ key | replace('username', 'user') | upper }}={{ value | string | quote }}
-        {% endif %}
-        {% endfor %}
-        {% for member in (members | selectattr('state', 'in', ['running', 'streaming']) | selectattr('host', 'defined') | rejectattr('name', 'equalto', member_name) | list)[:6] %}
-        PGHOST={{ member.host | quote }} PGPORT={{ member.port | default(5432) | int }} attempt {{ purpose }} {{ member.name | quote }} \
-        {% if purpose == 'replication' %}
-          replication=true IDENTIFY_SYSTEM &
-        {% else %}
-          {{ postgresql.database | default('postgres') | quote }} "SELECT bool_and(has_function_privilege(name, 'execute')) FROM unnest(ARRAY['pg_ls_dir(text,boolean,boolean)',
-          'pg_stat_file(text,boolean)', 'pg_read_binary_file(text)', 'pg_read_binary_file(text,bigint,bigint,boolean)']) name" &
-        {% endif %}
-        {% endfor %}
-        wait) &
-        {% endfor %}
-        wait; echo complete)
-    value: answer | regex_findall('(?m)^(replication|rewind)[|](.*?)[|](.*)') | sort if answer is search('complete$') else undef('the request failed')
+      shell:
+        file: patroni/peer_logins.sh
+        with:
+          psql: patroni_psql
+          attempts: login_plan.attempts | map(attribute='line') | list
+    value: answer if answer is search('complete$') else undef('the request failed')
+  refused_logins:
+    about: The logins to other members that fail from this node, each as the purpose, the member and the error.
+    function: patroni.refused_logins
   member_name: patroni_variables.PATRONI_NAME | default(local.name) | default('') | string
 
 rules:
@@ -450,8 +452,13 @@ rules:
       {{ nodes | selectattr('promotable') | rejectattr('slot_names', 'contains', item.name) | map(attribute='node') | join(', ') }}
     consequence: a failover or switchover loses the slot, and its consumer loses the changes that it has not yet received
     fix: >-
-      declare the slot under `slots` with `patronictl edit-config`, with `database` and `plugin` for a logical slot, and keep
-      `postgresql.use_slots` on. Drop the slot if it is no longer used
+      declare the slot under `slots` with `patronictl edit-config`. Copy its `type`, `database` and `plugin` exactly from
+      pg_replication_slots, because Patroni drops a slot that differs. If `postgresql.use_slots` is off, turn it on only after
+      declaring all slots, because Patroni then drops undeclared ones.
+      {% if items | selectattr('type', 'equalto', 'logical') | list %}To copy a logical slot, Patroni itself restarts all replicas
+      at the same time, so check the precondition for restarts first. That interrupts their queries and synchronous commits, and
+      turns `hot_standby_feedback` on. {% endif %}Wait until this finding is gone before any switchover
+    fix_restarts: items | selectattr('type', 'equalto', 'logical') | list
     refuses: [failover]
 
   unlogged-tables:
@@ -460,7 +467,10 @@ rules:
     for_each: catalog.unlogged
     evidence: the table {{ item }} is unlogged
     consequence: the table is empty after a failover, a switchover or a crash of PostgreSQL
-    fix: run `ALTER TABLE ... SET LOGGED`, or accept the finding if the application can rebuild the data
+    fix: >-
+      accept the finding if the application can rebuild the data. Otherwise run `ALTER TABLE ... SET LOGGED` on the primary as the
+      table's owner, for one table at a time, and let the replicas catch up. It blocks all access to the table while it rewrites it,
+      and needs free space for twice the table's size on every node
     refuses: [failover]
 
   asynchronous-replication:
@@ -475,7 +485,11 @@ rules:
       {{ 'synchronous_mode is off' if patroni_mode == 'asynchronous' else 'synchronous_commit is ' ~ (patroni_synchronous_commit or 'off') }},
       and max_data_loss is {{ '%g' % objectives.data_loss }} s
     consequence: a failover loses the acknowledged writes that no replica has received, for up to {{ patroni_ttl }} s (`ttl`)
-    fix: run `patronictl edit-config -s synchronous_mode=true -p synchronous_commit=on`, or raise `max_data_loss`
+    fix: >-
+      check that a streaming replica has neither the tag `nosync` nor `nofailover`. Then run `patronictl
+      edit-config{{ ' -s synchronous_mode=true' if patroni_mode == 'asynchronous' else '' }}
+      {{- ' -p synchronous_commit=on' if patroni_synchronous_commit in ['local', 'off', false] else '' }}`, and wait until the
+      cluster has a synchronous standby. Every commit then waits for that standby. Alternatively, raise `max_data_loss`
 
   fsync-off:
     about: PostgreSQL runs with `fsync` or `full_page_writes` off.
@@ -484,7 +498,9 @@ rules:
     when: shared_settings[item] == 'off'
     evidence: "{{ item }} is off"
     consequence: a power loss can corrupt the node's data, and Patroni would start the node again with that data
-    fix: turn the setting on
+    fix: >-
+      run `patronictl edit-config -p fsync=on -p full_page_writes=on`, and remove local overrides. No restart is needed. Once the
+      settings are in effect, run `sync` on each host, because earlier writes can still be in its cache. Commits become slower
 
   failover-paused:
     about: The cluster is in maintenance mode, in which Patroni neither promotes a replica nor starts PostgreSQL.
@@ -493,7 +509,10 @@ rules:
     critical: true
     evidence: the cluster is paused
     consequence: after a crash of the primary, the cluster accepts no writes until someone intervenes
-    fix: run `patronictl resume`
+    fix: >-
+      check that the maintenance has ended, and that the leader in `patronictl list` is the only primary. Then run
+      `patronictl resume`. Patroni then starts every stopped PostgreSQL, and demotes a primary that does not hold the leader lock
+    blocks_restarts: true
 
   no-failover-candidate:
     about: No replica can be promoted, because of its tags, its lag, its watchdog or the synchronous mode.
@@ -506,7 +525,10 @@ rules:
     critical: true
     evidence: "{{ item.node }} {{ item.obstacle }}"
     consequence: if the primary's host fails, the cluster accepts no writes until that host returns
-    fix: remove the tag `nofailover` or `nosync` from a replica and reload Patroni, or repair its replication
+    fix: >-
+      repair a replica's replication or watchdog. If a tag is the cause, choose a replica that is not delayed on purpose and can
+      carry the primary's load. Remove its tag `nofailover` or `nosync`, and reload its Patroni
+    blocks_restarts: true
 
   no-spare-synchronous-standby:
     about: "`synchronous_standby_names` is set outside Patroni's synchronous mode, and commits need every standby that it lists."
@@ -518,7 +540,12 @@ rules:
       synchronous_standby_names is {{ fixed_standbys.names }}: a commit waits for {{ fixed_standbys.required }} of
       {{ fixed_standbys.connected }} connected standbys
     consequence: if such a standby fails, every commit hangs until it returns, because Patroni does not replace it
-    fix: remove the parameter, and run `patronictl edit-config -s synchronous_mode=true`
+    fix: >-
+      run `patronictl edit-config -s synchronous_mode=true -s
+      synchronous_node_count={{ fixed_standbys.required }}`, and then remove `synchronous_standby_names` from Patroni's
+      configuration and from postgresql.auto.conf. While no standby is available, commits are then not replicated, unless
+      `synchronous_mode_strict` is set
+    blocks_restarts: true
 
   replica-not-streaming:
     about: A replica is not receiving or not replaying the primary's WAL.
@@ -526,7 +553,11 @@ rules:
     when: receiver not in ['primary', 'streaming']
     evidence: its WAL receiver is {{ receiver }}
     consequence: the replica falls behind. Its promotion would lose writes or take long, and Patroni refuses it above `maximum_lag_on_failover`
-    fix: find the cause in PostgreSQL's log on the replica. `patronictl reinit` copies the data again
+    fix: >-
+      find the cause in PostgreSQL's log on the replica. `patronictl reinit` is the last resort, because it deletes the replica's
+      data. First verify that the primary accepts writes and has all the data, and keep a copy of the replica's data directory.
+      Reinitialize one replica at a time, and wait until it streams
+    blocks_restarts: true
 
   no-watchdog:
     about: Patroni has no watchdog device, so nothing stops a primary whose Patroni has died or hangs.
@@ -537,7 +568,10 @@ rules:
       {{ 'watchdog.mode is off' if not watchdog_device
       else watchdog_device.path ~ (' is not writable for ' ~ user if watchdog_device.exists else ' does not exist') }}
     consequence: if only Patroni hangs, PostgreSQL keeps accepting writes after a replica is promoted, and those writes are lost
-    fix: load a watchdog module such as softdog, give the device to Patroni's user, and set `watchdog.mode` to `automatic` or `required`
+    fix: >-
+      load a watchdog module such as softdog, give the device to Patroni's user, set `watchdog.mode` to `automatic`, and restart
+      Patroni. From then on, the primary's host is reset with all its services if Patroni hangs or is killed
+    fix_restarts: true
 
   ttl-too-short:
     about: "`loop_wait` + 2 * `retry_timeout` is more than `ttl`."
@@ -547,7 +581,9 @@ rules:
     consequence: >-
       the leader lock can expire before a partitioned primary demotes itself, so two nodes accept writes. Recent versions of Patroni
       lower the other two values instead
-    fix: raise `ttl`, or lower `loop_wait` and `retry_timeout`, with `patronictl edit-config`
+    fix: >-
+      run `patronictl edit-config -s ttl={{ patroni_loop_wait | int + 2 * patroni_retry_timeout | int }}`. No restart is needed. A
+      failover then takes about that many seconds
 
   single-dcs-endpoint:
     about: Patroni's configuration names only one member of etcd or ZooKeeper, on another host.
@@ -556,7 +592,10 @@ rules:
     evidence: "{{ dcs_kind }} has the single endpoint {{ dcs_endpoints[0] }}"
     consequence: >-
       while that endpoint is down, Patroni cannot start. With ZooKeeper or `use_proxies`, a running primary is also demoted
-    fix: list all members in `{{ dcs_kind }}.hosts`, or accept the finding if the endpoint is a redundant load balancer
+    fix: >-
+      accept the finding if the endpoint is a redundant load balancer. Otherwise check that the node reaches all members of the same
+      DCS, replace the endpoint with their list in `{{ dcs_kind }}.hosts`, and restart Patroni
+    fix_restarts: true
 
   dcs-not-audited:
     about: The inventory does not include the DCS, so its quorum, certificates and restart are not audited.
@@ -573,7 +612,9 @@ rules:
     evidence: "archive_command: {{ item }}"
     consequence: >-
       archiving fails while this node is the primary. Point-in-time recovery ends there, and WAL accumulates until the disk is full
-    fix: install the program and create or mount the directory on every node
+    fix: >-
+      install the program on every node, and mount the same archive on all of them. Do not create a local directory in place of a
+      missing mount, because a failover would then split the archive between hosts
 
   archiving-fails:
     about: WAL files are waiting to be archived, and the archiver is failing.
@@ -581,7 +622,9 @@ rules:
     when: archiver_problem
     evidence: "WAL archiving fails: {{ archiver_problem }}"
     consequence: point-in-time recovery ends at the last archived file, and WAL accumulates until the disk is full
-    fix: find the error of `archive_command` in PostgreSQL's log on this node
+    fix: >-
+      find the error of `archive_command` in PostgreSQL's log on this node. Do not delete files in pg_wal or replace the command
+      with `true`, because that leaves a gap in the archive
     after_drill: true
 
   primary-does-not-archive:
@@ -592,7 +635,10 @@ rules:
       the primary does not archive WAL, unlike {{ nodes | selectattr('archives') | map(attribute='node') | join(', ') }}:
       its archive_mode is off, or its archive_command does nothing
     consequence: point-in-time recovery ends at this node's promotion
-    fix: set `archive_mode` and `archive_command` with `patronictl edit-config`, remove local overrides, and restart if that is pending
+    fix: >-
+      check that the replicas' `archive_command` works on this node, because WAL fills the disk if it fails. Set it and
+      `archive_mode` with `patronictl edit-config`, and remove local overrides. The next audit reports a change of `archive_mode` as
+      pending. Once archiving works, take a new base backup, because the archive has a gap
     after_drill: true
 
   script-unusable:
@@ -607,6 +653,7 @@ rules:
       the script fails when the node changes its role. A failed `pre_promote` cancels the promotion, and a failed callback
       can leave a virtual address or a proxy on the old primary
     fix: install the program on every node, and make it executable for Patroni's user
+    blocks_restarts: items | selectattr(0, 'match', 'pre_promote|on_(start|stop|restart|role_change)') | list
 
   missing-library:
     about: A node does not have the library of an installed extension, or the output plugin of a logical slot.
@@ -616,7 +663,10 @@ rules:
     when: not item.readable
     evidence: "{{ item.path }} {{ 'is not readable' if item.exists else 'does not exist' }}"
     consequence: queries and logical replication that use the library fail while this node is the primary
-    fix: install the extension's package on every node
+    fix: >-
+      install the version of the extension's package that the other nodes have. Check that the package manager does not also upgrade
+      PostgreSQL
+    blocks_restarts: true
 
   cannot-rewind:
     about: A former primary could not discard the WAL that no replica received.
@@ -625,7 +675,11 @@ rules:
     when: rewind_problem
     evidence: "{{ rewind_problem }}"
     consequence: after a crash and a failover, the former primary does not rejoin until someone runs `patronictl reinit`
-    fix: set `postgresql.use_pg_rewind` and `wal_log_hints` with `patronictl edit-config`, and install pg_rewind
+    fix: >-
+      install pg_rewind, and run `patronictl edit-config -s postgresql.use_pg_rewind=true -p full_page_writes=on`.
+      {% if 'wal_log_hints' in rewind_problem %}Also turn `wal_log_hints` on, which needs a restart. {% endif %}A former primary
+      then discards the writes that no replica received. Accept the finding instead if you want to recover such writes by hand
+    fix_restarts: "'wal_log_hints' in rewind_problem"
 
   peer-login-fails:
     about: >-
@@ -636,7 +690,10 @@ rules:
     item: item[0] ~ ' on ' ~ item[1]
     evidence: "the {{ item[0] }} login to {{ item[1] }} fails: {{ item[2] }}"
     consequence: if that member becomes the primary, this node cannot replicate from it or cannot rejoin after a crash
-    fix: correct `postgresql.authentication` on this node, or allow the login in `pg_hba` on every member
+    fix: >-
+      correct `postgresql.authentication` on this node, or add an entry for this role and address to the existing `pg_hba` of every
+      member. Then reload Patroni. Do not change the role's password, because the other members use it
+    blocks_restarts: items | selectattr(0, 'equalto', 'replication') | list
 
   configuration-not-reloadable:
     about: postgresql.conf or pg_hba.conf has an error that Patroni will overwrite when it next writes the file.
@@ -644,7 +701,9 @@ rules:
     for_each: overwritten_errors
     evidence: "{{ item }}"
     consequence: PostgreSQL ignores the file on a reload, and the next restart discards the manual changes in it
-    fix: remove the line, and make such changes in Patroni's configuration
+    fix: >-
+      remove the line, and make such changes in Patroni's configuration. Review the file's other manual changes first, because the
+      next reload then applies them
 
   postgresql-unit-enabled:
     about: The distribution's own unit would start PostgreSQL at boot, with the data directory or the port of Patroni's instance.
@@ -654,7 +713,9 @@ rules:
     evidence: "{{ item[0] }} starts at boot with the same {{ item[1] }}"
     consequence: >-
       after a reboot, a former primary can accept writes outside Patroni's control, or Patroni's PostgreSQL cannot open its port
-    fix: disable the unit. On Debian, also write `manual` to the cluster's start.conf
+    fix: >-
+      disable the unit, but do not stop it or use `--now`, because that can stop Patroni's PostgreSQL. On Debian, also write
+      `manual` to the cluster's start.conf
 
   wal-not-retained:
     about: "`use_slots` is off and there is no `restore_command`, so only `wal_keep_size` retains WAL for a replica that is down."
@@ -663,7 +724,10 @@ rules:
     when: not retains_wal
     evidence: use_slots is off, and recovery_conf has no restore_command
     consequence: a replica that misses more WAL than `wal_keep_size` cannot catch up until someone runs `patronictl reinit`
-    fix: run `patronictl edit-config -s postgresql.use_slots=true`, or set `postgresql.recovery_conf.restore_command`
+    fix: >-
+      first list every existing replication slot under `ignore_slots` in the dynamic configuration, because Patroni drops unknown
+      slots. Then run `patronictl edit-config -s postgresql.use_slots=true`. The primary's disk then has to hold all WAL that a
+      lagging replica needs. Alternatively, set `postgresql.recovery_conf.restore_command`
 
   inactive-slot:
     about: A replication slot without a consumer retains more WAL than `max_wal_size`.
@@ -672,4 +736,32 @@ rules:
     when: not item.active and item.retained > item.max_wal_size
     evidence: the inactive slot {{ item.name }} retains {{ item.retained | human_readable }} of WAL
     consequence: WAL accumulates until the disk is full, unless `max_slot_wal_keep_size` invalidates the slot first
-    fix: start the slot's consumer or drop the slot, and set `max_slot_wal_keep_size`
+    fix: >-
+      start the slot's consumer, and wait until it has caught up. Drop the slot only if its owner confirms that the consumer is
+      retired or will copy all data again. Set `max_slot_wal_keep_size` only afterwards, because the next checkpoint invalidates
+      every slot that retains more
+
+  # --- the fixes of general rules --------------------------------------------------------------------------------------
+  pending-changes:
+    extends: true
+    fix: >-
+      {% if items | intersect(['scope', 'postgresql.data_dir']) %}restore the running `scope` and `postgresql.data_dir` in the
+      configuration, and do not restart before that. The node would leave the cluster or start without its data{% else %}make the
+      configuration match the running process, or restart the node to apply the change. A new port also has to be in
+      `postgresql.connect_address` and in the clients' settings. After lowering a limit such as `max_connections`, restart any node
+      that still shows a pending restart again{% endif %}
+    fix_restarts: not items | intersect(['scope', 'postgresql.data_dir'])
+    blocks_restarts: items | intersect(['scope', 'postgresql.data_dir'])
+
+  settings-differ:
+    extends: true
+    fix: >-
+      choose a value that suits every host, set it with `patronictl edit-config`, and remove local overrides. If the change needs a
+      restart, the next audit reports it as pending
+    fix_restarts: false
+
+  disk-space:
+    extends: true
+    fix: >-
+      enlarge the file system, or delete old logs. Never delete files in pg_wal. If it is large, look for an inactive replication
+      slot or a failing `archive_command`

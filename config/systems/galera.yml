@@ -53,6 +53,7 @@ ways:
       - --default-character-set=utf8mb4
       - --init-command=SET wsrep_dirty_reads = ON, sql_mode = CONCAT(@@sql_mode, ',NO_BACKSLASH_ESCAPES')
       - --batch
+      - --binary-mode               # turns off client commands such as `system`
       - --raw
       - --skip-column-names
       - --unbuffered
@@ -60,10 +61,12 @@ ways:
     user: "{{ galera_user }}"
     mark: SELECT '{{ mark }}';
     quotes: sql
+    read_only: SET SESSION TRANSACTION READ ONLY;
     denied:
+      ERROR 1176: raftfleet.raftfleet is a view or another application's table. Rename or drop it
       to database 'raftfleet'|command denied: the MariaDB user {{ galera_user }} needs all privileges on the database raftfleet
       Access denied: "MariaDB must allow the system user {{ galera_user }} to log in through the local socket; set galera_user to use another user"
-  files: {program: [sh], mark: "echo {{ mark }}", user: "{{ galera_user }}"}
+  files: {program: [sh], runs: [mariadb, my_print_defaults], mark: "echo {{ mark }}", user: "{{ galera_user }}"}
 
 version: {ask: {sql: SELECT VERSION();}, value: answer}
 
@@ -123,6 +126,8 @@ first_start:
   position: fields.seqno | int + 1 if fields.safe_to_bootstrap == '1' else none
   command: galera_new_cluster {{ service }}
 
+# A trigger runs as its definer, but a view can run functions as the user who queries it. `USE INDEX` fails on a view, and a
+# drill tries `read` before it writes.
 writes:
   prepare:
     sql: >-
@@ -133,11 +138,11 @@ writes:
     acknowledged: answer in ['1', '2']
     refused: answer is search('WSREP has not yet prepared node|Deadlock found')
   read:
-    ask: {sql: "SELECT value FROM raftfleet.raftfleet WHERE name = {{ key }};"}
+    ask: {sql: "SELECT value FROM raftfleet.raftfleet USE INDEX (PRIMARY) WHERE name = {{ key }};"}
     value: answer
-    missing: answer == '' or answer is match('ERROR 1146')        # no such table
+    missing: answer == '' or answer is search('(?m)^ERROR 1146')    # no such table; recent clients print the query first
   read_many:                        # before MariaDB 10.5 this fails, and the keys are read one by one
-    ask: {sql: "SELECT JSON_OBJECTAGG(name, value) FROM raftfleet.raftfleet WHERE name IN ({{ keys | join(', ') }});"}
+    ask: {sql: "SELECT JSON_OBJECTAGG(name, value) FROM raftfleet.raftfleet USE INDEX (PRIMARY) WHERE name IN ({{ keys | join(', ') }});"}
     values: json
   create:
     ask: {sql: "INSERT INTO raftfleet.raftfleet VALUES ({{ key }}, {{ value }}); SELECT ROW_COUNT();"}
@@ -146,7 +151,7 @@ writes:
   swap:
     ask:
       sql: >-
-        UPDATE raftfleet.raftfleet SET value = {{ value }} WHERE name = {{ key }} AND value = {{ expected }};
+        UPDATE raftfleet.raftfleet USE INDEX (PRIMARY) SET value = {{ value }} WHERE name = {{ key }} AND value = {{ expected }};
         SELECT ROW_COUNT();
     acknowledged: answer == '1'
     refused: answer is search('^0$|WSREP has not yet prepared node|Deadlock found')
@@ -159,12 +164,17 @@ writes:
       'innodb_flush_log_at_trx_commit is ' ~ galera_flush_log ~ ', so InnoDB syncs once a second; with 1 nothing is lost'
       if galera_flush_log != 1 else ''
     seconds: 2
-  clean_up:                         # keeps the database if another run still has keys in it
+  clean_up:                         # keeps the keys of another run, and other objects in the database
     ask:
       sql: |-
         DELIMITER //
         BEGIN NOT ATOMIC
-        IF NOT EXISTS (SELECT * FROM raftfleet.raftfleet) THEN DROP DATABASE raftfleet; END IF;
+        IF NOT EXISTS (SELECT * FROM raftfleet.raftfleet USE INDEX (PRIMARY)) THEN
+          IF EXISTS (SELECT 1 FROM information_schema.tables WHERE table_schema = 'raftfleet' AND BINARY table_name <> 'raftfleet'
+            UNION SELECT 1 FROM information_schema.routines WHERE routine_schema = 'raftfleet'
+            UNION SELECT 1 FROM information_schema.events WHERE event_schema = 'raftfleet')
+          THEN DROP TABLE raftfleet.raftfleet; ELSE DROP DATABASE raftfleet; END IF;
+        END IF;
         END//
         DELIMITER ;
         SELECT 'done';
@@ -212,5 +222,5 @@ recommendations:
     symptom: {figure: outage, over: 8, after: [kill, crash, pause, partition, partition-in, partition-out]}
     trade_off: a node that is unreachable for that long is then evicted. Across a WAN, the vendor advises PT30S
     how: >-
-      change it within the existing `wsrep_provider_options` in the configuration file, and restart one node at a time. Do not
-      rely on `SET GLOBAL`, which also accepts values with which a node cannot start
+      change it within the existing `wsrep_provider_options` in the configuration file, and restart one node at a time. Wait until
+      all nodes are Synced before each restart. Do not rely on `SET GLOBAL`, which also accepts values with which a node cannot start

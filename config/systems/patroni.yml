@@ -105,12 +105,37 @@ ways:
     user: "{{ patroni_user }}"
     mark: \echo {{ mark }}
     quotes: sql
+    # The owner of a database or schema can define functions and operators, which must not run with this role's privileges.
+    # The same applies to the triggers and constraints of a table that has the name of the drills' table. So each statement on
+    # that table follows `:check_table` in one transaction, whose lock keeps the table from being replaced.
+    login: >-
+      \set ON_ERROR_STOP on
+
+      SET ROLE NONE;
+
+      SELECT coalesce(pg_catalog.current_schema(), 'public') AS schema \gset
+
+      \set table :"schema" .raftfleet
+
+      SET search_path = pg_catalog, pg_temp \; SET standard_conforming_strings = on \; SET raftfleet.drill_table = :'table';
+
+      \set check_table 'LOCK TABLE :table IN ROW EXCLUSIVE MODE \\; DO $$ BEGIN
+      IF NOT EXISTS (SELECT FROM pg_class c WHERE oid = current_setting(''raftfleet.drill_table'')::regclass
+      AND pg_has_role(relowner, session_user, ''member'') AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND NOT tgisinternal))
+      THEN RAISE ''the table raftfleet belongs to another role or has a trigger''; END IF; END $$ \\;'
+
+      \set SHOW_ALL_RESULTS off
+
+      \set ON_ERROR_STOP off
+    read_only: SET default_transaction_read_only = on;
     denied:
+      belongs to another role: >-
+        its code would run as the role {{ patroni_user }}. Rename or drop the table, or set patroni_database to another database
       authentication failed|no pg_hba.conf entry|role .* does not exist: >-
         PostgreSQL must allow the system user {{ patroni_user }} to log in through the local socket; set patroni_user to use another user
       permission denied: the role {{ patroni_user }} needs permission to create a table in the database {{ patroni_database }}
 
-  shell: {program: [sh], user: "{{ patroni_user }}", mark: "echo {{ mark }}"}
+  shell: {program: [sh], runs: ["{{ patroni_psql }}"], user: "{{ patroni_user }}", mark: "echo {{ mark }}"}
 
 # The version covers both components, as in "4.1.5 with PostgreSQL 15.20". PostgreSQL reports 15.20 as 150020.
 version:
@@ -212,44 +237,50 @@ votes:
     zookeeper: answer | regex_findall('(?m)^zookeeper (\S+):') | unique
 
 writes:
-  prepare: {sql: "CREATE TABLE IF NOT EXISTS raftfleet (key text PRIMARY KEY, value text);"}
+  prepare: {sql: "CREATE TABLE IF NOT EXISTS :table (key text PRIMARY KEY, value text);"}
   write:
     ask:
       sql: >-
-        INSERT INTO raftfleet VALUES ({{ key }}, {{ value }})
+        :check_table INSERT INTO :table VALUES ({{ key }}, {{ value }})
         ON CONFLICT (key) DO UPDATE SET value = excluded.value;
     acknowledged: answer == 'INSERT 0 1'    # an additional warning means that the write was not replicated
     refused: answer is search('read-only transaction')
   read:
-    ask: {sql: "SELECT value FROM raftfleet WHERE key = {{ key }};"}
+    ask: {sql: ":check_table SELECT value FROM :table WHERE key = {{ key }};"}
     value: answer
     missing: answer == '' or answer is match('ERROR.+relation .* does not exist')
   read_many:
-    ask: {sql: "SELECT json_object_agg(key, value) FROM raftfleet WHERE key IN ({{ keys | join(', ') }});"}
+    ask: {sql: ":check_table SELECT json_object_agg(key, value) FROM :table WHERE key IN ({{ keys | join(', ') }});"}
     values: json
   create:
-    ask: {sql: "INSERT INTO raftfleet VALUES ({{ key }}, {{ value }}) ON CONFLICT DO NOTHING;"}
+    ask: {sql: ":check_table INSERT INTO :table VALUES ({{ key }}, {{ value }}) ON CONFLICT DO NOTHING;"}
     acknowledged: answer == 'INSERT 0 1'
     refused: answer is search('INSERT 0 0$|read-only transaction')
   swap:
-    ask: {sql: "UPDATE raftfleet SET value = {{ value }} WHERE key = {{ key }} AND value = {{ expected }};"}
+    ask: {sql: ":check_table UPDATE :table SET value = {{ value }} WHERE key = {{ key }} AND value = {{ expected }};"}
     acknowledged: answer == 'UPDATE 1'
     refused: answer is search('UPDATE 0$|read-only transaction')
   remove:
-    ask: {sql: "DELETE FROM raftfleet WHERE key = {{ key }};"}
+    ask: {sql: ":check_table DELETE FROM :table WHERE key = {{ key }};"}
     acknowledged: answer is match('DELETE [01]$|ERROR.+relation .* does not exist')
     refused: answer is search('read-only transaction')
   harmless:
     sql: >-
-      DO $$ BEGIN IF NOT has_schema_privilege(current_schema, 'CREATE') THEN
+      DO $$ BEGIN IF NOT has_schema_privilege((parse_ident(current_setting('raftfleet.drill_table')))[1], 'CREATE') THEN
       RAISE EXCEPTION 'permission denied to create a table'; END IF; END $$;
   clean_up:                        # keeps the table if another run still has keys in it
     ask:
       sql: >-
-        DO $$ BEGIN
-        LOCK TABLE raftfleet; IF NOT EXISTS (SELECT FROM raftfleet) THEN DROP TABLE raftfleet; END IF;
-        EXCEPTION WHEN undefined_table THEN NULL; END $$;
-    acknowledged: answer == 'DO'
+        SELECT to_regclass(:'table') IS NOT NULL AS has_table \gset
+
+        \if :has_table
+
+        LOCK TABLE :table \; :check_table DO $$ DECLARE drill_table regclass := current_setting('raftfleet.drill_table'); used boolean; BEGIN
+        EXECUTE format('SELECT EXISTS (SELECT FROM %s)', drill_table) INTO used;
+        IF NOT used THEN EXECUTE format('DROP TABLE %s', drill_table); END IF; END $$;
+
+        \endif
+    acknowledged: answer in ['DO', '']
     refused: answer is search('read-only transaction|during recovery')
   may_lose:
     why: >-                        # YAML reads an unquoted `off` in an inventory as false

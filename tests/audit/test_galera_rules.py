@@ -6,6 +6,9 @@ from typing import Any
 
 import pytest
 
+from raftfleet.audit.products.galera import certificates, sst_problems
+from raftfleet.audit.unknown import UnknownFactError
+
 from .given_facts import GivenNode
 from .helpers import check_rule
 
@@ -25,13 +28,11 @@ def node(address: str = "gcomm://a,b", donor: str = "", **given: Any) -> GivenNo
     return GivenNode("galera", **usual | given)
 
 
-@pytest.mark.parametrize(("engine", "critical"), [("MyISAM", True), ("MEMORY", False)])
-def test_unreplicated_tables_are_critical_unless_they_are_in_memory(
-    engine: str, critical: bool
-) -> None:
-    finding = check_rule("galera", "unreplicated-tables", {}, engine_tables=[["shop.a", engine]])
+@pytest.mark.parametrize(("rule", "table"), [("unreplicated-tables", "a"), ("memory-tables", "b")])
+def test_rows_that_only_one_node_has_are_critical_and_block_restarts(rule: str, table: str) -> None:
+    finding = check_rule("galera", rule, {}, engine_tables=[["a", "MyISAM"], ["b", "MEMORY"]])
     assert finding
-    assert (finding.items, finding.critical) == (("shop.a",), critical)
+    assert (finding.items, finding.critical, finding.blocks_restarts) == ((table,), True, True)
 
 
 def test_an_engine_that_wsrep_mode_replicates_is_not_reported() -> None:
@@ -141,3 +142,59 @@ def test_a_weakness_is_reported_until_it_is_fixed(
     finding = check_rule("galera", rule, weak | fix, weak, weak | fix)
     assert finding
     assert (finding.nodes, finding.critical) == (("n2",), False)
+
+
+# The digest and the hash of the password `password`.
+LOGIN = "user=sst\ndigest=5baa61e4c9b93f3f0682250b6cf8331b7ee68fd8"
+ACCOUNT = {"access": 320, "authentication_string": "*2470C0C06DEE42FD1618BB99005ADCA2EC9D1E19"}
+SOCKET = ACCOUNT | {"auth_or": [{}, {"plugin": "unix_socket"}]}
+
+
+@pytest.mark.parametrize(
+    ("login", "account", "problem"),
+    [
+        (LOGIN, ACCOUNT, ""),
+        (LOGIN, SOCKET, ""),
+        ("user=mysql", SOCKET, ""),
+        ("user=sst", SOCKET, "rejected"),
+        (LOGIN.replace("5baa", "0000"), ACCOUNT, "rejected"),
+        ("user=sst", {}, "rejected"),
+        (LOGIN, ACCOUNT | {"account_locked": True}, "rejected"),
+        (LOGIN, ACCOUNT | {"access": 64}, "PROCESS"),
+    ],
+)
+def test_the_sst_login_is_compared_with_its_account(
+    login: str, account: dict[str, Any], problem: str
+) -> None:
+    problems = sst_problems(login, account, {}, "mysql")
+    assert [text.split()[-1] for text in problems] == problem.split()
+
+
+@pytest.mark.parametrize("account", [{"plugin": "pam"}, {"access": 0, "default_role": "backup"}])
+def test_an_sst_account_that_only_a_login_can_test_is_unchecked(account: dict[str, Any]) -> None:
+    with pytest.raises(UnknownFactError, match="wsrep_sst_auth"):
+        sst_problems(LOGIN, ACCOUNT | account, {}, "mysql")
+
+
+def test_the_served_certificate_is_listed_separately_once_its_file_is_renewed() -> None:
+    def sources(expires: int) -> list[str]:
+        on_disk, server = (
+            [{"source": "/a.pem", "expires": expires}],
+            {"port": "1", "ssl_cert": "/a.pem"},
+        )
+        return [
+            entry["source"] for entry in certificates(on_disk, "Jan  2 00:00:00 1970 GMT", server)
+        ]
+
+    assert sources(86400) == ["/a.pem, port 1"]
+    assert sources(99999) == ["/a.pem", "port 1"]
+
+
+@pytest.mark.parametrize(
+    ("setting", "safe"), [("wsrep_cluster_name", False), ("sync_binlog", True)]
+)
+def test_a_restart_is_advised_only_if_the_node_would_rejoin(setting: str, safe: bool) -> None:
+    facts = {"running_settings": {setting: 1}, "next_settings": {setting: 2}, "settings_source": ""}
+    finding = check_rule("galera", "pending-changes", facts)
+    assert finding
+    assert (finding.fix_restarts, finding.blocks_restarts) == (safe, not safe)

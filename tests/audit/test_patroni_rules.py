@@ -7,6 +7,8 @@ from typing import Any
 
 import pytest
 
+from raftfleet.audit.products.patroni import login_plan, refused_logins
+from raftfleet.audit.unknown import UnknownFactError
 from raftfleet.playbook.templating import TemplatingError
 
 from .given_facts import GivenNode
@@ -219,3 +221,53 @@ def test_an_invalid_file_is_reported_and_its_settings_are_unknown() -> None:
 def test_a_file_without_a_dcs_is_reported() -> None:
     assert node()["missing_settings"] == []
     assert node(CONFIG)["missing_settings"] == ["a DCS"]
+
+
+CREDENTIALS = {"replication": {"PGUSER": "postgres", "PGPASSWORD": "postgres"}}
+LDAP = {"database": ["replication"], "user_name": ["all"], "auth_method": "ldap"}
+
+
+def planned_logins(**policy: object) -> dict[str, list[Any]]:
+    members = [{"name": name, "host": name, "state": "running"} for name in ("n1", "n2")]
+    policy = {"max_auth_failure": None, "external": [], "verifiers": {}} | policy
+    return login_plan(CREDENTIALS, policy, members, "n1", {})
+
+
+@pytest.mark.parametrize(
+    ("verifier", "sent"),
+    [
+        ("md53175bce1d3201d16594cebf9d7eb3f9d", True),
+        ("md5" + "0" * 32, False),
+        ("SCRAM-SHA-256$1:AAAA$AAAA:AAAA", False),
+        (None, False),
+    ],
+)
+def test_only_a_password_that_matches_its_verifier_is_sent(
+    verifier: str | None, sent: bool
+) -> None:
+    (attempt,) = planned_logins(verifiers={"postgres": verifier})["attempts"]
+    assert ("PGPASSWORD" in attempt["line"]) is sent
+
+
+@pytest.mark.parametrize("policy", [{"max_auth_failure": "3"}, {"external": [LDAP]}], ids=str)
+def test_a_login_whose_failures_are_counted_is_not_tried(policy: dict[str, Any]) -> None:
+    plan = planned_logins(**policy)
+    assert plan["attempts"] == []
+    with pytest.raises(UnknownFactError, match="could lock postgres out"):
+        refused_logins(plan, "complete", CREDENTIALS)
+
+
+def test_external_authentication_of_other_logins_does_not_matter() -> None:
+    assert planned_logins(external=[LDAP | {"database": ["all"]}, LDAP | {"user_name": ["ann"]}])[
+        "attempts"
+    ]
+
+
+@pytest.mark.parametrize(
+    ("setting", "safe"), [("scope", False), ("postgresql.data_dir", False), ("work_mem", True)]
+)
+def test_a_restart_is_advised_only_if_the_node_would_rejoin(setting: str, safe: bool) -> None:
+    facts = {"running_settings": {setting: 1}, "next_settings": {setting: 2}, "settings_source": ""}
+    finding = check_rule("patroni", "pending-changes", facts)
+    assert finding
+    assert (finding.fix_restarts, finding.blocks_restarts) == (safe, not safe)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shlex
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 import pytest
@@ -17,6 +18,7 @@ from .sql import NO_RESTART, audit_of, check_unprivileged, findings
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from pathlib import Path
 
     from tests.e2e.by_hand.hosts import Hosts
 
@@ -54,20 +56,29 @@ def bootstrap(hosts: Hosts, host: str) -> None:
     until_status(hosts, host, "cluster_status", "Primary")
 
 
-@pytest.fixture(scope="module")
-def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
+@contextmanager
+def cluster(folder: Path, *settings: str, size: int = 3) -> Iterator[Hosts]:
+    """Start a cluster with ``settings`` in the file `PLANTED`, and with certificates in /etc/tls."""
     need("galera_new_cluster")
-    with empty_hosts(tmp_path_factory.mktemp("galera"), "audit-ga", "--disk-mb", "1024") as made:
+    with empty_hosts(folder, "audit-ga", "-n", str(size), "--disk-mb", "1024") as made:
+        made.give_certificates("/etc/tls", "mysql")
         members = ",".join(made.addresses.values())
         for host, address in made.addresses.items():
             config = CONFIG.format(members=members, address=address)
             made.put(host, "/etc/mysql/mariadb.conf.d/60-galera.cnf", config, append=True)
             made.put(host, "/etc/systemd/system/mariadb.service.d/down.conf", NO_RESTART)
             made.on(host, "mariadb-install-db --user=mysql --skip-test-db --wsrep-on=OFF")
+            plant(made, host, *settings)
             made.on(host, "systemctl daemon-reload; systemctl enable -q mariadb")
             made.on(host, "galera_new_cluster" if host == "n1" else "systemctl start mariadb")
         output = made.init()
         assert output.code == 0, output.text
+        yield made
+
+
+@pytest.fixture(scope="module")
+def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
+    with cluster(tmp_path_factory.mktemp("galera")) as made:
         yield made
 
 
@@ -80,7 +91,6 @@ def test_an_unprivileged_login(hosts: Hosts) -> None:
 
 
 def test_weaknesses_of_the_next_restart(hosts: Hosts) -> None:
-    hosts.give_certificates("/etc/tls", "mysql")
     plant(hosts, "n1", "wsrep_sst_auht = sst:mistyped")
     backup = ("wsrep_sst_method = mariabackup", "wsrep_sst_auth = sst:mistyped")
     plant(hosts, "n2", *backup, "wsrep_sst_donor = n1")
@@ -117,16 +127,18 @@ def test_a_mistyped_provider_option_prevents_the_next_restart(hosts: Hosts) -> N
     restart(hosts, "n1")
 
 
-@pytest.mark.proves("galera", "unreplicated-tables", "weight-on-one-node")
+@pytest.mark.proves("galera", "unreplicated-tables", "memory-tables", "weight-on-one-node")
 def test_the_crash_of_one_node_loses_myisam_rows_and_a_weighted_quorum(hosts: Hosts) -> None:
     sql(hosts, "n1", "CREATE DATABASE shop; CREATE TABLE shop.log (id INT)")
     sql(hosts, "n1", "CREATE TABLE shop.orders (id INT PRIMARY KEY) ENGINE MyISAM")
     sql(hosts, "n1", "INSERT INTO shop.orders VALUES (1)")
+    sql(hosts, "n1", "CREATE TABLE shop.carts (id INT) ENGINE MEMORY; INSERT shop.carts VALUES (1)")
     sql(hosts, "n1", "SET GLOBAL wsrep_provider_options = 'pc.weight=2'")
     for host in hosts:
         until_status(hosts, host, "cluster_weight", 4)
     before = findings(hosts, "galera")
     assert before["unreplicated-tables"].critical
+    assert before["memory-tables"].critical
     assert before["table-without-primary-key"].items == ("shop.log",)
     assert before["weight-on-one-node"].critical
     crash(hosts, "n1")
@@ -135,6 +147,8 @@ def test_the_crash_of_one_node_loses_myisam_rows_and_a_weighted_quorum(hosts: Ho
     assert sql(hosts, "n2", "SELECT COUNT(*) FROM shop.orders") == "0"
 
     restart(hosts, "n1")  # with the weight 1
+    assert {sql(hosts, host, "SELECT COUNT(*) FROM shop.carts") for host in hosts} == {"0"}
+    sql(hosts, "n1", "DROP TABLE shop.carts")
     sql(hosts, "n1", "DROP TABLE shop.log; CREATE OR REPLACE TABLE shop.orders (id SERIAL)")
     sql(hosts, "n1", "INSERT INTO shop.orders VALUES (1)")
     assert findings(hosts, "galera").keys() <= {"known-defects"}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shlex
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 import pytest
@@ -18,6 +19,7 @@ from .sql import NO_RESTART, audit_of, check_unprivileged, findings
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from pathlib import Path
 
     from tests.e2e.by_hand.hosts import Hosts
 
@@ -134,10 +136,10 @@ def recover(hosts: Hosts, crashed: str) -> str:
     return settled(hosts)[0]
 
 
-@pytest.fixture(scope="module")
-def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
+@contextmanager
+def cluster(folder: Path, size: int = 3) -> Iterator[Hosts]:
     need("curl", "etcd", "patroni", "/usr/lib/postgresql/15/bin/postgres")
-    with empty_hosts(tmp_path_factory.mktemp("patroni"), "audit-pg", "--disk-mb", "1024") as made:
+    with empty_hosts(folder, "audit-pg", "-n", str(size), "--disk-mb", "1024") as made:
         start_etcd(made, options="ETCD_ELECTION_TIMEOUT=2500\nETCD_HEARTBEAT_INTERVAL=250\n")
         etcd = ",".join(f"{address}:2379" for address in made.addresses.values())
         for host, address in made.addresses.items():
@@ -147,9 +149,15 @@ def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
             made.on(host, "systemctl daemon-reload; systemctl enable -q --now patroni")
         for host in made:
             made.until(host, f"{CURL}/health")
-        settled(made)
+        until_true(made, leader(made), STREAMING.replace("2", str(size - 1)))
         output = made.init()
         assert output.code == 0, output.text
+        yield made
+
+
+@pytest.fixture(scope="module")
+def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
+    with cluster(tmp_path_factory.mktemp("patroni")) as made:
         yield made
 
 
