@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from raftfleet.inventory import load_inventory
+from raftfleet import sandbox
 from tests.audit.helpers import stored_audits
 from tests.e2e.test_existing_cluster import on
 
@@ -21,7 +21,7 @@ SERVERS = r"""ss -Hltnp | awk '{n = split($6, p, /pid=/); print $4, p[n] + 0}' |
 
 def assert_audits_leave_no_mark(fleet: Fleet, snapshot: Callable[[], object]) -> None:
     """Assert that audits start and restart no server, and leave ``snapshot()`` unchanged."""
-    hosts = [host.name for host in load_inventory([fleet.inventory]).select("all")]
+    hosts = [host.name for host in sandbox.load(fleet.name).hosts]
     path = fleet.folder / "no-mark.json"
 
     def state() -> object:
