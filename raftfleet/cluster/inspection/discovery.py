@@ -268,9 +268,11 @@ def _environment(reply: Reply) -> dict[str, str]:
 
 def _planned_environment(reply: Reply) -> dict[str, str]:
     words = []
-    for line in _text(reply.last("planned.environment")).splitlines():
+    for number, line in enumerate(_text(reply.last("planned.environment")).splitlines()):
         with suppress(ValueError):  # a quote that is never closed
-            words += shlex.split(line, comments=True)
+            parts = shlex.split(line, comments=True)
+            # The first line is the unit's Environment=. A line of an environment file is one assignment.
+            words += [" ".join(parts).removeprefix("export ")] if number else parts
     return _assignments(words)
 
 
