@@ -170,8 +170,9 @@ class _Check:
             fix=_text(self._optional(worst, rule.fix, general) or "see the rule's reference"),
             refuses=rule.refuses,
             fix_restarts=self._is_possible(matches, rule.fix_restarts, general),
-            blocks_restarts=rule.refuses_restarts
-            or self._is_possible(matches, rule.blocks_restarts, general),
+            blocks_restarts=self._is_possible(matches, rule.blocks_restarts, general)
+            if rule.blocks_restarts
+            else rule.refuses_restarts,
         )
 
     def _is_possible(

@@ -58,7 +58,7 @@ RULE: Final = {
     "consequence": "A template that describes what would happen. Required.",
     "fix": "A template that describes the fix. Required.",
     "fix_restarts": "`true`, or a condition under which the fix stops or restarts nodes. The fix then ends with `restart_procedure`. It is withheld while another finding blocks restarts.",
-    "blocks_restarts": "`true`, or a condition under which no other fix is allowed to restart a node. That is implied if `refuses` has `restart`, `quick-restart` or `failover`.",
+    "blocks_restarts": "`true`, or a condition under which no other fix is allowed to restart a node. The default is true if `refuses` has `restart`, `quick-restart` or `failover`.",
     "extends": "`true` to replace only the given keys of the earlier rule with this name.",
     "refuses": "The events with which a drill would cause lasting damage: `restart`, `quick-restart`, `restart-all`, `reboot` or `failover`.",
     "after_drill": "`true` if the result depends on the nodes' roles. A drill then fails if the finding is new after it.",
