@@ -193,10 +193,11 @@ EVERY_FAULT = """
   drill:
     id: every-fault
     expects: [converges]
-    evidence: {pauses: 1, partitions: 1, slow_links: 1, full_disks: 1, bad_disks: 1, faults: 6, acknowledged_writes: 1}
+    evidence: {pauses: 1, partitions: 2, slow_links: 1, full_disks: 1, bad_disks: 1, faults: 7, acknowledged_writes: 1}
   tasks:
     - raft_pause: {node: follower, seconds: 0.1}
     - raft_partition: {node: follower, seconds: 0.1}
+    - raft_partition: {node: host of follower, silent: true, seconds: 0.1}
     - raft_slow_link: {node: follower, delay: 0.02, seconds: 0.1}
     - raft_disk: {node: follower, effect: delay, delay: 0.01, seconds: 0.1}
     - raft_fill_disk: {node: follower, free_mb: 5, seconds: 0.1}
@@ -210,7 +211,7 @@ def test_an_unprivileged_user_injects_every_fault_with_the_documented_privileges
 ) -> None:
     drill = attached.write("every-fault.yml", EVERY_FAULT)
     output = attached.run("drill", drill, "-i", attached.inventory)
-    assert "changed=6" in output.text, output.text
+    assert "changed=7" in output.text, output.text
     hosts = [sandbox.load(attached.name).host(name) for name in HOSTS]
     assert eventually(lambda: not any(map(rules_on, hosts)), 10)
     left = "find /var/lib/etcd /home/ops/.raftfleet -name 'raftfleet-*' -o -name 'runs-*'"
