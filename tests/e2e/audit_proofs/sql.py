@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.systems import system_named
 from tests.audit.helpers import findings_of, stored_audits
+from tests.systems.described.examples import node
 
 if TYPE_CHECKING:
     from raftfleet.journal.audit import Audit, AuditFinding
+    from raftfleet.journal.tuning import Proposal
     from tests.e2e.by_hand.hosts import Hosts
     from tests.e2e.conftest import Fleet
 
@@ -27,6 +30,12 @@ def findings(hosts: Hosts, system: str, *options: str) -> dict[str, AuditFinding
     audit = audit_of(hosts.fleet, system, *options)
     assert audit.unchecked == ()
     return findings_of(audit)
+
+
+def recommended(system: str, **variables: object) -> dict[str, Proposal]:
+    """Return the changes that a drill can recommend for a node with these settings, by name."""
+    settings = system_named(system).tunable_settings(node("n1", **variables), "3.0.2")
+    return {setting.rule: setting.proposal for setting in settings if setting.proposal}
 
 
 def check_unprivileged(hosts: Hosts, system: str, unchecked: str) -> None:
