@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -16,6 +17,7 @@ from .sql import audit_of, check_sound
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from pathlib import Path
 
     from raftfleet.journal.audit import AuditFinding
     from tests.e2e.by_hand.hosts import Hosts
@@ -113,10 +115,10 @@ class Redis:
             self.hosts.on(host, f"{SENTINEL_CLI} sentinel {command}")
 
 
-@pytest.fixture(scope="module")
-def redis(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Redis]:
+@contextmanager
+def redis_cluster(folder: Path, name: str) -> Iterator[Redis]:
     need("redis-sentinel")
-    with empty_hosts(tmp_path_factory.mktemp("redis"), "audit-re") as hosts:
+    with empty_hosts(folder, name) as hosts:
         master = hosts.addresses["n1"]
         for host in hosts:
             follows = "" if host == "n1" else f"replicaof {master} 6379\n"
@@ -136,6 +138,12 @@ def redis(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Redis]:
         hosts.credentials(redis_password="madeup")
         output = hosts.init()
         assert output.code == 0, output.text
+        yield cluster
+
+
+@pytest.fixture(scope="module")
+def redis(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Redis]:
+    with redis_cluster(tmp_path_factory.mktemp("redis"), "audit-re") as cluster:
         yield cluster
 
 
