@@ -173,7 +173,7 @@ rules:
     consequence: if all of its servers stop at the same time, a stream loses its messages and a consumer loses its position
     fix: >-
       the storage type cannot be changed, so move the application to a new stream, bucket or consumer with file storage. For a stream with
-      limits retention, run `nats stream add NEW --source NAME --storage file --replicas 3 --defaults`, set the same limits, and pause the
+      limits retention, run `nats stream add NEW --source '{"name":"NAME"}' --storage file --replicas 3 --defaults`, set the same limits, and pause the
       publishers. Only when both streams have the same number of messages, run `nats stream rm NAME` and
       `nats stream edit NEW --subjects SUBJECTS`. Sequence numbers and consumers are not copied. Start a new consumer at the first message
       that the old consumer has not acknowledged

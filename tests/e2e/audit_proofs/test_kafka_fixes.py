@@ -54,6 +54,8 @@ def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
     with certificate_for_new_hosts() as pem:
         config = {
             "listeners": "PLAINTEXT://:9092,SSL://:9094,CONTROLLER://{{ ansible_host }}:9093",
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
+            "advertised.listeners": "PLAINTEXT://{{ ansible_host }}:9092,SSL://localhost:9094",
             "ssl.keystore.type": "PEM",
             "ssl.keystore.location": pem,
             "controlled.shutdown.enable": "false",

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import os
+import shlex
 import shutil
 import ssl
 import subprocess
@@ -106,7 +107,7 @@ def audit(hosts: Hosts) -> dict[str, AuditFinding]:
 def follow(hosts: Hosts, finding: AuditFinding, part: str, **placeholders: object) -> None:
     """Run a command of a fix with the NATS CLI, and confirm its prompt."""
     binary = go_installed("github.com/nats-io/natscli/nats", "v0.2.4")
-    _, *arguments = quoted(finding, part, **placeholders).split()
+    _, *arguments = shlex.split(quoted(finding, part, **placeholders))
     arguments += ["--server", hosts.addresses["n3"], "--tlsca", "tls/ca.crt", "--timeout", "30s"]
     arguments += ["--force"] if arguments[1] != "add" else []
     folder = hosts.fleet.folder
