@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import os
+import subprocess
+import sys
+from subprocess import DEVNULL
 from typing import TYPE_CHECKING
 
 from raftfleet import sandbox
@@ -15,6 +18,13 @@ if TYPE_CHECKING:
     from tests.e2e.conftest import Fleet
 
 AUDITS = int(os.environ.get("RAFTFLEET_TEST_AUDITS", "3"))
+# One process compiles the rules only once. Each audit still opens its own connections.
+REPEAT = """
+import sys
+from raftfleet.cli import run
+for path in sys.argv[2:]:
+    run(["audit", "-i", sys.argv[1], "--json", path])
+"""
 # Each listening port with its oldest process, because a child inherits the socket for a moment.
 SERVERS = r"""ss -Hltnp | awk '{n = split($6, p, /pid=/); print $4, p[n] + 0}' | sort"""
 
@@ -22,18 +32,16 @@ SERVERS = r"""ss -Hltnp | awk '{n = split($6, p, /pid=/); print $4, p[n] + 0}' |
 def assert_audits_leave_no_mark(fleet: Fleet, snapshot: Callable[[], object]) -> None:
     """Assert that audits start and restart no server, and leave ``snapshot()`` unchanged."""
     hosts = [host.name for host in sandbox.load(fleet.name).hosts]
-    path = fleet.folder / "no-mark.json"
+    paths = [fleet.folder / f"no-mark-{number}.json" for number in range(AUDITS)]
 
     def state() -> object:
         return snapshot(), {host: on(fleet, host, SERVERS) for host in hosts}
 
-    before, incomplete = state(), []
-    for _ in range(AUDITS):
-        path.unlink(missing_ok=True)
-        output = fleet.run("audit", "-i", fleet.inventory, "--json", path)
-        assert path.exists(), output.text
-        if any(audit.facts.errors or not audit.passed for audit in stored_audits(path).values()):
-            incomplete.append(output.text)
+    before = state()
+    command = [sys.executable, "-c", REPEAT, fleet.inventory, *paths]
+    subprocess.run(command, cwd=fleet.folder, env=fleet.environment, stdout=DEVNULL, check=True)
+    audits = [audit for path in paths for audit in stored_audits(path).values()]
+    incomplete = [audit.facts.errors for audit in audits if audit.facts.errors or not audit.passed]
     print(f"{AUDITS} audits, {len(incomplete)} of them incomplete")  # noqa: T201
     # A request can time out on a busy machine, but audits that read nothing prove nothing.
     assert len(incomplete) <= AUDITS // 20, incomplete[-1]
