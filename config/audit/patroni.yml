@@ -452,9 +452,9 @@ rules:
       {{ nodes | selectattr('promotable') | rejectattr('slot_names', 'contains', item.name) | map(attribute='node') | join(', ') }}
     consequence: a failover or switchover loses the slot, and its consumer loses the changes that it has not yet received
     fix: >-
-      declare the slot under `slots` with `patronictl edit-config`. Copy its `type`, `database` and `plugin` exactly from
-      pg_replication_slots, because Patroni drops a slot that differs. If `postgresql.use_slots` is off, turn it on only after
-      declaring all slots, because Patroni then drops undeclared ones.
+      keep the slot's consumer connected, because Patroni can drop an inactive slot that is not declared. With
+      `patronictl edit-config`, declare all slots under `slots`, and keep `postgresql.use_slots` on. Copy `type`, `database` and
+      `plugin` exactly from pg_replication_slots, because Patroni drops a slot that differs.
       {% if items | selectattr('type', 'equalto', 'logical') | list %}To copy a logical slot, Patroni itself restarts all replicas
       at the same time, so check the precondition for restarts first. That interrupts their queries and synchronous commits, and
       turns `hot_standby_feedback` on. {% endif %}Wait until this finding is gone before any switchover

@@ -92,7 +92,7 @@ def patronictl(hosts: Hosts, command: str) -> None:
 
 def fix_slots_and_settings(hosts: Hosts, primary: str) -> None:
     weak = {"use_slots": False, "use_pg_rewind": False, "parameters": {"fsync": "off"}}
-    configure(hosts, ttl=30, retry_timeout=15, postgresql=weak)
+    configure(hosts, ttl=30, retry_timeout=15, postgresql=weak, ignore_slots=[{"name": "cdc"}])
     until_true(hosts, primary, "SELECT current_setting('fsync') = 'off'")
     hosts.on(primary, psql("CREATE UNLOGGED TABLE orders AS SELECT 1 AS id"))
     hosts.on(primary, psql("SELECT pg_create_logical_replication_slot('cdc', 'test_decoding')"))
@@ -103,7 +103,6 @@ def fix_slots_and_settings(hosts: Hosts, primary: str) -> None:
         psql(quoted(audit["unlogged-tables"].fix, "ALTER").replace("...", "orders")),
     )
     hosts.on(primary, psql("INSERT INTO orders VALUES (2)"))
-    configure(hosts, ignore_slots=[{"name": "cdc"}])
     rules = ("wal-not-retained", "fsync-off", "cannot-rewind", "ttl-too-short")
     fixes = [audit[rule].fix for rule in (*rules, "asynchronous-replication")]
     proposals = recommended("patroni", patroni_ttl=31, patroni_failsafe_mode=False)
