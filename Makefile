@@ -71,7 +71,7 @@ lint: packages-test $(VENV)/.dev
 	@$(BIN)/ruff format --check --quiet .
 	@$(BIN)/mypy --no-error-summary
 	@if command -v shellcheck >/dev/null; then \
-		find raftfleet tests/install_packages.sh -name '*.sh' -exec shellcheck --severity=warning {} +; \
+		find raftfleet config tests/install_packages.sh -name '*.sh' -exec shellcheck --severity=warning {} +; \
 	else echo "skipped shellcheck: run apt-get install shellcheck"; fi
 
 docs: $(VENV)/.docs

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from cryptography import x509
 
-from .unknown import UnknownFactError
+from raftfleet.systems.facts.unknown import UnknownFactError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -13,10 +13,10 @@ from raftfleet.journal.audit import ClusterFacts, Facts, Unknown
 from raftfleet.journal.masking import masked_value
 from raftfleet.journal.values import Role
 from raftfleet.record import Record
+from raftfleet.systems.facts.unknown import UnknownFactError
 
 from . import keys
 from .node_facts import NodeFacts
-from .unknown import UnknownFactError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence

@@ -13,11 +13,11 @@ from raftfleet.inventory.marked import MarkedStr
 from raftfleet.journal.audit import Audit, AuditFinding, Evidence, Facts, Unchecked, Unknown
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.record import Record
+from raftfleet.systems.facts.unknown import UnknownFactError
 
 from . import keys
 from .advice import with_safe_restarts
 from .derived import with_derived
-from .unknown import UnknownFactError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

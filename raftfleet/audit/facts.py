@@ -170,10 +170,10 @@ def _function(fact: Section, names: Collection[str]) -> Callable[..., Any]:
     module, _, name = fact.text("function").partition(".")
     try:
         function: Callable[..., Any] = getattr(
-            import_module(f".products.{module}", __package__), name
+            import_module(f"raftfleet.systems.facts.{module}"), name
         )
     except (ModuleNotFoundError, AttributeError):
-        raise fact.error("function", "is not a function in raftfleet/audit/products/") from None
+        raise fact.error("function", "is not a function in raftfleet/systems/facts/") from None
     if unknown := [n for n in inspect.signature(function).parameters if n not in names]:
         raise fact.error("function", f"needs the fact `{unknown[0]}`, which is not defined")
     return function

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any, Final
 from raftfleet.clock import SystemClock
 from raftfleet.cluster.hosts.host_shell import host_script, number, plain
 from raftfleet.cluster.supervisors import ExternalContainer, ExternalPod, unit_of
+from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
 from raftfleet.systems.queries import Response
 
-from .unknown import ROOT, UnknownFactError
 from .volatile import volatile_data
 
 if TYPE_CHECKING:

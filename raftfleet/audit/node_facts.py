@@ -22,12 +22,12 @@ from raftfleet.systems.described.client import NodeClient, response_variables
 from raftfleet.systems.described.config_formats import options_in, parse_config
 from raftfleet.systems.described.responses import ResponseVariables
 from raftfleet.systems.described.settings import settings_of
+from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
 from raftfleet.systems.protocol import AccessError
 from raftfleet.systems.queries import ProgramQuery, Response
 from raftfleet.systems.reported_settings import unreadable_in
 
 from . import host, keys
-from .unknown import ROOT, UnknownFactError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence

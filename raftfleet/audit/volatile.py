@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.hosts.host_shell import plain
 from raftfleet.record import Record
-
-from .unknown import ROOT, UnknownFactError
+from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

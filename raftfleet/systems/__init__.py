@@ -68,7 +68,7 @@ __all__ = [
 ]
 
 
-_NOT_SYSTEMS = ("capabilities", "described", "drivers")
+_NOT_SYSTEMS = ("capabilities", "described", "drivers", "facts")
 
 SYSTEMS = tuple(
     sorted(

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from raftfleet.audit.products.galera import certificates, sst_problems
-from raftfleet.audit.unknown import UnknownFactError
+from raftfleet.systems.facts.galera import certificates, sst_problems
+from raftfleet.systems.facts.unknown import UnknownFactError
 
 from .given_facts import GivenNode
 from .helpers import check_rule

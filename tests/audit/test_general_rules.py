@@ -14,8 +14,8 @@ from cryptography.hazmat.primitives.serialization import Encoding
 
 from raftfleet.audit.certificates import describe_certificates
 from raftfleet.audit.host import read_certificates, read_host
-from raftfleet.audit.unknown import ROOT, UnknownFactError
 from raftfleet.cluster.hosts.host_shell import Reply
+from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
 
 from .given_facts import GivenNode
 from .helpers import NOW, check_rule

@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 
 from raftfleet.audit import load_rules
-from raftfleet.audit.products.nats import checkable_file
-from raftfleet.audit.unknown import UnknownFactError
 from raftfleet.playbook.templating import Scope
 from raftfleet.systems import system_named
+from raftfleet.systems.facts.nats import checkable_file
+from raftfleet.systems.facts.unknown import UnknownFactError
 
 from .helpers import check_rule
 

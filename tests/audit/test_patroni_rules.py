@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from raftfleet.audit.products.patroni import login_plan, refused_logins
-from raftfleet.audit.unknown import UnknownFactError
 from raftfleet.playbook.templating import TemplatingError
+from raftfleet.systems.facts.patroni import login_plan, refused_logins
+from raftfleet.systems.facts.unknown import UnknownFactError
 
 from .given_facts import GivenNode
 from .helpers import check_rule

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from raftfleet.audit.unknown import UnknownFactError
 from raftfleet.audit.volatile import volatile_data
 from raftfleet.cluster.hosts.host_shell import Reply
+from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.transport import Exited
 
 

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.audit.host import run_command
-from raftfleet.audit.unknown import UnknownFactError
 from raftfleet.cluster.hosts.host_shell import host_script
 from raftfleet.errors import TaskError
+from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.systems.queries import MARK, ProgramQuery
 from tests.cluster.api.test_host_queries import asking
 from tests.cluster.bench import TIMEOUT

@@ -12,7 +12,7 @@ import ssl
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.audit.unknown import UnknownFactError
+from raftfleet.systems.facts.unknown import UnknownFactError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from raftfleet.audit.unknown import UnknownFactError
+from raftfleet.systems.facts.unknown import UnknownFactError
 
 __all__ = ["checkable_file"]
 

@@ -13,7 +13,7 @@ import unicodedata
 from base64 import b64decode, b64encode
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.audit.unknown import UnknownFactError
+from raftfleet.systems.facts.unknown import UnknownFactError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -72,18 +72,18 @@ def login_plan(
     ]
     plan: dict[str, list[Any]] = {"attempts": [], "skipped": []}
     for purpose, credentials in peer_credentials.items() if peers else ():
-        variables = {**credentials, "PGDATABASE": postgresql.get("database", "postgres")}
-        user, password = variables["PGUSER"], variables.pop("PGPASSWORD", "")
+        libpq = {**credentials, "PGDATABASE": postgresql.get("database", "postgres")}
+        user, password = libpq["PGUSER"], libpq.pop("PGPASSWORD", "")
         if counter := _failure_counter(login_policy, purpose, user):
             plan["skipped"].append(
                 f"the {purpose} login is not tried, because a failure could lock {user} out through {counter}"
             )
             continue
         if password and _matches(password, user, login_policy["verifiers"].get(user) or ""):
-            variables["PGPASSWORD"] = password
+            libpq["PGPASSWORD"] = password
         for peer in peers[:_MOST_PEERS]:
-            variables |= {"PGHOST": peer["host"], "PGPORT": peer.get("port", 5432)}
-            words = (f"{k}={b64encode(str(v).encode()).decode()}" for k, v in variables.items())
+            libpq |= {"PGHOST": peer["host"], "PGPORT": peer.get("port", 5432)}
+            words = (f"{k}={b64encode(str(v).encode()).decode()}" for k, v in libpq.items())
             line = " ".join((purpose, *words))
             plan["attempts"].append({"purpose": purpose, "member": peer["name"], "line": line})
     return plan
