@@ -1,0 +1,45 @@
+"""Decides whether two runs tested the same cluster. Its name alone is not unique."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import msgspec
+
+if TYPE_CHECKING:
+    from raftfleet.journal.events import ClusterDescribed
+
+__all__ = ["Identity", "identity_of", "members_of"]
+
+
+class Identity(msgspec.Struct, frozen=True):
+    """The name, product and members of a cluster. ``members`` is sorted."""
+
+    name: str
+    system: str
+    members: tuple[str, ...]
+    simulated: bool = False
+
+    def matches(self, other: Identity) -> bool:
+        """Return whether both are the same cluster. One common member is sufficient."""
+        own = self.name, self.system, self.simulated
+        return own == (other.name, other.system, other.simulated) and (
+            self.members == other.members or not set(self.members).isdisjoint(other.members)
+        )
+
+
+def members_of(described: ClusterDescribed) -> frozenset[str]:
+    """Return ``address:port`` of each node. A loopback address is replaced by the SSH address."""
+    members = set()
+    for node in described.nodes:
+        is_loopback = node.address.startswith("127.") or node.address in {"localhost", "::1"}
+        port = "".join(f":{port.number}" for port in described.ports.get(node.name, ())[:1])
+        members.add(f"{node.machine if is_loopback else node.address}{port}")
+    return frozenset(members)
+
+
+def identity_of(described: ClusterDescribed, history_id: str = "") -> Identity:
+    """Return a cluster's identity. ``history_id`` (`raft_history_id`) counts as another member."""
+    members = members_of(described) | ({f"id:{history_id}"} if history_id else set())
+    name = described.cluster or described.system
+    return Identity(name, described.system, tuple(sorted(members)), bool(described.simulated))

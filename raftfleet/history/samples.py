@@ -1,0 +1,55 @@
+"""`Sample`, the value that one drill contributes to a series of timings."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import msgspec
+
+__all__ = ["MEASURES", "Sample", "duration_text", "factor_text", "timing_name"]
+
+MEASURES: Final = ("failover", "exit", "outage", "rejoin")
+
+
+class Sample(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
+    """A drill's longest duration of one kind. It lies between ``lo`` and ``hi`` seconds.
+
+    A drill has one sample of each kind, because its measurements are not independent.
+
+    Attributes:
+        measure: One of `MEASURES`.
+        kind: Separates the durations that are not comparable, such as "kill" and "handover".
+        node: The node that failed, exited or rejoined.
+        elections: The election rounds within the duration. Each split vote adds one.
+        expected: The longest duration per round that the election timeouts explain, or 0.
+    """
+
+    measure: str
+    kind: str
+    lo: float
+    hi: float
+    node: str = ""
+    elections: int = 1
+    expected: float = 0.0
+
+    @property
+    def seconds(self) -> float:
+        """The midpoint of the bounds."""
+        return (self.lo + self.hi) / 2
+
+
+def timing_name(measure: str, kind: str) -> str:
+    """Return the name of a series of timings, such as "exit (leader)"."""
+    return f"{measure} ({kind})" if kind else measure
+
+
+def duration_text(seconds: float) -> str:
+    """Format a duration, such as "3.1 s" or "11 ms"."""
+    return f"{seconds:.1f} s" if round(seconds, 3) >= 1 else f"{seconds * 1000:.0f} ms"
+
+
+def factor_text(ratio: float) -> str:
+    """Format the ratio of a new duration to an old one, such as "2.9x slower"."""
+    factor = max(ratio, 1 / ratio)
+    digits = 1 if factor < 10 else 0  # noqa: PLR2004 - two significant digits
+    return f"{factor:.{digits}f}x {'slower' if ratio > 1 else 'faster'}"
