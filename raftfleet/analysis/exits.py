@@ -21,7 +21,7 @@ from raftfleet.record import Record
 from .log_evidence import HINT_SILENT, SILENT
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
     from raftfleet.journal import events as ev
 
@@ -71,6 +71,16 @@ class Exit(Record, frozen=True):
     at: Interval | None = None
     hint: str = ""
 
+    @property
+    def shutdown_time(self) -> Interval | None:
+        """The exit latency that `max_exit` limits. It has no upper bound if the process kept running.
+
+        It is None after SIGKILL, after a signal during startup, and if no signal was sent.
+        """
+        if self.latency is None or self.signal == "KILL" or self.late:
+            return None
+        return Interval(self.latency.lo, math.inf) if self.kind is ExitClass.NONE else self.latency
+
 
 def plain_signal(name: str) -> str:
     """Return a signal's name without its prefix, such as INT for SIGINT."""
@@ -81,16 +91,24 @@ def exits_of(
     logs: LogEvidence,
     cluster: ev.ClusterDescribed | None,
     processes: Mapping[str, list[NodeProcess]],
+    limit_at: Callable[[int], float | None],
 ) -> list[Exit]:
     """Return every exit of a node's process during a run, in journal order.
 
     Exits in an orderly reboot are omitted, because neither their status nor their latency is known.
+    ``limit_at`` returns the user's `max_exit` at a position in the journal, if one is set there.
     """
     exits = [
         exit_
         for node_processes in processes.values()
         for position, process in enumerate(node_processes)
-        for exit_ in _exits(logs, cluster, process, node_processes[position + 1 : position + 2])
+        for exit_ in _exits(
+            logs,
+            cluster,
+            process,
+            node_processes[position + 1 : position + 2],
+            limit_at(process.exited_index),
+        )
     ]
     return sorted(exits, key=lambda exit_: exit_.index)
 
@@ -100,10 +118,11 @@ def _exits(
     cluster: ev.ClusterDescribed | None,
     process: NodeProcess,
     following: list[NodeProcess],
+    limit: float | None,
 ) -> list[Exit]:
     exits = [_not_exited(process, sent) for sent in process.signals if sent.not_exited is not None]
     if process.exited is not None and process.exited.signal != REBOOT:
-        exits.append(_ended(logs, cluster, process, process.exited, following))
+        exits.append(_ended(logs, cluster, process, process.exited, following, limit))
     return exits
 
 
@@ -149,6 +168,7 @@ def _ended(
     process: NodeProcess,
     event: ev.NodeExited,
     following: list[NodeProcess],
+    limit: float | None,
 ) -> Exit:
     signalled = process.ending_signal
     name = plain_signal(signalled.signal) if signalled else ""
@@ -157,7 +177,7 @@ def _ended(
     if latency is None and signalled is not None:
         latency = event.at.minus(signalled.at)
     late = signalled is not None and _came_early(process, signalled)
-    case = _Case(logs, cluster, process, event, name, latency, late, following)
+    case = _Case(logs, cluster, process, event, name, latency, late, following, limit)
     kind, why, hint = case.judged()
     return Exit(
         node=process.node,
@@ -197,6 +217,7 @@ class _Case(Record, frozen=True):
     latency: Interval | None
     late: bool
     following: list[NodeProcess]
+    limit: float | None
 
     def judged(self) -> _Class:
         status = self.event.status
@@ -313,7 +334,7 @@ class _Case(Record, frozen=True):
 
     def _in_time(self) -> _Class:
         """Classify a clean shutdown as graceful or slow, depending on its latency."""
-        bound = self.cluster.exit_bound if self.cluster else math.inf
+        bound = self.limit or (self.cluster.exit_bound if self.cluster else math.inf)
         if self.latency is not None and self.latency.lo > bound and not self.late:
             return _Class(ExitClass.SLOW, f"over the limit of {bound:g} s")
         return _Class(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
@@ -39,7 +40,9 @@ class Run:
         # The exits in an observed procedure cannot be classified, because its signals are unknown.
         observes = any(drill.observes for drill in journal.of(ev.DrillStarted))
         cluster = described[-1] if described else None
-        self.exits = [] if observes else exits_of(self.logs, cluster, self.processes)
+        self.exits = (
+            [] if observes else exits_of(self.logs, cluster, self.processes, self._exit_limit)
+        )
         self.downtimes = downtimes(self.processes)
         self.beginnings = {
             node: sorted(process.began for process in processes)
@@ -50,3 +53,9 @@ class Run:
         self.writes = WriteHistory(
             key for read in journal.of(ev.StoreRead) for key in (*read.values, *read.lacks.examples)
         )
+
+    def _exit_limit(self, index: int) -> float | None:
+        """Return the `max_exit` of the latest drill that started before this journal position."""
+        started = bisect(self.journal.spans, index, key=lambda span: span.start)
+        drill = self.journal.events[self.journal.spans[started - 1].start] if started else None
+        return drill.budget.get("exit") if isinstance(drill, ev.DrillStarted) else None

@@ -48,6 +48,7 @@ def drill(
     runs: str | Path = "runs",
     max_failover: float | str | None = None,
     max_outage: float | str | None = None,
+    max_exit: float | str | None = None,
     max_latency: float | str | None = None,
     vault_password_file: str | Path | None = None,
     **variables: Any,
@@ -56,16 +57,22 @@ def drill(
 
     ``name`` is the name of a built-in drill or the path of a playbook. Additional keyword arguments
     are extra variables as with `-e`, such as ``victim="leader"``. The drill fails if a failover
-    takes longer than ``max_failover``, an outage lasts longer than ``max_outage``, or the p99
-    latency of writes during or after a fault exceeds ``max_latency``. Limits are seconds or strings
-    such as "40s". ``cluster`` selects one of the inventory's clusters by name.
+    takes longer than ``max_failover``, an outage lasts longer than ``max_outage``, a node takes
+    longer than ``max_exit`` to shut down, or the p99 latency of writes during or after a fault
+    exceeds ``max_latency``. Limits are seconds or strings such as "40s". ``cluster`` selects one of
+    the inventory's clusters by name.
 
     ``vault_password_file`` is a file or script that provides the ansible-vault password.
 
     Raises `RaftfleetError` if the drill cannot start. Failures during the drill are reported in the
     result.
     """
-    limits = {"max_failover": max_failover, "max_outage": max_outage, "max_latency": max_latency}
+    limits = {
+        "max_failover": max_failover,
+        "max_outage": max_outage,
+        "max_exit": max_exit,
+        "max_latency": max_latency,
+    }
     options = run_options(
         Path(name).stem, inventory, cluster, runs, limits, vault_password_file, variables
     )

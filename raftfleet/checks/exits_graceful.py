@@ -3,13 +3,19 @@
 An exit is graceful if the log shows a shutdown. For a system without a shutdown watchdog, the exit
 status can also prove it. The other outcomes are `slow`, `forced` (by the system's own watchdog),
 `killed`, `crashed`, `none` (still running) and `unknown`.
+
+The user's `max_exit` replaces the product's time limit for each node. It applies even if the drill
+does not list this check under `expects:`.
 """
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING
 
 from raftfleet.analysis.exits import Exit, ExitClass
+from raftfleet.analysis.spans import longest_of
+from raftfleet.journal.values import Interval
 
 from .finding import Check, Finding, Severity
 from .missing_evidence import HINT_RERUN
@@ -18,8 +24,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.processes import NodeProcess
 
-__all__ = ["EXITS_GRACEFUL"]
+__all__ = ["EXITS_GRACEFUL", "slowest_exit"]
 
 _TEXTS = {
     ExitClass.SLOW: "exited slowly",
@@ -30,16 +37,38 @@ _TEXTS = {
 }
 
 
-def _judge(window: DrillFacts) -> Iterator[Finding]:
-    unseen = [
+def slowest_exit(window: DrillFacts) -> Interval | None:
+    """Return the longest exit latency that `max_exit` limits, or None if no node was shut down."""
+    times = [exit_.shutdown_time for exit_ in window.exits]
+    if any(map(_was_shut_down, _unseen(window))) or (window.holes and any(times)):
+        times.append(Interval(0.0, math.inf))
+    return longest_of(times)
+
+
+def _unseen(window: DrillFacts) -> list[NodeProcess]:
+    return [
         process
         for process in window.present
         if process.stop_intent is not None and window.inside(process.vanished_index)
     ]
+
+
+def _was_shut_down(process: NodeProcess) -> bool:
+    return process.stop_intent is not None and process.stop_intent.signal != "KILL"
+
+
+def _judge(window: DrillFacts) -> Iterator[Finding]:
+    unseen, limited = _unseen(window), "exit" in window.drill.stated
     for process in unseen:
         text = f"it is unknown how {process.node} exited: its host was unreachable when the node was being stopped"
         yield Finding(
-            "exits-graceful", Severity.GAP, text, process.node, t=process.vanished, hint=HINT_RERUN
+            "exits-graceful",
+            Severity.GAP,
+            text,
+            process.node,
+            t=process.vanished,
+            hint=HINT_RERUN,
+            stated=limited and _was_shut_down(process),
         )
     if not window.exits and not unseen:
         yield Finding(
@@ -49,7 +78,30 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             hint="add a `raft_stop` task to the drill, or remove `exits-graceful` from `expects:`",
         )
     for exit_ in window.exits:
-        yield from _exit(exit_)
+        if not (limited and exit_.kind is ExitClass.SLOW):
+            yield from _exit(exit_)
+        if limited:
+            yield from _check_limit(window, exit_)
+
+
+def _check_limit(window: DrillFacts, exit_: Exit) -> Iterator[Finding]:
+    """Yield a finding if an exit took, or may have taken, longer than the user's limit."""
+    limit, source = window.drill.budget["exit"], window.drill.stated["exit"]
+    took = exit_.shutdown_time
+    if took is None or took.hi <= limit:
+        return
+    if exit_.kind is ExitClass.NONE:
+        text = f"{exit_.node} was still running {took.lo:.1f} s after SIG{exit_.signal}"
+        hint = "wait longer for the exit: set `stop_grace` to more than the limit"
+    else:
+        text = f"{exit_.node} took {took.lo:.3f}-{took.hi:.3f} s to exit"
+        hint = "run the drill again, or set a limit outside the measured range"
+    if took.lo > limit:
+        severity, text, hint = Severity.VIOLATION, f"{text}, over the limit ({source})", ""
+    else:
+        severity, text = Severity.GAP, f"{text}, so it may have exceeded the limit ({source})"
+    t = exit_.at.hi if exit_.at else None
+    yield Finding("exits-graceful", severity, text, exit_.node, t=t, hint=hint, stated=True)
 
 
 def _exit(exit_: Exit) -> Iterator[Finding]:

@@ -1,6 +1,6 @@
 """Compute the combined verdict and the duration percentiles of a drill that was run repeatedly.
 
-Each run contributes only its slowest failover and its longest outage, because the measurements
+Each run contributes only its longest failover, outage and exit, because the measurements
 within one run are not statistically independent.
 """
 
@@ -15,6 +15,7 @@ from raftfleet.analysis.percentiles import CERTAINTY, Percentile, percentile, va
 from raftfleet.analysis.spans import longest_of
 from raftfleet.record import Record
 
+from .exits_graceful import EXITS_GRACEFUL
 from .failover_in_interval import FAILOVER_IN_INTERVAL
 from .finding import Finding, Severity
 from .progress import PROGRESS
@@ -31,13 +32,17 @@ if TYPE_CHECKING:
 __all__ = ["PercentileLimit", "Series", "SeriesRun", "kind_of"]
 
 _PERCENTS = (50, 95, 99)
-_CHECKS = {"failover": FAILOVER_IN_INTERVAL.name, "outage": PROGRESS.name}
+_CHECKS = {
+    "failover": FAILOVER_IN_INTERVAL.name,
+    "outage": PROGRESS.name,
+    "exit": EXITS_GRACEFUL.name,
+}
 
 
 class PercentileLimit(Record, frozen=True):
-    """A limit, in seconds, on a percentile of the failover or outage times of a repeated drill.
+    """A limit, in seconds, on a percentile of one duration of a repeated drill.
 
-    ``what`` is ``failover`` or ``outage``. ``source`` describes where the user set the limit.
+    ``what`` is ``failover``, ``outage`` or ``exit``. ``source`` describes where it was set.
     """
 
     what: str
@@ -94,18 +99,23 @@ class Series(Record, frozen=True):
     stopped: str = ""
     brief: bool = False
 
-    def durations(self, what: str) -> list[Interval]:
-        """Return one duration per run: that of its longest failover or outage.
+    @property
+    def measures(self) -> tuple[str, ...]:
+        """The durations to report: "failover", "outage", and "exit" if a node was shut down."""
+        return ("failover", "outage", "exit") if self.durations("exit") else ("failover", "outage")
 
-        ``what`` is "failover" or "outage". Runs without such a measurement are omitted.
+    def durations(self, what: str) -> list[Interval]:
+        """Return one duration per run: that of its longest failover, outage or exit.
+
+        ``what`` is one of `measures`. Runs without such a measurement are omitted.
         """
         longest = [run.longest(what) for run in self.runs]
         return [duration for duration in longest if duration is not None]
 
     def percentiles(self, what: str) -> list[Percentile]:
-        """Return percentiles of the runs' longest failovers or outages.
+        """Return percentiles of the runs' longest failovers, outages or exits.
 
-        ``what`` is "failover" or "outage". The result has p50, p95, p99 and any percentile on which
+        ``what`` is one of `measures`. The result has p50, p95, p99 and any percentile on which
         the user set a limit. It is empty if no run has such a measurement.
         """
         durations = self.durations(what)

@@ -42,6 +42,7 @@ from .evidence import (
     inapplicable,
     why_not_started,
 )
+from .exits_graceful import slowest_exit
 from .explained_by_faults import explained_by_faults
 from .failover_in_interval import slowest_failover
 from .finding import Finding, Severity
@@ -138,7 +139,7 @@ class DrillJudgement(OfOneDrill, frozen=True):
     stores: StoresChecked
     shortest_outage: float = 0.0
     longest: Mapping[str, Interval | None] = field(default_factory=dict)
-    """The durations of the drill's longest failover and longest outage.
+    """The durations of the drill's longest failover, outage and ``exit``.
 
     The values under ``failover`` and ``outage`` exclude the time in which injected faults left no
     quorum, and are compared with limits. The values under ``total failover`` and ``total outage``
@@ -300,6 +301,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         shortest_outage=shortest_seen(window),
         longest={
             "failover": slowest_failover(window),
+            "exit": slowest_exit(window),
             "outage": longest_outage(window),
             "total failover": longest_of(
                 failover.elected

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 import click
@@ -75,7 +76,7 @@ def _duration_option(name: str, text: str) -> Callable[[FC], FC]:
 )
 @output_options
 @export_options
-@limit_options
+@partial(limit_options, exits=False)
 @_duration_option("--max-recovery-time", "Maximum duration of a restore (RTO), such as 15m.")
 def command(
     shared: SharedOptions,

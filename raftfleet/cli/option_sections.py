@@ -16,7 +16,7 @@ _OWN: Final = "Options"
 _SECTIONS: Final = {
     "Inventory": "--inventory --cluster --extra-vars --limit",
     "Limits (exceeding one fails the drill)": "--max-failover --max-outage --max-data-loss"
-    " --max-latency --max-recovery-time",
+    " --max-exit --max-latency --max-recovery-time",
     "Audit and messaging": "--ignore-finding --no-audit --messaging --no-messaging",
     "Output": "--verbose --quiet --color --output --junit --json --markdown --runs --debug --help",
     "Metrics": "--textfile-dir --metrics-port --push-gateway --grafana-url",

@@ -273,6 +273,7 @@ def export_options(function: Callable[..., int]) -> Callable[..., int]:
 _LIMITED = {
     "max_failover": "time until a new leader is elected",
     "max_outage": "uninterrupted time without a successful write",
+    "max_exit": "time that a node takes to shut down",
     "max_latency": "p99 latency of writes during and after each fault",
 }
 _MAX_DATA_LOSS = click.option(
@@ -282,12 +283,14 @@ _MAX_DATA_LOSS = click.option(
 )
 
 
-def limit_options(function: Callable[..., int], *, series: bool = False) -> Callable[..., int]:
+def limit_options(
+    function: Callable[..., int], *, series: bool = False, exits: bool = True
+) -> Callable[..., int]:
     """Add `--max-failover`, `--max-outage` and the other limits to a command, as its ``limits``.
 
-    Set ``series`` for a command that supports `--repeat`. The first two options then also accept a
-    limit on a percentile, such as "p95 10s". The command receives such limits in its ``percentiles``
-    argument.
+    Set ``series`` for a command that supports `--repeat`. The limits on failover, outage and exit
+    can then apply to a percentile, such as "p95 10s". The command receives such limits in its
+    ``percentiles`` argument. Without ``exits``, the help omits `--max-exit`.
     """
 
     @functools.wraps(function)
@@ -311,10 +314,13 @@ def limit_options(function: Callable[..., int], *, series: bool = False) -> Call
 
     command = _MAX_DATA_LOSS(command)
     for name, duration in reversed(_LIMITED.items()):
-        example = "200ms" if name == "max_latency" else "40s"
+        example = {"max_latency": "200ms", "max_exit": "2s"}.get(name, "40s")
         text = f"Maximum {duration}, such as {example}."
         if series and name != "max_latency":
             text += ' With --repeat, it can apply to a percentile: "p95 10s". Repeatable.'
         option = f"--{name.replace('_', '-')}"
-        command = click.option(option, metavar="DURATION", multiple=True, help=text)(command)
+        hidden = name == "max_exit" and not exits
+        command = click.option(option, metavar="DURATION", multiple=True, help=text, hidden=hidden)(
+            command
+        )
     return command

@@ -27,7 +27,7 @@ _ABANDONED_AFTER: Final = 3600.0
 @RUNS
 @click.pass_context
 def command(context: click.Context, runs: Path, cluster: str | None, *, everything: bool) -> None:
-    """List the stored drills, newest last, with their verdict and longest failover."""
+    """List the stored drills, newest last, with their verdict, longest failover and longest exit."""
     context.obj = runs
     if context.invoked_subcommand:
         return

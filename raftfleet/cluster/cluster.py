@@ -527,9 +527,13 @@ class Cluster:
         """
         process = self.process(name)
         timing = self.system.timing
-        if timing and signal_number(signal) != SIGKILL and grace >= _USUAL_GRACE:
-            # Allow the product's own shutdown timeout, unless the user chose a short grace period.
-            grace = max(grace, *(timing.exits(node).bound for node in self.settings.nodes))
+        if signal_number(signal) != SIGKILL and grace >= _USUAL_GRACE:
+            # Allow the product's shutdown timeout and `max_exit`, unless the user chose a short
+            # grace period. The extra second proves that a node exceeded `max_exit`.
+            if timing:
+                grace = max(grace, *(timing.exits(node).bound for node in self.settings.nodes))
+            if drill := self.recorder.cluster_state.drill:
+                grace = max(grace, drill.budget.get("exit", 0.0) + 1.0)
         if self.dependent_nodes:
             self.dependent_nodes.before_stop(name, signal, undo_later=undo_later)
         self._starter.forget(name)

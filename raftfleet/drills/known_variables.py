@@ -55,6 +55,7 @@ CLIENTS: Final = {name: text for feature in declarations() for name, text in fea
 LIMITS: Final = {
     "max_failover": ("the expected range", "The maximum time until a new leader is elected, such as `40s`. Do not set it for a product without a leader."),
     "max_outage": ("derived from the timeouts", "The maximum time without an acknowledged write (RTO). It must be at least 0.25 s."),
+    "max_exit": ("the product's limit", "The maximum time that each node takes to exit after a request to shut down, such as `2s` or `50ms`."),
     "max_latency": ("", "The maximum p99 latency of writes during and after each fault, such as `200ms`."),
     "max_data_loss": ("what the configuration allows", "The maximum period whose acknowledged writes a failover or a power failure loses (RPO), such as `2s`, or the most writes that a drill loses, such as `10 writes`. `0` allows no loss."),
     "max_time_to_redundancy": ("", "The maximum time from a crash or reboot until every node is back by itself and has caught up."),

@@ -30,6 +30,7 @@ __all__ = [
 LIMITS = {
     "failover": "max_failover",
     "outage": "max_outage",
+    "exit": "max_exit",
     "latency": "max_latency",
     "data_loss": "max_data_loss",
     "time_to_redundancy": "max_time_to_redundancy",

@@ -94,6 +94,11 @@ def _check(session: Session, settings: ObservationSettings) -> None:
             f"`--retire {unknown[0]}`: the cluster has no such node",
             hint=f"its nodes are {', '.join(fleet.hosts)}",
         )
+    if exit_limit := session.limits[0].get("max_exit"):
+        raise UsageError(
+            f"{exit_limit.source}: `observe` cannot measure exit latency, because it does not see when your procedure signals a node",
+            hint="check this limit in a drill that stops nodes, such as d-rolling",
+        )
     if settings.max_recovery_time and not settings.read_from:
         raise UsageError(
             f"{settings.max_recovery_time.source}: this limit applies only to a restore",
@@ -113,6 +118,11 @@ def _declaration(session: Session, settings: ObservationSettings) -> Declaration
         observes=True,
     )
     drill = with_limits(resolved(drill, lambda value: value, variables), variables, *session.limits)
+    drill = replace(
+        drill,
+        budget={key: seconds for key, seconds in drill.budget.items() if key != "exit"},
+        stated={key: source for key, source in drill.stated.items() if key != "exit"},
+    )
     if limit := settings.max_recovery_time:
         drill = replace(
             drill,

@@ -14,7 +14,7 @@ from raftfleet.journal.run_folder import SUMMARY, is_validation
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
-from .text import aligned, one_line, seconds
+from .text import aligned, one_line, precise_range, seconds
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 __all__ = ["RunRow", "run_rows", "run_table"]
 
-_HEAD = ("run", "verdict", "worst failover", "")
+_HEAD = ("run", "verdict", "worst failover", "worst exit", "")
 
 
 class RunRow(Record, frozen=True):
@@ -31,6 +31,7 @@ class RunRow(Record, frozen=True):
     ``verdict`` is empty if the run had no drill. ``simulated`` is true if any node ran a
     simulator instead of the real product. ``cluster`` is empty if the run's summary does not name it.
     ``validation`` names the directory of the validation to which the run belongs, if any.
+    ``exit`` is the longest exit latency after a request to shut down, which ``exit_node`` had.
     """
 
     folder: Path
@@ -40,6 +41,13 @@ class RunRow(Record, frozen=True):
     simulated: bool = False
     cluster: str = ""
     validation: str = ""
+    exit: Interval | None = None
+    exit_node: str = ""
+
+    @property
+    def exit_text(self) -> str:
+        """The longest exit latency and its node, such as "9-12 ms n2", or "-" if there is none."""
+        return f"{precise_range(self.exit)} {one_line(self.exit_node)}" if self.exit else "-"
 
 
 def run_rows(runs: Path) -> list[RunRow]:
@@ -71,7 +79,23 @@ def _row(folder: Path) -> RunRow:
     ]
     slowest, group = max(measured, key=lambda pair: pair[0].hi, default=(None, ""))
     simulated, cluster = bool(summary.get("simulated")), str(summary.get("cluster", ""))
-    return RunRow(folder, str(summary["verdict"]), slowest, group, simulated, cluster)
+    latency, node = _slowest_exit(summary)
+    verdict = str(summary["verdict"])
+    return RunRow(folder, verdict, slowest, group, simulated, cluster, exit=latency, exit_node=node)
+
+
+def _slowest_exit(summary: dict[str, Any]) -> tuple[Interval | None, str]:
+    """Return the longest `Exit.shutdown_time` in the summary.json of any release, and its node."""
+    measured = [
+        (
+            Interval(low, math.inf if high is None or exit_["class"] == "none" else high),
+            exit_["node"],
+        )
+        for exit_ in summary.get("exits", ())
+        if exit_["seconds"] and exit_["signal"] != "KILL" and not exit_["late"]
+        for low, high in [exit_["seconds"]]
+    ]
+    return max(measured, key=lambda pair: pair[0].hi, default=(None, ""))
 
 
 def run_table(rows: Sequence[RunRow]) -> list[str]:
@@ -81,6 +105,7 @@ def run_table(rows: Sequence[RunRow]) -> list[str]:
             one_line(row.folder.name),
             row.verdict or "-",
             f"{seconds(row.failover)} {row.group}",
+            row.exit_text,
             "simulated" if row.simulated else "",
         )
         for row in rows

@@ -42,7 +42,7 @@ def show_run_of_series(series: Series, each: float, out: Terminal) -> None:
     run, left = series.runs[-1], series.wanted - len(series.runs)
     verdict = run.judgement.verdict
     parts = [f"{len(series.runs)} of {series.wanted}", str(verdict)]
-    parts += [f"{what} {seconds(run.longest(what))}" for what in ("failover", "outage")]
+    parts += [f"{what} {seconds(run.longest(what))}" for what in series.measures]
     total, counted = run.longest("total outage"), run.longest("outage")
     if total and counted and total.hi > counted.hi:
         parts.append(f"total {seconds(total)}")
@@ -57,7 +57,7 @@ def show_series(series: Series, folder: Path, out: Terminal) -> None:
     """Print the verdict of a repeated drill, with percentiles, result lines and findings."""
     out.line()
     out.line(headline(series), f"bold {_COLOURS[series.judgement().verdict]}")
-    for what in ("failover", "outage"):
+    for what in series.measures:
         rows = [(row.name, row.seconds, row.note) for row in spread(series, what)]
         for number, line in enumerate(aligned(rows) or ["none was measured"]):
             out.parts((f"{'' if number else what:<10}", "dim"), (line, ""))
@@ -98,8 +98,7 @@ class Spread(Record, frozen=True):
 def spread(series: Series, what: str) -> Iterator[Spread]:
     """Yield table rows with the percentiles and the maximum of a duration over repeated runs.
 
-    ``what`` is "failover" or "outage". Each run contributes one value, which is its longest
-    failover or outage.
+    ``what`` is one of `Series.measures`. Each run contributes its longest value.
     """
     for percentile in series.percentiles(what):
         name, limit = f"p{percentile.percent:g}", _limit(series, what, percentile)

@@ -82,6 +82,7 @@ def series_json(series: Series) -> json.Summary:
                     "failover": json_interval(run.longest("failover")),
                     "outage": json_interval(run.longest("outage")),
                     "total_outage": json_interval(run.longest("total outage")),
+                    "exit": json_interval(run.longest("exit")),
                 }
                 for run in series.runs
             ],
@@ -95,7 +96,7 @@ def series_json(series: Series) -> json.Summary:
                         json_number(percentile.between.hi),
                     ],
                 }
-                for what in ("failover", "outage")
+                for what in series.measures
                 for percentile in series.percentiles(what)
             ],
         },
@@ -159,6 +160,7 @@ def _drill(drill: DrillJudgement) -> json.Drill:
         ],
         "longest_outage": json_interval(drill.longest.get("total outage")),
         "counted_outage": json_interval(drill.longest.get("outage")),
+        "counted_exit": json_interval(drill.longest.get("exit")),
         "counted_failover": json_interval(drill.longest.get("failover")),
         "journal_damaged": drill.damaged,
     }

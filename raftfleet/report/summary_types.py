@@ -79,7 +79,8 @@ class Drill(TypedDict):
 
     ``longest_outage`` is the range of the longest outage, or null if there was none.
     ``counted_outage`` and ``counted_failover`` are compared with limits, and exclude the time in
-    which the drill left no quorum. If ``journal_damaged`` is true, measurements may be missing.
+    which the drill left no quorum. ``counted_exit`` is the longest exit latency after a request to
+    shut down. If ``journal_damaged`` is true, measurements may be missing.
     """
 
     drill: str
@@ -93,6 +94,7 @@ class Drill(TypedDict):
     not_exercised: list[NotExercised]
     longest_outage: NotRequired[Seconds | None]
     counted_outage: NotRequired[Seconds | None]
+    counted_exit: NotRequired[Seconds | None]
     counted_failover: NotRequired[Seconds | None]
     journal_damaged: NotRequired[bool]
 
@@ -236,7 +238,7 @@ class Rejoin(TypedDict):
 
 
 class SeriesRun(TypedDict):
-    """One run of a repeated drill, with its slowest failover and its longest outage.
+    """One run of a repeated drill, with its longest failover, outage and exit.
 
     Only ``total_outage`` includes the time in which the drill left no quorum.
     """
@@ -246,10 +248,11 @@ class SeriesRun(TypedDict):
     failover: Seconds | None
     outage: Seconds | None
     total_outage: NotRequired[Seconds | None]
+    exit: NotRequired[Seconds | None]
 
 
 class Percentile(TypedDict):
-    """A percentile of the slowest failovers or longest outages of all runs.
+    """A percentile of the longest failovers, outages or exits of all runs.
 
     ``between`` is its 90% confidence interval. ``seconds`` is null if there are too few runs.
     """

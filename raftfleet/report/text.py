@@ -20,6 +20,7 @@ __all__ = [
     "duration_range",
     "one_line",
     "plain",
+    "precise_range",
     "seconds",
     "shortened",
     "wrapped",
@@ -118,6 +119,13 @@ def duration_range(bounds: Interval, digits: int = 1) -> str:
         return f"> {low} s" if bounds.lo else "unknown"
     high = f"{math.ceil(bounds.hi * scale - 1e-6) / scale:.{digits}f}"
     return f"{low}-{high} {unit}" if bounds.lo else f"< {high} {unit}"
+
+
+def precise_range(bounds: Interval) -> str:
+    """Format a duration that is measured to milliseconds, such as ``9-12 ms`` or ``1.54-1.56 s``."""
+    if bounds.hi >= 1:
+        return duration_range(bounds, 2)
+    return duration_range(Interval(bounds.lo * 1000, bounds.hi * 1000), 0).replace(" s", " ms")
 
 
 def aligned(rows: Sequence[Sequence[str]]) -> list[str]:

@@ -7,6 +7,7 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
+from raftfleet.analysis.spans import longest_of
 from raftfleet.checks import ExitClass, Outcome, Verdict
 from raftfleet.checks.finding import count_of
 from raftfleet.errors import ExitCode
@@ -17,7 +18,7 @@ from .feature_report import feature_reports
 from .many_failovers import describe_groups
 from .rows import ResultRow, Rows, with_limit
 from .scope_text import scope_text
-from .text import duration_range, one_line, seconds
+from .text import duration_range, one_line, precise_range, seconds
 from .verdict_load import describe_write_rate
 
 if TYPE_CHECKING:
@@ -31,6 +32,8 @@ __all__ = ["HANDOVER", "format_verdict", "headline", "result_rows", "table_cells
 
 HANDOVER = "handover"
 """What tables show for a failover that ended before the old leader exited, and so took no time."""
+_MOST_NODES = 5
+"""The number of nodes whose exit latency the verdict lists."""
 _EXITS = {
     ExitClass.GRACEFUL: "exited cleanly",
     ExitClass.SLOW: "was slow to exit",
@@ -91,7 +94,7 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
             *_load(summary),
             ResultRow("lost", *_lost(whole), minor=True),
             *_hashes(summary),
-            ResultRow("exits", *_exits(whole), minor=True, routine=True),
+            _exit_row(whole),
         ]
     )
     for report in feature_reports():
@@ -297,6 +300,17 @@ def _hashes(summary: VerdictSummary) -> Iterator[ResultRow]:
         yield ResultRow("hashes", f"not compared: {summary.digests_skipped}")
 
 
+def _exit_row(drill: DrillSummary) -> ResultRow:
+    (text, verdict), limit = _exits(drill), drill.exit_limit
+    if limit and limit.counted:
+        return ResultRow("exits", *with_limit(text, verdict, limit))
+    if limit:
+        text += f"; no shutdown was measured, so your limit of {limit.seconds:g} s does not apply"
+    return ResultRow(
+        "exits", text, verdict, minor=True, routine=not (limit or drill.exit_latencies)
+    )
+
+
 def _exits(drill: DrillSummary) -> tuple[str, Verdict]:
     if not drill.exits and drill.lost_contact:
         return (
@@ -308,25 +322,43 @@ def _exits(drill: DrillSummary) -> tuple[str, Verdict]:
     if drill.unclean:
         known = [exit_ for exit_ in drill.unclean if exit_.kind is not ExitClass.UNKNOWN]
         worst = (known or drill.unclean)[0]
-        text = f"{worst.node} {_EXITS[worst.kind]}{f': {worst.why}' if worst.why else ''}"
+        text = f"{worst.node} {_EXITS[worst.kind]}"
+        if worst.why and not (worst.kind is ExitClass.SLOW and drill.exit_limit):
+            text += f": {worst.why}"
         if len(drill.exits) > 1:
             text = f"{len(drill.unclean)} of {len(drill.exits)} not clean: {text}"
+        if len(drill.exit_latencies) > 1 or worst.kind is ExitClass.SLOW:
+            text += _latency_by_node(drill)
         return text, Verdict.FAIL if known else Verdict.INCONCLUSIVE
     killed = [exit_ for exit_ in drill.exits if exit_.kind is ExitClass.KILLED]
     clean = [exit_ for exit_ in drill.exits if exit_.kind is not ExitClass.KILLED]
-    parts = [_clean(clean)] if clean else []
+    parts = [_clean(drill, clean)] if clean else []
     if killed:
         who = killed[0].node if len(killed) == 1 else str(len(killed))
         parts.append(f"{who} killed by the drill")
     return ", ".join(parts), Verdict.PASS
 
 
-def _clean(exits: Sequence[Exit]) -> str:
-    slowest = max((exit_.latency.hi for exit_ in exits if exit_.latency), default=None)
-    time = "" if slowest is None else f"{slowest:.2f} s"
+def _clean(drill: DrillSummary, exits: Sequence[Exit]) -> str:
     if len(exits) == 1:
-        return f"{exits[0].node} exited cleanly{f' in {time}' if time else ''}"
-    return f"{len(exits)} clean exits{f', the slowest in {time}' if time else ''}"
+        latency = exits[0].latency
+        return f"{exits[0].node} exited cleanly{f' in {precise_range(latency)}' if latency else ''}"
+    return f"{len(exits)} clean exits{_latency_by_node(drill)}"
+
+
+def _latency_by_node(drill: DrillSummary) -> str:
+    parts = [f"{node} {precise_range(took)}" for node, took in drill.exit_latencies.items()]
+    if len(parts) > _MOST_NODES:
+        parts[_MOST_NODES - 1 :] = [f"{len(parts) - _MOST_NODES + 1} faster nodes"]
+    return f" ({', '.join(parts)})" if parts else ""
+
+
+def _exits_cell(drill: DrillSummary) -> str:
+    if drill.unclean:
+        return f"{len(drill.unclean)} not clean"
+    if took := longest_of(drill.exit_latencies.values()):
+        return precise_range(took if took.imprecise else Interval(took.hi, took.hi))
+    return "clean" if drill.exits else "-"
 
 
 def _lost_cell(drill: DrillSummary) -> str:
@@ -341,7 +373,7 @@ def _lost_cell(drill: DrillSummary) -> str:
 
 def table_cells(drill: DrillSummary) -> dict[str, str]:
     """Return a drill's row in the table that summarizes several drills, as text by column name."""
-    expected = outage = failover = exits = "-"
+    expected = outage = failover = "-"
     if drill.slowest and drill.slowest.elected:
         expected = {Verdict.PASS: "yes", Verdict.FAIL: "no"}.get(_expected(drill)[1], "unknown")
         if drill.slowest.predicted is None and drill.failover_limit is None:
@@ -356,8 +388,6 @@ def table_cells(drill: DrillSummary) -> dict[str, str]:
         failover = "unknown"
     if drill.outage_bounds:
         outage = duration_range(drill.outage_bounds)
-    if drill.exits:
-        exits = f"{len(drill.unclean)} not clean" if drill.unclean else "clean"
     cells = {
         "drill": one_line(drill.drill),
         "target": drill.target or "-",
@@ -366,7 +396,7 @@ def table_cells(drill: DrillSummary) -> dict[str, str]:
         "expected": expected,
         "outage": outage,
         "lost": _lost_cell(drill),
-        "exits": exits,
+        "exits": _exits_cell(drill),
     }
     for report in feature_reports():
         cells |= report.cells(drill)

@@ -58,7 +58,7 @@ _FIRST = (
 
 
 class Limit(Record, frozen=True):
-    """The user's limit on failover time, write outage or latency, and the result of checking it."""
+    """The user's limit on a duration, such as the failover time, and the result of checking it."""
 
     seconds: float
     verdict: Verdict
@@ -114,6 +114,16 @@ class DrillSummary(OfSeveralDrills, frozen=True):
     """The nodes that were in an observation gap when the drill ended."""
     target: str
     """The nodes into which the drill injected faults, as short text such as "leader n2"."""
+    exit_limit: Limit | None
+
+    @property
+    def exit_latencies(self) -> dict[str, Interval]:
+        """The longest exit latency of each node that was asked to shut down, slowest node first."""
+        latencies: dict[str, Interval] = {}
+        for exit_ in self.exits:
+            if longest := longest_of([latencies.get(exit_.node), exit_.shutdown_time]):
+                latencies[exit_.node] = longest
+        return dict(sorted(latencies.items(), key=lambda item: -item[1].hi))
 
     @property
     def only_handovers(self) -> bool:
@@ -241,6 +251,7 @@ def summarize_drill(
         oldest_lost=max((failover.oldest for failover in drill.stores.failovers), default=0.0),
         unread=tuple(drill.stores.not_read),
         exits=drill.exits,
+        exit_limit=_limit(drill, declared, "exit", "exits-graceful"),
         unclean=tuple(exit_ for exit_ in drill.exits if not is_clean(exit_)),
         look_at=_by_importance(drill.findings if drill.completed else _without_consequences(drill)),
         operations=drill.operations,
@@ -293,6 +304,7 @@ def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSumm
         oldest_lost=max((drill.oldest_lost for drill in drills), default=0.0),
         unread=tuple(dict.fromkeys(node for drill in drills for node in drill.unread)),
         exits=tuple(exit_ for drill in drills for exit_ in drill.exits),
+        exit_limit=_worst_limit(drill.exit_limit for drill in drills),
         unclean=tuple(exit_ for drill in drills for exit_ in drill.unclean),
         look_at=_by_importance(findings),
         operations=tuple(operation for drill in drills for operation in drill.operations),
@@ -326,7 +338,7 @@ def _limit(
 ) -> Limit | None:
     """Return the user's time limit with the result of checking it, or None if no limit is set.
 
-    ``name`` is "failover", "outage" or "latency". ``check`` names the check that tests this limit.
+    ``name`` is a key of `limits:`, such as "exit". ``check`` names the check that tests this limit.
     """
     if declared is None or name not in declared.stated:
         return None

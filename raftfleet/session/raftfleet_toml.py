@@ -52,6 +52,7 @@ class Settings(Record, frozen=True, kw_only=True):
         runs: The default for `--runs`.
         max_failover: The failover limit, if neither the command line nor the inventory sets it.
         max_outage: The write outage limit, if neither the command line nor the inventory sets it.
+        max_exit: The exit latency limit, if neither the command line nor the inventory sets it.
         max_latency: The p99 latency limit, if neither the command line nor the inventory sets it.
         max_data_loss: The data loss limit, if neither the command line nor the inventory sets it.
         max_time_to_redundancy: The limit on the time until full redundancy, if the inventory sets none.
@@ -64,6 +65,7 @@ class Settings(Record, frozen=True, kw_only=True):
     runs: Path | None = None
     max_failover: TimeLimit | None = None
     max_outage: TimeLimit | None = None
+    max_exit: TimeLimit | None = None
     max_latency: TimeLimit | None = None
     max_data_loss: TimeLimit | None = None
     max_time_to_redundancy: TimeLimit | None = None

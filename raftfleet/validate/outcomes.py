@@ -86,6 +86,8 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
         handover: Whether each failover ended before the old leader had exited.
         expected_failover: The longest failover that the cluster's election timeouts predict.
         outage: The longest write outage, without the time in which the drill left no quorum.
+        exit: The longest exit latency after a request to shut down.
+        exits: The same for each node, slowest node first.
         latency: The p99 write latency that counts against `max_latency`, if that limit is set.
         data_loss: The longest period whose acknowledged writes were lost.
         data_loss_writes: The most acknowledged writes that one client lost.
@@ -112,6 +114,8 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     handover: bool = False
     expected_failover: float | None = None
     outage: Bounds | None = None
+    exit: Bounds | None = None
+    exits: dict[str, Bounds] = {}
     latency: Bounds | None = None
     data_loss: Bounds | None = None
     data_loss_writes: Bounds | None = None
@@ -180,7 +184,7 @@ class DrillResult(msgspec.Struct, frozen=True, kw_only=True):
 class Objective(msgspec.Struct, frozen=True, kw_only=True):
     """A limit that the user set for a cluster, such as `max_failover`, and whether the drills met it.
 
-    ``name`` is ``failover``, ``outage``, ``latency`` or ``data_loss``. ``limit`` is in seconds,
+    ``name`` is a key of `limits:`, such as ``failover`` or ``exit``. ``limit`` is in seconds,
     except that it is a number of writes for the name ``data_loss_writes``.
     ``status`` is ``met``, ``missed`` or ``unknown``. ``worst`` is the worst measured value, and ``drill``
     names the drill that measured it.

@@ -128,9 +128,11 @@ def _markdown_cell(drill: DrillResult | None) -> str:
         return ""
     fine = drill.outcome in {Outcome.PASSED, Outcome.NOT_APPLICABLE} or drill.accepted
     label = drill.label if fine else f"**{drill.label}**"
+    failover, _, _, exit_ = map(escaped, wording.figures(drill.final))
     if drill.final and drill.final.failover:
-        failover = escaped(wording.figures(drill.final)[0])
-        return f"{label}, {'' if drill.final.handover else 'failover '}{failover}"
+        label += f", {'' if drill.final.handover else 'failover '}{failover}"
+    if drill.final and drill.final.exit:
+        label += f", exit {exit_}"
     return label
 
 
@@ -183,7 +185,9 @@ def _junit_case(drill: DrillResult, where: str) -> Case:
         f"{label}: {text}" for label, text in wording.remarks(drill) if text not in violations
     ]
     if final := drill.final:
-        lines.append("failover {}, outage {}, lost writes {}".format(*wording.figures(final)))
+        lines.append(
+            "failover {}, outage {}, lost writes {}, exit {}".format(*wording.figures(final))
+        )
         lines += [recommendation.sentence for recommendation in final.recommendations]
         lines += [f"run: {final.run}"] if final.run else []
     seconds = sum(attempt.seconds for attempt in drill.attempts)

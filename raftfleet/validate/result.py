@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 __all__ = ["Attempts", "attempt_result", "is_pending", "result_of"]
 
 _MAX_ATTEMPTS: Final = 2
-_IN_TABLE: Final = frozenset({"failover", "expected", "recovery"})
+_IN_TABLE: Final = frozenset({"failover", "expected", "exits", "recovery"})
 """The result lines that are not minor, but for which a validation's table has a column."""
 
 
@@ -119,6 +119,12 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
             [_bounds(d.longest.get(key)) for d in drills for key in ("outage", "topic outage")]
             + [_bounds(client.counted) for client in clients]
         ),
+        exit=_worst([_bounds(drill.longest.get("exit")) for drill in drills]),
+        exits={
+            node: bounds
+            for node, took in summary.exit_latencies.items()
+            if (bounds := _bounds(took))
+        },
         latency=_worst([_bounds(drill.longest.get("latency")) for drill in drills]),
         time_to_redundancy=_worst([_bounds(d.longest.get("time_to_redundancy")) for d in drills]),
         time_to_detection=_worst([_bounds(d.longest.get("time_to_detection")) for d in drills]),

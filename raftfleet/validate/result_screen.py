@@ -135,7 +135,7 @@ def _show_table(terminal: Terminal, ran: Sequence[DrillResult], layout: _Layout)
     kept = _by_importance(ran)[: layout.rows]
     shown = [drill for drill in ran if drill in kept]
     rows = [(drill.drill, drill.label, *wording.figures(drill.final)) for drill in shown]
-    head, *lines = aligned([("drill", "outcome", "failover", "outage", "lost"), *rows])
+    head, *lines = aligned([("drill", "outcome", "failover", "outage", "lost", "exit"), *rows])
     terminal.line(f"  {head}", "dim")
     for drill, line in zip(shown, lines, strict=True):
         style = "yellow" if drill.accepted else STYLES[drill.outcome]
@@ -151,7 +151,10 @@ def _by_importance(drills: Sequence[DrillResult]) -> list[DrillResult]:
 
     def importance(drill: DrillResult) -> tuple[bool, int, float]:
         final = drill.completed[-1]
-        longest = max((bounds[0] for bounds in (final.failover, final.outage) if bounds), default=0)
+        longest = max(
+            (bounds[0] for bounds in (final.failover, final.outage, final.exit) if bounds),
+            default=0,
+        )
         return bool(drill.accepted), final.lost_writes, longest
 
     return sorted(drills, key=importance, reverse=True)

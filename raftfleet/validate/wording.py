@@ -11,7 +11,7 @@ from raftfleet.checks.data_loss_limit import LOST_WRITES
 from raftfleet.checks.finding import count_of
 from raftfleet.journal.values import Interval
 from raftfleet.report.scope_text import scope_text
-from raftfleet.report.text import duration_range
+from raftfleet.report.text import duration_range, precise_range
 from raftfleet.report.verdict_lines import HANDOVER
 
 from .outcomes import Outcome, tally
@@ -52,6 +52,7 @@ __all__ = [
 _LIMIT_NAMES: Final = {
     "failover": "failover",
     "outage": "outage (RTO)",
+    "exit": "exit latency",
     "latency": "p99 latency",
     "data_loss": "data loss (RPO)",
     "data_loss_writes": "data loss",
@@ -78,19 +79,22 @@ def measured(bounds: Bounds | None, digits: int = 1) -> str:
 
     ``bounds`` is the (minimum, maximum) in seconds. A maximum of None means that it is unknown.
     """
-    if bounds is None:
-        return "-"
-    return duration_range(Interval(bounds[0], math.inf if bounds[1] is None else bounds[1]), digits)
+    return "-" if bounds is None else duration_range(_interval(bounds), digits)
 
 
-def figures(attempt: AttemptResult | None) -> tuple[str, str, str]:
-    """Return the slowest failover, the longest outage and the number of lost writes of a run."""
+def _interval(bounds: Bounds) -> Interval:
+    return Interval(bounds[0], math.inf if bounds[1] is None else bounds[1])
+
+
+def figures(attempt: AttemptResult | None) -> tuple[str, str, str, str]:
+    """Return a run's slowest failover, longest outage, number of lost writes and slowest exit."""
     if attempt is None:
-        return "", "", ""
+        return "", "", "", ""
     verified = attempt.data_loss is not None and attempt.data_loss[1] is not None
     lost = str(attempt.lost_writes) if attempt.lost_writes or verified else "-"
     failover = HANDOVER if attempt.handover else measured(attempt.failover)
-    return failover, measured(attempt.outage), lost
+    exit_ = precise_range(_interval(attempt.exit)) if attempt.exit else "-"
+    return failover, measured(attempt.outage), lost, exit_
 
 
 def headline(result: Result) -> str:
@@ -124,6 +128,8 @@ def objective_text(objective: Objective) -> str:
     if objective.worst == (0, None):
         return f"{text}: {objective.status} in {objective.drill}"
     worst = measured(objective.worst, 3 if objective.name == "latency" else 1)
+    if objective.name == "exit":
+        worst = precise_range(_interval(objective.worst))
     if objective.name == LOST_WRITES:
         worst = f"{objective.worst[0]:.0f} lost"
     return f"{text}: {objective.status}, {worst} in {objective.drill}"

@@ -42,7 +42,7 @@ def test_drills_are_listed_with_verdict_and_worst_failover(
     (project / "runs/3-up-cccc").mkdir()
     assert run(["runs"]) == 0
     head, first, second, others = capsys.readouterr().out.splitlines()
-    assert head.split() == ["run", "verdict", "worst", "failover"]
+    assert head.split() == ["run", "verdict", "worst", "failover", "worst", "exit"]
     assert first.split()[:2] == ["1-a-remove-aaaa", "pass"]
     assert " s " in first
     assert second.split()[:3] == ["2-crash-bbbb", "unfinished", "-"]

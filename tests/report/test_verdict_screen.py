@@ -93,10 +93,10 @@ def test_the_verdict_of_a_drill_that_passed(show: Show) -> None:
 def test_results_that_show_no_problem_are_left_to_the_report(show: Show) -> None:
     journal = failover(Story().running().drill("leader-moves")).journal()
     rows = {row.about: row.text for row in result_rows(summarize_verdict(judge(journal), journal))}
-    assert rows["exits"] == "n1 exited cleanly in 0.20 s"
+    assert rows["exits"] == "n1 exited cleanly in 199-201 ms"
     screen = show(journal)
     labels = [line.split()[0] for line in screen.splitlines()[2:] if line[0] != " "]
-    assert labels == ["failover", "outage", "lost", "measured", "report", "again"]
+    assert labels == ["failover", "outage", "lost", "exits", "measured", "report", "again"]
 
 
 def test_a_raft_group_that_stands_for_the_cluster_is_not_named(show: Show) -> None:
@@ -172,9 +172,9 @@ def test_several_drills_have_a_row_each_and_the_worst_of_all_below(show: Show) -
     rows = [line.split() for line in screen.splitlines()]
     assert " ".join(rows[2]) == "drill target verdict failover expected outage lost exits"
     assert rows[3][:7] == ["first", "leader", "n1", "pass", "5.0", "s", "yes"]
-    assert rows[3][-2:] == ["none", "clean"]
+    assert rows[3][-3:] == ["none", "201", "ms"]
     assert rows[4][:7] == ["second", "leader", "n2", "pass", "6.0", "s", "yes"]
-    assert rows[4][-3:-1] == ["no", "writes"], "a drill without writes cannot have lost any"
+    assert rows[4][-4:-2] == ["no", "writes"], "a drill without writes cannot have lost any"
     assert "n2 -> n3 (group data, fault: stop, drill: second)" in answer(screen, "failover")
 
 

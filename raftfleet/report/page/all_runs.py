@@ -39,6 +39,7 @@ class _Run(Record, frozen=True):
     verdict: str
     failover: Interval | None
     group: str
+    exit: str
     page: str
     simulated: bool
     cluster: str
@@ -72,6 +73,7 @@ def _run(row: RunRow) -> _Run:
         verdict=row.verdict,
         failover=row.failover,
         group=row.group,
+        exit=row.exit_text,
         page=f"{parent}{folder.name}/{REPORT}" if (folder / REPORT).is_file() else "",
         simulated=row.simulated,
         cluster=row.cluster,

@@ -19,7 +19,7 @@ __all__ = ["series_page"]
 
 def series_page(series: Series) -> str:
     """Return the HTML report of a repeated drill. Its links are relative to the series directory."""
-    measured = {what: list(spread(series, what)) for what in ("failover", "outage")}
+    measured = {what: list(spread(series, what)) for what in series.measures}
     runs = [
         {
             "name": run.judgement.run,
@@ -27,6 +27,7 @@ def series_page(series: Series) -> str:
             "verdict": str(run.judgement.verdict),
             "failover": run.longest("failover"),
             "outage": run.longest("outage"),
+            "exit": run.longest("exit"),
         }
         for run in series.runs
     ]

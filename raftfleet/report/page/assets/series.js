@@ -1,5 +1,5 @@
 "use strict";
-// Draws the cumulative distribution of a repeated drill's failovers and outages, one mark per run.
+// Draws the cumulative distribution of a repeated drill's failovers, outages and exits, one mark per run.
 (() => {
   const series = JSON.parse(document.getElementById("series").textContent);
   const HEIGHT = 240, LEFT = 48, BELOW = 24, TOP = 14;
