@@ -10,7 +10,7 @@ import click
 
 from raftfleet.errors import ExitCode, UsageError
 
-from .options import PUSH_GATEWAY, TEXTFILE_DIR, shared_options
+from .options import PUSH_GATEWAY, STALE_AFTER, TEXTFILE_DIR, shared_options
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -36,12 +36,14 @@ _FILE = click.Path(path_type=Path, dir_okay=False)
 )
 @TEXTFILE_DIR
 @PUSH_GATEWAY
+@STALE_AFTER
 def command(
     shared: SharedOptions,
     hosts: tuple[str, ...],
     stored: Path | None,
     textfile_dir: Path | None,
     push_gateway: str | None,
+    stale_after: float | None,
     **files: Path | None,
 ) -> int:
     """Find what would not survive a crash, a reboot, the loss of a host or zone, or two more weeks.
@@ -63,7 +65,12 @@ def command(
     from raftfleet.session.options import PROJECT
 
     _check_options(shared, files, from_file_and_hosts=bool(stored and hosts))
-    exports = Exports(ExportOptions(textfile_dir=textfile_dir, push_gateway=push_gateway), PROJECT)
+    exports = Exports(
+        ExportOptions(
+            textfile_dir=textfile_dir, push_gateway=push_gateway, stale_after=stale_after
+        ),
+        PROJECT,
+    )
     audits, notes = _audits(shared, hosts, stored)
     terminal = Terminal()
     for number, audit in enumerate(audits):

@@ -10,11 +10,14 @@ import click
 from raftfleet.errors import UsageError
 
 from .completion import run_names
-from .options import GRAFANA_URL, PUSH_GATEWAY, RUNS, TEXTFILE_DIR
+from .options import RUNS, destination_options
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
     from raftfleet.checks import Judgement
     from raftfleet.journal import Journal
+    from raftfleet.session import ExportOptions
 
 
 @click.command("export")
@@ -25,9 +28,7 @@ if TYPE_CHECKING:
     metavar="FILE",
     help="Only write the run's timestamped per-second samples to FILE, for backfilling with promtool.",
 )
-@TEXTFILE_DIR
-@PUSH_GATEWAY
-@GRAFANA_URL
+@destination_options
 @click.option(
     "--delete",
     is_flag=True,
@@ -38,50 +39,67 @@ def command(
     run: str,
     runs: Path,
     openmetrics: Path | None,
-    textfile_dir: Path | None,
-    push_gateway: str | None,
-    grafana_url: str | None,
+    exports: ExportOptions,
     *,
     delete: bool,
 ) -> int:
-    """Add RUN to the cumulative metrics of its cluster, and export them.
+    """Add RUN to the history and the cumulative metrics of its cluster, and export them.
 
-    RUN is the path or name of a run directory, or `latest`. A run is never counted twice.
+    RUN is the path or name of a run, a series or a validation, or `latest`. A run is never counted
+    twice.
 
     Every run exports its metrics when it ends. Use this command for a run that was killed, for an
     imported recording, or to send metrics to another destination. To backfill Prometheus, convert
     the `--openmetrics` file with `promtool tsdb create-blocks-from openmetrics FILE DATA`.
     """
     from raftfleet.checks import judge
-    from raftfleet.journal import find_run, read_journal
+    from raftfleet.history.stored_runs import import_or_warn
+    from raftfleet.journal import find_run, read_journal, runs_of
     from raftfleet.metrics.run_samples import cluster_of
     from raftfleet.session.exports import Exports
-    from raftfleet.session.options import PROJECT, ExportOptions
+    from raftfleet.session.messages import warn
+    from raftfleet.session.options import PROJECT
 
-    if delete and not push_gateway:
+    if delete and not exports.push_gateway:
         raise UsageError(
             "--delete requires --push-gateway URL, the Pushgateway to delete metrics from"
         )
-    journal = read_journal(find_run(run, runs))
-    judgement = judge(journal)
+    folders = runs_of(find_run(run, runs))
+    if not folders:
+        raise UsageError(f"{run} contains no runs", hint="`raftfleet runs` lists the stored runs")
     if openmetrics is not None:
-        click.echo(_write_openmetrics(judgement, journal, openmetrics))
+        if len(folders) > 1:
+            raise UsageError(
+                f"--openmetrics needs a single run, but {run} contains {len(folders)}",
+                hint=f"pass one of them, such as {folders[0]}",
+            )
+        journal = read_journal(folders[0])
+        click.echo(_write_openmetrics(judge(journal), journal, openmetrics))
     elif delete:
-        click.echo(f"deleted: {_delete(cluster_of(journal), push_gateway or '')}")
+        for cluster in dict.fromkeys(map(cluster_of, _journals(folders))):
+            click.echo(f"deleted: {_delete(cluster, exports.push_gateway or '')}")
     else:
-        options = ExportOptions(
-            textfile_dir=textfile_dir, push_gateway=push_gateway, grafana_url=grafana_url
-        )
-        exports = Exports(options, PROJECT)
-        metric_values = exports.count(judgement, journal)
-        cluster = cluster_of(journal)
-        click.echo(f"counted: {exports.state(cluster).path}")
-        for push in (
-            *exports.pushes(metric_values, cluster, (judgement, journal)),
-            *exports.annotations(judgement, journal),
-        ):
-            click.echo(push())
+        exporter = Exports(exports, PROJECT)
+        import_or_warn(folders, warn)
+        for journal in _journals(folders):
+            judgement, cluster = judge(journal), cluster_of(journal)
+            metric_values = exporter.count(judgement, journal)
+            click.echo(f"counted: {exporter.state(cluster).path}")
+            for push in (
+                *exporter.pushes(metric_values, judgement, journal),
+                *exporter.annotations(judgement, journal),
+            ):
+                click.echo(push())
     return 0
+
+
+def _journals(folders: Sequence[Path]) -> Iterator[Journal]:
+    """Yield the runs' journals. Among several runs, those that reached no cluster are left out."""
+    from raftfleet.journal import read_journal
+    from raftfleet.metrics.run_samples import cluster_of
+
+    journals = map(read_journal, folders)
+    return journals if len(folders) == 1 else filter(cluster_of, journals)
 
 
 def _write_openmetrics(judgement: Judgement, journal: Journal, path: Path) -> Path:

@@ -16,10 +16,11 @@ _OWN: Final = "Options"
 _SECTIONS: Final = {
     "Inventory": "--inventory --cluster --extra-vars --limit",
     "Limits (exceeding one fails the drill)": "--max-failover --max-outage --max-data-loss"
-    " --max-exit --max-latency --max-recovery-time",
+    " --max-exit --max-latency --max-recovery-time --fail-on-regression",
     "Audit and messaging": "--ignore-finding --no-audit --messaging --no-messaging",
     "Output": "--verbose --quiet --color --output --junit --json --markdown --runs --debug --help",
-    "Metrics": "--textfile-dir --metrics-port --push-gateway --grafana-url",
+    "Metrics": "--textfile-dir --metrics-port --push-gateway --grafana-url"
+    " --compact-metrics --stale-after --report-url",
     "Connection and passwords (as in Ansible)": "--user --connection --private-key --timeout --forks"
     " --ssh-common-args --ssh-extra-args --ask-pass --connection-password-file --ask-become-pass"
     " --become-password-file --ask-vault-pass --vault-password-file --vault-id",

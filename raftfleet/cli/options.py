@@ -251,20 +251,78 @@ _METRICS_PORT = click.option(
 )
 
 
-def export_options(function: Callable[..., int]) -> Callable[..., int]:
-    """Add the metrics export options to a command, which receives them as ``exports``."""
+def _parse_stale_after(_context: object, _option: object, text: str | None) -> float | None:
+    if text is None:
+        return None
+    from raftfleet.clock import seconds_in
+
+    seconds = 0.0 if text == "never" else seconds_in(text) or None
+    if seconds is None:
+        raise click.BadParameter(f"{text!r} is not a duration such as 26h or 8d, or `never`")
+    return seconds
+
+
+def _check_report_url(_context: object, _option: object, url: str | None) -> str | None:
+    if url and (not url.startswith(("http://", "https://")) or "@" in url.split("/")[2]):
+        raise click.BadParameter(
+            "expected an HTTP URL without credentials, such as https://ci.example.com/{run}/report.html"
+        )
+    return url
+
+
+STALE_AFTER = click.option(
+    "--stale-after",
+    metavar="DURATION",
+    callback=_parse_stale_after,
+    envvar="RAFTFLEET_STALE_AFTER",
+    show_envvar=True,
+    help="Export the drill or audit as overdue if it has not run again after this time, such as 8d,"
+    " or `never`. [default: 4d]",
+)
+_COMPACT_METRICS = click.option(
+    "--compact-metrics",
+    is_flag=True,
+    envvar="RAFTFLEET_COMPACT_METRICS",
+    show_envvar=True,
+    help="Export only the series that the bundled dashboards and alerts use.",
+)
+_REPORT_URL = click.option(
+    "--report-url",
+    metavar="URL",
+    callback=_check_report_url,
+    envvar="RAFTFLEET_REPORT_URL",
+    show_envvar=True,
+    help="The URL of the run's report, for links in dashboards. {run} stands for the run's name."
+    " [default: the report in `raftfleet serve`]",
+)
+
+
+def destination_options(function: Callable[..., int]) -> Callable[..., int]:
+    """Add the options that export finished runs to a command, which receives them as ``exports``."""
 
     @functools.wraps(function)
     def command(*arguments: Any, **values: Any) -> int:
-        from raftfleet.session import ExportOptions
+        from raftfleet.session.options import ExportOptions
 
-        names = ("textfile_dir", "push_gateway", "grafana_url", "metrics_port")
+        names = values.keys() & ExportOptions.__struct_fields__
         exports = ExportOptions(**{name: values.pop(name) for name in names})
         return function(*arguments, exports=exports, **values)
 
-    for option in (GRAFANA_URL, PUSH_GATEWAY, _METRICS_PORT, TEXTFILE_DIR):
+    for option in (
+        _REPORT_URL,
+        STALE_AFTER,
+        _COMPACT_METRICS,
+        GRAFANA_URL,
+        PUSH_GATEWAY,
+        TEXTFILE_DIR,
+    ):
         command = option(command)
     return command
+
+
+def export_options(function: Callable[..., int]) -> Callable[..., int]:
+    """Add `destination_options` and `--metrics-port` to a command."""
+    return _METRICS_PORT(destination_options(function))
 
 
 # --- limits for drills -------------------------------------------------------------------------

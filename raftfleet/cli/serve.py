@@ -7,9 +7,12 @@ from typing import TYPE_CHECKING
 
 import click
 
-from .options import GRAFANA_URL, PUSH_GATEWAY, TEXTFILE_DIR, shared_options
+from .options import destination_options, shared_options
 
 if TYPE_CHECKING:
+    from raftfleet.serve.history_pages import ReportAccess
+    from raftfleet.session import ExportOptions
+
     from .options import SharedOptions
 
 
@@ -33,9 +36,15 @@ if TYPE_CHECKING:
     type=click.Path(path_type=Path, dir_okay=False),
     help="File with TLS and authentication settings, in the format of Prometheus's web.config.file.",
 )
-@TEXTFILE_DIR
-@PUSH_GATEWAY
-@GRAFANA_URL
+@click.option(
+    "--report-access",
+    type=click.Choice(["none", "local", "all"]),
+    default="local",
+    show_default=True,
+    help="Which clients are allowed to read reports and their logs: none, those on this machine, "
+    "or all that can read /metrics.",
+)
+@destination_options
 @click.option(
     "--plan", "--check", "check", is_flag=True, help="Validate the configuration and exit."
 )
@@ -44,15 +53,15 @@ def command(
     config: Path | None,
     listen: str,
     web_config: Path | None,
-    textfile_dir: Path | None,
-    push_gateway: str | None,
-    grafana_url: str | None,
+    exports: ExportOptions,
     *,
+    report_access: ReportAccess,
     check: bool,
 ) -> int:
     """Monitor a cluster continuously, serve Prometheus metrics and run scheduled drills.
 
     \b
+    /                     the history of all drills, with links to their reports
     /metrics              metrics of the cluster, of past drills and of this process
     /probe?target=GROUP   polls the cluster in that inventory group once
     /-/healthy            succeeds while monitoring is running
@@ -62,16 +71,13 @@ def command(
     code is 130. Between drills the exit code is 0. SIGHUP reloads all files.
     """  # noqa: D301 - Click does not rewrap a paragraph that starts with \b
     from raftfleet.serve.start import ServeOptions, check_files, serve
-    from raftfleet.session import ExportOptions
 
-    exports = ExportOptions(
-        textfile_dir=textfile_dir, push_gateway=push_gateway, grafana_url=grafana_url
-    )
     options = ServeOptions(
         run=shared.for_session("serve", keep=False, exports=exports),
         config=config,
         listen=listen,
         web_config=web_config,
+        report_access=report_access,
     )
     if check:
         for line in check_files(options):

@@ -6,6 +6,7 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from .definition import Sample
+from .due_times import STALE_AFTER
 from .values import MetricValues
 
 if TYPE_CHECKING:
@@ -16,14 +17,20 @@ if TYPE_CHECKING:
 __all__ = ["audit_metrics"]
 
 
-def audit_metrics(audit: Audit) -> MetricValues:
-    """Return the findings of an audit and the expiry of its certificates as metrics."""
-    return MetricValues.of(_samples(audit))
+def audit_metrics(audit: Audit, stale_after: float | None = None) -> MetricValues:
+    """Return the findings of an audit and the expiry of its certificates as metrics.
+
+    The next audit is overdue after ``stale_after`` seconds, or never if that is 0.
+    """
+    return MetricValues.of(_samples(audit, STALE_AFTER if stale_after is None else stale_after))
 
 
-def _samples(audit: Audit) -> Iterator[Sample]:
+def _samples(audit: Audit, stale_after: float) -> Iterator[Sample]:
     facts, cluster = audit.facts, audit.facts.cluster
     yield Sample("raftfleet_audit_timestamp_seconds", (cluster,), facts.collected)
+    if stale_after:
+        due = facts.collected + stale_after
+        yield Sample("raftfleet_audit_due_timestamp_seconds", (cluster,), due)
     yield Sample("raftfleet_audit_errors", (cluster,), len(facts.errors))
     counts = Counter(passed=len(audit.passed), unchecked=len({u.rule for u in audit.unchecked}))
     for finding in audit.findings:
@@ -34,6 +41,8 @@ def _samples(audit: Audit) -> Iterator[Sample]:
     for result in ("critical", "warning", "accepted", "passed", "unchecked"):
         yield Sample("raftfleet_audit_rules", (cluster, result), counts[result])
     for name, node in facts.nodes.items():
+        hosts = (str(node.values.get(fact) or "") for fact in ("address", "machine"))
+        yield Sample("raftfleet_audit_node", (cluster, name, facts.system, *hosts), 1)
         certificates = node.values.get("certificates") or ()
         # A later sample replaces an earlier one, so the first expiry of each source remains.
         for certificate in sorted(certificates, key=lambda entry: -entry["expires"]):

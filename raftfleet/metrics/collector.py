@@ -47,9 +47,7 @@ class Collector:
 
     def collect(self) -> Iterator[Family]:
         """Yield each metric family that has a value, in the order of `METRICS`."""
-        metric_values = MetricValues()
-        for source in self._sources:
-            metric_values.add(source())
+        metric_values = MetricValues.merged(source() for source in self._sources)
         for name, metric in METRICS.items():
             points: list[Point] = [
                 *(

@@ -13,7 +13,16 @@ if TYPE_CHECKING:
 
     from raftfleet.checks import DrillJudgement
 
-__all__ = ["BUCKETS", "LONG_BUCKETS", "FeatureMetrics", "Kind", "Labels", "Metric", "Sample"]
+__all__ = [
+    "BUCKETS",
+    "EXIT_BUCKETS",
+    "LONG_BUCKETS",
+    "FeatureMetrics",
+    "Kind",
+    "Labels",
+    "Metric",
+    "Sample",
+]
 
 Labels = tuple[str, ...]
 """The values of a series' labels, in the order of `Metric.labels`."""
@@ -30,6 +39,9 @@ Quantiles have the same relative error at 35 s as at 0.2 s. Prometheus's default
 quantiles estimated from these buckets were within 2.5% of the exact value. The worst error was
 3.5%.
 """
+
+EXIT_BUCKETS = (*(_START / 1.25**step for step in range(28, 0, -1)), *BUCKETS)
+"""Bucket bounds that start at 0.1 ms, for process exits. Below 50 ms they are 25% apart."""
 
 LONG_BUCKETS = tuple(_START * _RATIO**step for step in range(130))
 """Bucket bounds that continue up to three hours, for the durations of whole drills."""

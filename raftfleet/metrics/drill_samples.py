@@ -7,6 +7,7 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from raftfleet.checks import ExitClass, Outcome, Severity, Verdict, adds_up
+from raftfleet.checks.accepted import accepted_until
 from raftfleet.features import provided
 from raftfleet.journal.events import (
     ClusterDescribed,
@@ -43,6 +44,9 @@ def drill_samples(
     offset = drill.ended_at - drill.end
     started = journal.events[span.start]
     yield from _outcome(drill, labels, offset)
+    if until := accepted_until(drill, journal):
+        yield Sample("raftfleet_drill_accepted_until_timestamp_seconds", labels, until)
+    yield from _unfinished(drill, labels)
     for failover in drill.failovers:
         yield from _failover(failover, (*labels, failover.group_label, failover.cause), offset)
     unobserved = [failover.counted_from for failover in drill.failovers if failover.unobserved]
@@ -83,6 +87,16 @@ def _outcome(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[S
         yield Sample(name, labels, drill.ended_at)
     if drill.verdict is Verdict.PASS:
         yield Sample("raftfleet_drill_last_success_timestamp_seconds", labels, drill.ended_at)
+
+
+def _unfinished(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
+    """Yield the numbers of failovers and shutdowns that did not complete, unless they are 0."""
+    censored = (failover for failover in drill.failovers if failover.outcome is Outcome.CENSORED)
+    for series, count in Counter((f.group_label, f.cause) for f in censored).items():
+        yield Sample("raftfleet_drill_censored_failovers", (*labels, *series), count)
+    for kind, count in Counter(exit_.kind for exit_ in drill.exits).items():
+        if kind in {ExitClass.FORCED, ExitClass.NONE}:
+            yield Sample("raftfleet_drill_unclean_exits", (*labels, str(kind)), count)
 
 
 def _findings(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
@@ -176,12 +190,17 @@ def _exits(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[Sam
     for kind in ExitClass if drill.exits else ():
         count = sum(exit_.kind is kind for exit_ in drill.exits)
         yield Sample("raftfleet_exits", (*labels, str(kind)), count)
+    slowest: dict[str, float] = {}
     for exit_ in drill.exits:
         if exit_.latency and not exit_.latency.imprecise and exit_.kind is not ExitClass.NONE:
             series, seconds = (*labels, str(exit_.kind)), exit_.latency.middle
             at = exit_.at.hi + offset if exit_.at else 0.0
             yield Sample("raftfleet_exit_latency_seconds", series, seconds, at)
             yield Sample("raftfleet_exit_latency_last_seconds", series, seconds, at)
+            if exit_.shutdown_time:
+                slowest[exit_.node] = max(seconds, slowest.get(exit_.node, 0.0))
+    for node, seconds in slowest.items():
+        yield Sample("raftfleet_exit_latency_node_seconds", (*labels, node), seconds)
 
 
 def _rejoins(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[Sample]:

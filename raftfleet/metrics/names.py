@@ -1,7 +1,7 @@
 """The definitions of all metrics: name, type, labels and help text.
 
 Metrics use base units, such as seconds. To keep cardinality bounded, run names are not used as
-labels, except in one info metric and in a fixed-length list of recent runs on a Pushgateway.
+labels, except in info metrics and in a fixed-length list of recent runs on a Pushgateway.
 Exemplars also carry run names. Only gauges have a `node` label, so that the series of a removed
 node can disappear.
 """
@@ -11,7 +11,7 @@ from __future__ import annotations
 from raftfleet.features import provided
 from raftfleet.lazy_mapping import LazyMapping
 
-from .definition import LONG_BUCKETS, FeatureMetrics, Kind, Metric
+from .definition import EXIT_BUCKETS, LONG_BUCKETS, FeatureMetrics, Kind, Metric
 
 __all__ = ["FIRST_OBSERVED", "LABELS", "METRICS", "TABLE"]
 
@@ -33,11 +33,16 @@ _LABELS = {
     "phase": "of a failover: exit, detection, election, agreement, write; of a drill: steady, broken, healed; of latency: before, during, after, or whole without a fault",
     "endpoint": "the name of a client endpoint or messaging client, or direct for writes to the nodes themselves",
     "connection": "through a client endpoint: pooled (long-lived) or new; messages for a messaging client; otherwise direct",
-    "kind": "of evidence (a key of a drill's `evidence:`), of members (voter, learner), of faults",
+    "kind": "of evidence (a key of a drill's `evidence:`), of members (voter, learner), of faults, of timings (only timings of one kind are compared)",
+    "measure": "a timing in the history: failover, exit, outage or rejoin",
+    "change": "the direction and date of a timing's change, and what changed in the cluster at that time",
     "level": "error, warn, info, debug, trace, other",
     "role": "leader, follower, candidate, learner, stopped",
     "standing": "alive, stopping, down, unknown",
-    "run_id": "the name of a run directory; only in raftfleet_run_info, in exemplars and on a Pushgateway",
+    "run_id": "the name of a run directory; only in info metrics, in exemplars and on a Pushgateway",
+    "report": "the URL of a run's report, from `--report-url`",
+    "address": "the address of a node's ports",
+    "machine": "the SSH address of a node's host",
     "version": "the version of raftfleet",
     "system": "the product under test",
     "build": "the product's build, if known; `simulator` if any node is simulated",
@@ -50,8 +55,10 @@ _LABELS = {
 _CLUSTER = ("cluster",)
 _DRILL = ("cluster", "drill")
 _FAILOVER = (*_DRILL, "group", "cause")
+_TIMING = (*_DRILL, "measure", "kind")
 _EXIT = (*_DRILL, "class")
 _NODE = ("cluster", "node")
+_HOST = (*_NODE, "system", "address", "machine")
 _RAFT = ("cluster", "group", "node")
 
 C, G, H, I = Kind.COUNTER, Kind.GAUGE, Kind.HISTOGRAM, Kind.INFO  # noqa: E741 - abbreviations for the table below
@@ -65,6 +72,8 @@ _TABLE = {
                help="The latest run that is included in these metrics."),
         Metric("raftfleet_cluster", I, (*_CLUSTER, "system", "build"),
                help="The product and build of the cluster under test."),
+        Metric("raftfleet_node", I, _HOST,
+               help="The nodes of the cluster in its latest run."),
         Metric("raftfleet_cluster_simulated", G, _CLUSTER,
                help="1 if any node runs a simulator instead of the real product, else 0."),
         Metric("raftfleet_runs", C, (*_CLUSTER, "result"),
@@ -82,10 +91,15 @@ _TABLE = {
         Metric("raftfleet_node_left_down", G, _NODE, kept=True,
                help="1 if a drill stopped the node and left it down although it should be "
                     "running, else 0."),
+        Metric("raftfleet_compact_omitted_series", G, _CLUSTER,
+               help="Number of series that a dashboard would show, but that exceed the limit of "
+                    "--compact-metrics."),
     ),
     "Drills": (
         Metric("raftfleet_drill", I, (*_DRILL, "system", "build"),
                help="The product and build that the drill's latest run tested."),
+        Metric("raftfleet_drill_run", I, (*_DRILL, "verdict", "run_id", "report"),
+               help="The drill's latest run, with the URL of its report."),
         Metric("raftfleet_drill_first_timestamp_seconds", G, _DRILL, kept=True,
                first_observation_of="raftfleet_drill_duration_seconds",
                help="Unix time of the first run that the drill's counters include."),
@@ -104,6 +118,15 @@ _TABLE = {
                     "verdict."),
         Metric("raftfleet_drill_last_success_timestamp_seconds", G, _DRILL, kept=True,
                help="Unix time at which the drill last passed."),
+        Metric("raftfleet_drill_stale_after_seconds", G, _DRILL, kept=True,
+               help="Longest expected time between two runs of the drill, from --stale-after or "
+                    "a schedule. 0 if the drill is not expected to run again."),
+        Metric("raftfleet_drill_due_timestamp_seconds", G, _DRILL,
+               help="Unix time at which the drill becomes overdue. Absent if the drill is not "
+                    "expected to run again."),
+        Metric("raftfleet_drill_accepted_until_timestamp_seconds", G, _DRILL,
+               help="Unix time until which accepted_failures covers the failure of the drill's "
+                    "latest run."),
         Metric("raftfleet_drill_findings", G, (*_DRILL, "check", "severity"),
                help="Number of findings in the drill's latest run: violations, missing evidence "
                     "(gap) and warnings."),
@@ -163,6 +186,9 @@ _TABLE = {
         Metric("raftfleet_failovers_censored", C, _FAILOVER,
                help="Number of failovers in which no leader had been elected when observation "
                     "ended."),
+        Metric("raftfleet_drill_censored_failovers", G, _FAILOVER,
+               help="Number of failovers in the drill's latest run in which no leader had been "
+                    "elected when observation ended. Absent if there were none."),
         Metric("raftfleet_failovers_not_exercised", C, _FAILOVER,
                help="Number of leader losses without a failover, because the old leader came back "
                     "first or there was no quorum."),
@@ -206,7 +232,7 @@ _TABLE = {
                     "sent)."),
     ),
     "Nodes": (
-        Metric("raftfleet_exit_latency_seconds", H, _EXIT,
+        Metric("raftfleet_exit_latency_seconds", H, _EXIT, buckets=EXIT_BUCKETS,
                help="Time from the signal to the exit of a node's process, by exit class."),
         Metric("raftfleet_exit_latency_first_timestamp_seconds", G, _EXIT, kept=True,
                first_observation_of="raftfleet_exit_latency_seconds",
@@ -214,6 +240,14 @@ _TABLE = {
         Metric("raftfleet_exit_latency_last_seconds", G, _EXIT,
                help="Time from the signal to the latest process exit, by exit class (midpoint of "
                     "the measured range)."),
+        Metric("raftfleet_exit_latency_node_seconds", G, (*_DRILL, "node"),
+               help="Duration of the node's slowest shutdown in the drill's latest run (midpoint "
+                    "of the measured range). Excludes kills and crashes."),
+        Metric("raftfleet_exit_budget_seconds", G, _DRILL,
+               help="The drill's limit for the duration of a shutdown, if it has one."),
+        Metric("raftfleet_drill_unclean_exits", G, _EXIT,
+               help="Number of shutdowns in the drill's latest run with the class forced or none. "
+                    "Absent if there were none."),
         Metric("raftfleet_exits", C, _EXIT,
                help="Number of process exits, by class. The class none counts processes that did "
                     "not exit after a signal."),
@@ -234,9 +268,27 @@ _TABLE = {
                help="Number of lines in the nodes' logs, by level and by the verdict of the "
                     "matching log rule."),
     ),
+    "History": (
+        Metric("raftfleet_history_runs", G, _DRILL, kept=True,
+               help="Number of runs of the drill from which the other history gauges are computed."),
+        Metric("raftfleet_timing_seconds", G, (*_TIMING, "statistic"), kept=True,
+               help="Median (p50) and 95th percentile (p95) of a timing, over the runs since its "
+                    "latest change, and over at most 30 runs."),
+        Metric("raftfleet_timing_regression_ratio", G, (*_TIMING, "change"), kept=True,
+               help="Factor by which a timing has become slower. The series ends when the timing "
+                    "recovers or the regression is accepted."),
+        Metric("raftfleet_timing_change_timestamp_seconds", G, (*_TIMING, "change"), kept=True,
+               help="Unix time of the first run after a timing changed, for the cluster's latest "
+                    "30 changes."),
+    ),
     "Audits": (
         Metric("raftfleet_audit_timestamp_seconds", G, _CLUSTER,
                help="Unix time of the latest audit."),
+        Metric("raftfleet_audit_due_timestamp_seconds", G, _CLUSTER,
+               help="Unix time at which the next audit becomes overdue. Absent if no further "
+                    "audit is expected."),
+        Metric("raftfleet_audit_node", I, _HOST,
+               help="The nodes of the cluster in its latest audit."),
         Metric("raftfleet_audit_rules", G, (*_CLUSTER, "result"),
                help="Number of rules in the latest audit, by result."),
         Metric("raftfleet_audit_finding_nodes", G, (*_CLUSTER, "rule", "result"),

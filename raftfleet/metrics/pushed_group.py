@@ -24,23 +24,27 @@ __all__ = ["merge"]
 
 REMEMBERED = 1000
 """The number of run names that a Pushgateway keeps per cluster. Each name is one time series."""
+_REMEMBERED_IF_COMPACT = 50
 
 _RUN = "raftfleet_pushed_run_start_timestamp_seconds"
 _CUTOFF = "raftfleet_pushed_cutoff_timestamp_seconds"
 _START = "raftfleet_run_last_start_timestamp_seconds"
 
 
-def merge(pushed: MetricValues, local: StateFile, runs: Iterable[StateFile]) -> MetricValues:
+def merge(
+    pushed: MetricValues, local: StateFile, runs: Iterable[StateFile], *, compact: bool = False
+) -> MetricValues:
     """Add new runs to a cluster's totals from a Pushgateway, and return the totals to push back.
 
     ``pushed`` holds the totals that the Pushgateway has now. Each item of ``runs`` holds the
-    metrics of one run, and is skipped if ``pushed`` already includes that run.
+    metrics of one run. If ``pushed`` already includes that run, only its gauges are updated.
 
     ``local`` holds the totals that are stored on this machine. They restore the counts that a
     Pushgateway lost in a restart, provided that they include every run in ``pushed``.
     """
     cluster, totals = local.cluster, MetricValues()
     totals.add(pushed)
+    remembered = _REMEMBERED_IF_COMPACT if compact else REMEMBERED
     counted, cutoff = _take_counted_runs(totals, cluster)
     local_is_complete = counted.keys() <= set(local.runs)
     for run in runs:
@@ -49,17 +53,20 @@ def merge(pushed: MetricValues, local: StateFile, runs: Iterable[StateFile]) -> 
         if name not in counted and (cutoff is None or started > cutoff):
             totals = add_run(totals, run_values, local.nodes)
             counted[name] = started
+        else:
+            totals = add_run(totals, run_values.gauges(), local.nodes)
 
     local_values = local.metric_values()
     totals.add(_zeroed_counters(local_values))
     if local_is_complete:
         totals = _restore(totals, local_values, local.nodes)
         # The state file has no start time per run, so the latest start serves as an upper bound.
-        counted = dict.fromkeys(local.runs, local_values.value(_START, cluster) or 0.0) | counted
+        names = local.runs if cutoff is None else local.runs[-remembered:]
+        counted = dict.fromkeys(names, local_values.value(_START, cluster) or 0.0) | counted
 
     by_age = sorted((started, name) for name, started in counted.items())
-    samples = [Sample(_RUN, (cluster, name), started) for started, name in by_age[-REMEMBERED:]]
-    if forgotten := by_age[:-REMEMBERED]:
+    samples = [Sample(_RUN, (cluster, name), started) for started, name in by_age[-remembered:]]
+    if forgotten := by_age[:-remembered]:
         cutoff = max(cutoff or 0.0, forgotten[-1][0])
     if cutoff is not None:
         samples.append(Sample(_CUTOFF, (cluster,), cutoff))
@@ -102,8 +109,7 @@ def _restore(totals: MetricValues, local: MetricValues, nodes: tuple[str, ...]) 
     takes the newer value. Every counter series in ``local`` must already exist in ``totals``.
     """
     counters = {name for name in local.values if METRICS[name].kind is Kind.COUNTER}
-    gauges = {name: series for name, series in local.values.items() if name not in counters}
-    totals = add_run(totals, MetricValues(gauges), nodes)
+    totals = add_run(totals, local.gauges(), nodes)
     for name in counters:
         for labels, value in local.values[name].items():
             totals.values[name][labels] = max(value, totals.values[name][labels])

@@ -22,6 +22,8 @@ import msgspec
 from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import UsageError
 
+from .ownership import hosts_in, require_same_cluster
+from .publication import Publication
 from .pushed_group import merge
 from .pushgateway_api import parse_groups
 from .unpushed import UnpushedRuns
@@ -82,7 +84,11 @@ class Pushgateway:
         self._clock = SystemClock()
 
     def add_runs(
-        self, state: MetricsState, run: StateFile | None, warn: Callable[[str], None]
+        self,
+        state: MetricsState,
+        run: StateFile | None,
+        warn: Callable[[str], None],
+        publication: Publication | None = None,
     ) -> str:
         """Add a run's metrics to the cluster's totals on the Pushgateway. Return a line to print.
 
@@ -93,13 +99,14 @@ class Pushgateway:
         push from the same working directory includes them.
         """
         cluster, unpushed = state.read().cluster, UnpushedRuns(state.path)
+        publication = publication or Publication()
         if run is not None:
             unpushed.add(run)
         try:
             self._groups()
         except _ReadRefusedError as refusal:
             with unpushed.taken():
-                self.push(state.metric_values(), cluster)
+                self.push(publication.of(state.metric_values()), cluster)
             warn(
                 f"metrics: cannot read the existing totals from the Pushgateway: {refusal.message}."
                 " They were overwritten with the totals of this machine (`.raftfleet/metrics`), so"
@@ -107,7 +114,9 @@ class Pushgateway:
             )
         else:
             with self._locked(cluster) as pushed, unpushed.taken() as runs:
-                self.push(merge(pushed, state.read(), runs), cluster)
+                self._require_same_cluster(state.metric_values(), pushed)
+                totals = merge(pushed, state.read(), runs, compact=publication.compact)
+                self.push(publication.of(totals), cluster)
         return self._summary(cluster)
 
     def push(self, metric_values: MetricValues, cluster: str) -> str:
@@ -120,8 +129,13 @@ class Pushgateway:
 
     def push_audit(self, metric_values: MetricValues, cluster: str) -> None:
         """Replace the metrics of a cluster's audit. Raises `UsageError` if the request fails."""
+        key = {"job": _AUDIT_JOB, "cluster": cluster}
+        pushed = MetricValues()
+        with suppress(UsageError), self._request_errors():  # a proxy can refuse reads
+            pushed = next((g.metric_values() for g in self._groups() if g.key == key), pushed)
+        self._require_same_cluster(metric_values, pushed)
         try:
-            self._put({"job": _AUDIT_JOB, "cluster": cluster}, metric_values)
+            self._put(key, metric_values)
         except UsageError as error:
             raise UsageError(error.message) from None  # without the hint for runs
 
@@ -131,7 +145,12 @@ class Pushgateway:
         Raises `UsageError` if the request fails.
         """
         self._delete(_group_key(cluster))
+        self._delete({"job": _AUDIT_JOB, "cluster": cluster})
         return self._summary(cluster)
+
+    def _require_same_cluster(self, new: MetricValues, pushed: MetricValues) -> None:
+        reset = "run `raftfleet export --delete --push-gateway URL`"
+        require_same_cluster(new, hosts_in(pushed), f"the Pushgateway {self.url}", reset)
 
     def _summary(self, cluster: str) -> str:
         return f"{self.url} (job {_JOB}, cluster {cluster})"

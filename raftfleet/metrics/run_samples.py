@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from typing import TYPE_CHECKING
+from urllib.parse import quote
 
 from msgspec.structs import replace
 
@@ -15,6 +16,7 @@ from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.events import (
     ClusterDescribed,
     DrillEnded,
+    DrillStarted,
     NodeStarted,
     RunEnded,
     RunStarted,
@@ -34,7 +36,18 @@ if TYPE_CHECKING:
 
     from .definition import Labels
 
-__all__ = ["cluster_name", "cluster_of", "cluster_samples", "run_metrics", "samples"]
+__all__ = [
+    "cluster_name",
+    "cluster_of",
+    "cluster_samples",
+    "node_samples",
+    "run_metrics",
+    "samples",
+    "setting_samples",
+]
+
+_REPORT_URL = "http://127.0.0.1:17400/runs/{run}"
+"""The URL at which `raftfleet serve` offers a run's report by default."""
 
 
 def cluster_name(described: ClusterDescribed | None) -> str:
@@ -53,6 +66,26 @@ def cluster_samples(described: ClusterDescribed) -> Iterator[Sample]:
     cluster = cluster_name(described)
     yield Sample("raftfleet_cluster", (cluster, *_product_labels(described)), 1)
     yield Sample("raftfleet_cluster_simulated", (cluster,), bool(described.simulated))
+
+
+def node_samples(described: ClusterDescribed) -> Iterator[Sample]:
+    """Yield the samples that list a cluster's nodes and their addresses."""
+    for node in described.nodes:
+        labels = (cluster_name(described), node.name, described.system, node.address, node.machine)
+        yield Sample("raftfleet_node", labels, 1)
+
+
+def setting_samples(
+    judgement: Judgement, journal: Journal, stale_after: float | None, report_url: str | None
+) -> Iterator[Sample]:
+    """Yield the samples of a run that depend on the options `--stale-after` and `--report-url`."""
+    cluster = cluster_of(journal)
+    report = (report_url or _REPORT_URL).replace("{run}", quote(judgement.run, safe=""))
+    for name, verdict in {drill.drill: drill.verdict for drill in judgement.drills}.items():
+        yield Sample("raftfleet_drill_run", (cluster, name, str(verdict), judgement.run, report), 1)
+    for started in journal.of(DrillStarted):
+        if (period := 0.0 if started.observes else stale_after) is not None:
+            yield Sample("raftfleet_drill_stale_after_seconds", (cluster, started.drill), period)
 
 
 def _product_labels(described: ClusterDescribed) -> tuple[str, str]:
@@ -77,6 +110,7 @@ def samples(judgement: Judgement, journal: Journal) -> Iterator[Sample]:
     yield from _run(judgement, journal, cluster)
     for description in described:
         yield from cluster_samples(description)
+        yield from node_samples(description)
         yield Sample("raftfleet_exit_bound_seconds", (cluster,), description.exit_bound)
         yield from _left_down(journal, cluster)
     first_observed: dict[tuple[str, Labels], float] = {}

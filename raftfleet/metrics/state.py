@@ -17,7 +17,8 @@ from raftfleet.journal.events import ClusterDescribed
 from .cluster_files import file_name, file_of_cluster
 from .definition import Kind, Sample
 from .names import METRICS
-from .run_samples import cluster_name, cluster_of, run_metrics
+from .ownership import hosts_in, require_same_cluster
+from .run_samples import cluster_name, cluster_of, node_samples, run_metrics
 from .state_file import StateFile, encode, load, stored_cluster, to_state_file
 from .values import MetricValues
 from .zero_counters import group_labels, zeros
@@ -48,9 +49,10 @@ def state_path(project: Path, cluster: str) -> Path:
     )
 
 
-def single_run(judgement: Judgement, journal: Journal) -> StateFile:
+def single_run(judgement: Judgement, journal: Journal, extra: Iterable[Sample] = ()) -> StateFile:
     """Return the metrics that one run adds to its cluster's totals, including counters that are 0.
 
+    ``extra`` holds samples that are not derived from the journal.
     Raises `UsageError` if the journal does not record the run's name or its cluster.
     """
     described = journal.of(ClusterDescribed)
@@ -62,6 +64,7 @@ def single_run(judgement: Judgement, journal: Journal) -> StateFile:
     cluster, nodes = cluster_of(journal), tuple(node.name for node in described[-1].nodes)
     run = run_metrics(judgement, journal)
     run.values.pop("raftfleet_build", None)
+    run.add(MetricValues.of(extra))
     run.add(
         zeros(cluster, group_labels(described[-1]), {drill.drill for drill in judgement.drills})
     )
@@ -103,34 +106,40 @@ class MetricsState:
         cluster, nodes = cluster_name(described), tuple(node.name for node in described.nodes)
         with self._locked():
             kept = self.read()
-            self._check(kept, cluster, nodes)
+            hosts = MetricValues.of(node_samples(described))
+            self._check(kept, cluster, nodes, hosts)
             before = kept.metric_values()
             after = zeros(cluster, group_labels(described), [drill])
             after.add(before)
             if after == before:
                 return None
+            after.values |= hosts.values
             self._write(after, cluster, nodes, kept.runs)
             return self.metric_values()
 
-    def record_run(self, judgement: Judgement, journal: Journal) -> MetricValues:
+    def record_run(
+        self, judgement: Judgement, journal: Journal, extra: Iterable[Sample] = ()
+    ) -> MetricValues:
         """Add a run's metrics to the file, and return the cluster's accumulated metrics.
 
-        A run that was added before is not counted again.
+        A run that was added before is not counted again, but its gauges are updated. ``extra``
+        holds samples that are not derived from the journal.
 
         Raises `UsageError` if the file is damaged, belongs to another cluster or stays locked by
         another process. Raises `JournalError` if it cannot be written. The file is unchanged in
         these cases.
         """
-        run = single_run(judgement, journal)
+        run = single_run(judgement, journal, extra)
         with self._locked():
-            kept = self.read()
-            self._check(kept, run.cluster, run.nodes)
-            if judgement.run not in kept.runs and not _is_older_than_remembered(
-                judgement.run, kept.runs
-            ):
+            kept, new = self.read(), run.metric_values()
+            self._check(kept, run.cluster, run.nodes, new)
+            before = kept.metric_values()
+            if judgement.run in kept.runs or _is_older_than_remembered(judgement.run, kept.runs):
+                if (totals := add_run(before, new.gauges(), kept.nodes)) != before:
+                    self._write(totals, run.cluster, kept.nodes, kept.runs)
+            else:
                 runs = tuple(sorted({*kept.runs, judgement.run})[-REMEMBERED:])
-                totals = add_run(kept.metric_values(), run.metric_values(), run.nodes)
-                self._write(totals, run.cluster, run.nodes, runs)
+                self._write(add_run(before, new, run.nodes), run.cluster, run.nodes, runs)
             return self.metric_values()
 
     def _write(
@@ -159,7 +168,9 @@ class MetricsState:
             ) from None
         return self._seen[1]
 
-    def _check(self, kept: StateFile, cluster: str, nodes: tuple[str, ...]) -> None:
+    def _check(
+        self, kept: StateFile, cluster: str, nodes: tuple[str, ...], new: MetricValues
+    ) -> None:
         if not kept.nodes:
             return
         if kept.cluster != cluster or not set(kept.nodes) & set(nodes):
@@ -169,6 +180,7 @@ class MetricsState:
                 f" run's cluster `{cluster}` has {', '.join(nodes)}",
                 hint="give each cluster a unique name by setting `raft_cluster: NAME` in its inventory",
             )
+        require_same_cluster(new, hosts_in(kept.metric_values()), str(self.path), "remove the file")
 
     @contextmanager
     def _locked(self) -> Iterator[None]:
@@ -280,17 +292,20 @@ def _values_to_add(
 
     * A counter: all of the run's values.
     * A gauge with the time of a histogram's first observation: the run's value, unless ``before``
-      already has that histogram.
-    * Any other timestamp gauge: the later of the times in ``run`` and ``before``.
+      already has that histogram or the gauge. A compact export has only the gauge.
+    * Any other timestamp gauge that is kept: the later of the times in ``run`` and ``before``.
     * Any other gauge: the run's values for the clusters and drills in ``newer``.
     """
     metric, series = METRICS[name], run.values[name]
     if metric.kind is Kind.COUNTER:
         return dict(series)
     if metric.first_observation_of:
-        existing = before.histograms.get(metric.first_observation_of, {})
+        existing = {
+            *before.histograms.get(metric.first_observation_of, ()),
+            *before.values.get(name, ()),
+        }
         return {labels: value for labels, value in series.items() if labels not in existing}
-    if metric.name.endswith("_timestamp_seconds"):
+    if metric.kept and metric.name.endswith("_timestamp_seconds"):
         known = before.values.get(name, {})
         return {labels: max(value, known.get(labels, value)) for labels, value in series.items()}
     return {labels: value for labels, value in series.items() if scope(metric, labels) in newer}

@@ -9,11 +9,13 @@ from raftfleet.errors import UsageError
 from raftfleet.journal import write_file
 
 from .cluster_files import file_name, file_of_cluster
+from .ownership import hosts_in, require_same_cluster
 from .values import MetricValues
 
 __all__ = ["write_audit", "write_shared", "write_textfile"]
 
 _COUNTED_IN = "# counted in "
+_HOSTS = "# hosts "
 _HELP = re.compile(r"^# HELP (\S+) .*", re.MULTILINE)
 _CLUSTER = re.compile(r'[{,]cluster="((?:[^"\\]|\\.)*)"')
 
@@ -60,10 +62,7 @@ def write_shared(
             f" if the other cluster no longer exists, remove {path}",
         )
     head = f"{_COUNTED_IN}{state}\n" if state else ""
-    text = _with_help_of_other_files(
-        _exposition(MetricValues(values, metric_values.histograms)), path
-    )
-    return write_file(path, (head + text).encode(), mode=0o644)
+    return _replace(path, MetricValues(values, metric_values.histograms), head)
 
 
 def write_audit(metric_values: MetricValues, directory: Path, cluster: str) -> Path:
@@ -72,9 +71,19 @@ def write_audit(metric_values: MetricValues, directory: Path, cluster: str) -> P
     They have a file of their own, because audits and drills run independently.
     """
     plain = directory / f"raftfleet-{file_name(cluster)}+audit.prom"
-    path = file_of_cluster(plain, cluster, _cluster_in)
+    return _replace(file_of_cluster(plain, cluster, _cluster_in), metric_values)
+
+
+def _replace(path: Path, metric_values: MetricValues, head: str = "") -> Path:
+    """Replace a textfile, unless it belongs to another cluster with the same name."""
+    for line in _text(path).split("\n", 2)[:2]:
+        if line.startswith(_HOSTS):
+            hosts = line.removeprefix(_HOSTS).split()
+            require_same_cluster(metric_values, hosts, str(path), "remove the file")
+    if hosts := " ".join(sorted(hosts_in(metric_values))).split():
+        head += f"{_HOSTS}{' '.join(hosts)}\n"
     text = _with_help_of_other_files(_exposition(metric_values), path)
-    return write_file(path, text.encode(), mode=0o644)
+    return write_file(path, (head + text).encode(), mode=0o644)
 
 
 def _with_help_of_other_files(text: str, path: Path) -> str:

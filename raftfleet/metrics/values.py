@@ -82,6 +82,14 @@ class MetricValues(Record):
                 metric_values._put(metric.name, sample.labels, float(sample.value))
         return metric_values
 
+    @classmethod
+    def merged(cls, parts: Iterable[MetricValues]) -> Self:
+        """Return the result of adding all ``parts`` in order."""
+        metric_values = cls()
+        for part in parts:
+            metric_values.add(part)
+        return metric_values
+
     def add(self, later: MetricValues) -> None:
         """Merge in newer metrics. Counters and histograms are summed, and gauges replaced."""
         for name, series in later.values.items():
@@ -97,6 +105,11 @@ class MetricValues(Record):
         if METRICS[name].kind is Kind.COUNTER:
             value += series.get(labels, 0.0)
         series[labels] = value
+
+    def gauges(self) -> MetricValues:
+        """Return only the gauges and info metrics."""
+        names = (name for name in self.values if METRICS[name].kind is not Kind.COUNTER)
+        return MetricValues({name: self.values[name] for name in names})
 
     def value(self, name: str, *labels: str) -> float | None:
         """Return the value of a counter, gauge or info series, or None if it does not exist."""

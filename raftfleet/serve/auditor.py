@@ -37,9 +37,10 @@ class Auditor:
         export: Callable[[Audit], None],
         is_drilling: Callable[[], bool],
         interval: float,
+        stale_after: float | None = None,
     ) -> None:
         self._audit, self._export, self._is_drilling = audit, export, is_drilling
-        self._interval = interval
+        self._interval, self._stale_after = interval, stale_after
         self._stopped = threading.Event()
         self._latest = MetricValues()
 
@@ -73,7 +74,7 @@ class Auditor:
         except Exception:  # noqa: BLE001 - a bug fails one audit, not the daemon
             _log.exception("internal error in raftfleet")
             return False
-        self._latest = audit_metrics(audit)
+        self._latest = audit_metrics(audit, self._stale_after)
         self._export(audit)
         critical = ",".join(finding.rule for finding in audit.findings if finding.fails)
         fields = {"result": audit.tally} | ({"critical": critical} if critical else {})

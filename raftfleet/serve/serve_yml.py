@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from .timetable import When
 
-__all__ = ["Schedule", "Settings", "read_settings"]
+__all__ = ["GRACE", "Schedule", "Settings", "read_settings"]
 
 _KEYS = ("cluster", "poll_interval", "audit_every", "time_zone", "drills")
 _DRILL_KEYS = (
@@ -43,6 +43,8 @@ _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._+-]{0,62}")
 _SHORTEST_POLL = 0.1
 _SHORTEST_EVERY = 1.0
 _AUDIT_EVERY = 3600.0
+GRACE = 6 * 3600.0
+"""The seconds by which a scheduled drill or audit can be late before it is overdue."""
 
 
 class Schedule(Record, frozen=True):
@@ -60,6 +62,10 @@ class Schedule(Record, frozen=True):
     rounds: int | None = None
     variables: Mapping[str, Any] = field(default_factory=dict)
     mark: Mark | None = None
+
+    def overdue_at(self, last_run: float) -> float:
+        """Return the time at which the run after ``last_run`` is overdue. Both are Unix times."""
+        return self.when.after(last_run) + self.jitter + GRACE
 
 
 class Settings(Record, frozen=True):

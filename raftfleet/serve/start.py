@@ -3,20 +3,26 @@
 from __future__ import annotations
 
 import logging
+import socket
 import sys
 from contextlib import ExitStack
 from dataclasses import replace
 from datetime import UTC, datetime
+from ipaddress import ip_address
 from pathlib import Path
 from typing import TYPE_CHECKING
+
+import msgspec
 
 from raftfleet.checks import Severity
 from raftfleet.clock import SystemClock
 from raftfleet.drills.declaration import Declaration
 from raftfleet.errors import ExitCode, SourceError, UsageError
+from raftfleet.history import history_path
 from raftfleet.journal import Recorder
 from raftfleet.journal.dynamic_groups import DYNAMIC
 from raftfleet.metrics import MetricValues
+from raftfleet.metrics.compact import compacted
 from raftfleet.metrics.state import MetricsState, state_path
 from raftfleet.metrics.zero_counters import zeros
 from raftfleet.record import Record
@@ -24,6 +30,7 @@ from raftfleet.session import Session
 from raftfleet.session.audit import audit_clusters, read_rules
 from raftfleet.session.connections import Connections
 from raftfleet.session.disk_space import check_free_space
+from raftfleet.session.exports import Exports
 from raftfleet.session.options import PROJECT
 from raftfleet.session.shipped_drills import steps_of
 
@@ -32,20 +39,21 @@ from .auditor import Auditor
 from .daemon import STOP_SIGNALS, Daemon, DrillResult
 from .log import log_to
 from .pages import Pages
+from .past_drills import PastDrills
 from .probe import Targets, unconnected_transports
 from .self_metrics import SelfMetrics
-from .serve_yml import Settings, read_settings
+from .serve_yml import GRACE, Settings, read_settings
 from .watch import KEPT, ClusterMonitor
 from .web_config import WebConfig, read_web_config
 from .web_server import WebServer
 
 if TYPE_CHECKING:
-    import socket
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.session import RunOptions, RunResult
+    from raftfleet.session import ExportOptions, RunOptions, RunResult
     from raftfleet.session.shipped_drills import Step
 
+    from .history_pages import ReportAccess
     from .serve_yml import Schedule
 
 __all__ = ["ServeOptions", "check_files", "serve"]
@@ -63,6 +71,7 @@ class ServeOptions(Record, frozen=True, kw_only=True):
     config: Path | None = None
     listen: str = "127.0.0.1"
     web_config: Path | None = None
+    report_access: ReportAccess = "local"
 
 
 def check_files(options: ServeOptions) -> Iterator[str]:
@@ -117,19 +126,15 @@ class _Files(Record, frozen=True):
     session: Session
     web: WebConfig
 
-    def drills(self) -> tuple[str, ...]:
-        """Return the IDs of the scheduled drills."""
-        steps = [
-            step
-            for schedule in self.settings.schedules
-            for step in _steps_of(self.session, schedule)
-        ]
-        plays = [play for step in steps for play in self.session.load(step.path).plays]
-        return tuple(
-            declared.id
-            for play in plays
-            if isinstance(declared := play.extensions.get("drill"), Declaration)
-        )
+    def drills(self) -> dict[str, list[Schedule]]:
+        """Return the schedules that run each drill, by the drill's ID."""
+        drills: dict[str, list[Schedule]] = {}
+        for schedule in self.settings.schedules:
+            for step in _steps_of(self.session, schedule):
+                for play in self.session.load(step.path).plays:
+                    if isinstance(declared := play.extensions.get("drill"), Declaration):
+                        drills.setdefault(declared.id, []).append(schedule)
+        return drills
 
 
 def _read_files(options: ServeOptions, web: WebConfig) -> _Files:
@@ -181,6 +186,12 @@ def _steps_of(session: Session, schedule: Schedule) -> list[Step]:
 # --- the running server --------------------------------------------------------------------------
 
 
+def _with_defaults(exports: ExportOptions, **defaults: object) -> ExportOptions:
+    """Return export options in which ``defaults`` replace those that the user did not set."""
+    unset = {name: value for name, value in defaults.items() if getattr(exports, name) is None}
+    return msgspec.structs.replace(exports, **unset)
+
+
 class _Monitor:
     """A cluster's background monitoring, audits and `/probe` targets, replaced on each reload."""
 
@@ -201,11 +212,13 @@ class _Monitor:
         self.targets = Targets(session, self.watch, self._connections)
         self._audit_every = files.settings.audit_every
         selected = options.for_group(fleet.group)
+        exports = _with_defaults(options.exports, stale_after=(self._audit_every or 0.0) + GRACE)
         self.auditor = Auditor(
             lambda: audit_clusters(selected)[0],
-            session.exports.deliver_audit,
+            Exports(exports, PROJECT).deliver_audit,
             lambda: self.watch.paused.is_set() or self.watch.locked() is not None,
             self._audit_every or 0.0,
+            exports.stale_after,
         )
         self._stack = ExitStack()
 
@@ -246,14 +259,10 @@ class _Server:
             reload=self._reload,
         )
         self._pages = Pages(
-            sources=(
-                self._past_drill_metrics,
-                self._daemon.metric_values,
-                self._self_metrics.metric_values,
-                lambda: self._monitor.auditor.metric_values(),  # noqa: PLW0108 - a reload replaces it
-            ),
+            sources=(self._metric_values,),
             count_response=self._self_metrics.answered,
             users=files.web.users,
+            report_access=options.report_access,
             clock=self._clock,
             targets=self._monitor.targets,
             groups=tuple(files.session.inventory.groups),
@@ -299,7 +308,17 @@ class _Server:
         previous.stop()
         return files.settings.schedules, monitor.watch
 
-    # --- metrics of past drills ------------------------------------------------------------
+    # --- metrics -------------------------------------------------------------------------------
+
+    def _metric_values(self) -> MetricValues:
+        sources = (
+            self._past_drill_metrics,
+            self._daemon.metric_values,
+            self._self_metrics.metric_values,
+            self._monitor.auditor.metric_values,
+        )
+        merged = MetricValues.merged(source() for source in sources)
+        return compacted(merged) if self._options.run.exports.compact_metrics else merged
 
     def _open_drill_metrics(self) -> None:
         """Prepare the metrics of past drills, which a file preserves across restarts of `serve`.
@@ -308,9 +327,16 @@ class _Server:
         its first run.
         """
         cluster = self._monitor.watch.cluster
-        self._state = MetricsState(state_path(PROJECT, cluster.display_name))
+        name, drills = cluster.display_name, self._files.drills()
+        schedules = drills if self._options.run.exports.stale_after is None else {}
+        self._past_drills = PastDrills(
+            MetricsState(state_path(PROJECT, name)),
+            history_path(),
+            {(name, drill): schedules[drill] for drill in schedules},
+            self._clock.wall(),
+        )
         groups = (*cluster.system.groups, *([DYNAMIC] if cluster.system.dynamic_groups else []))
-        self._zeros = zeros(cluster.display_name, groups, self._files.drills())
+        self._zeros = zeros(name, groups, drills)
 
     def _past_drill_metrics(self) -> MetricValues:
         """Return the metrics of past drills, with zeros for scheduled drills that never ran.
@@ -319,7 +345,8 @@ class _Server:
         Prometheus would read a counter that drops to 0 and later recovers as a burst of new drills.
         """
         try:
-            metric_values = self._state.metric_values()
+            described = self._monitor.watch.recorder.cluster_state.cluster
+            metric_values = self._past_drills.metric_values(described)
         except UsageError as error:
             if self._self_metrics.state_readable:
                 _log.error("cannot read the metrics of past drills", extra={"error": error.message})
@@ -335,6 +362,12 @@ class _Server:
         extra_vars = {**self._options.run.extra_vars, **schedule.variables}
         options = replace(self._options.run, name=schedule.name, keep=True, extra_vars=extra_vars)
         options.cluster = self._files.session.options.cluster
+        now = self._clock.wall()
+        options.exports = _with_defaults(
+            options.exports,
+            stale_after=schedule.overdue_at(now) - now,
+            report_url=self._report_url(),
+        )
         check_free_space(options.runs)  # before a run directory is created
         session = Session(options)
         session.signals.handled = STOP_SIGNALS  # the daemon handles SIGHUP itself
@@ -356,6 +389,11 @@ class _Server:
         message = "; ".join(findings[:_FINDINGS_IN_LOG])
         halted = result.judgement.features.halted if result.judgement else ""
         return DrillResult(result.exit_code, directory, message, halted)
+
+    def _report_url(self) -> str:
+        host, port, *_ = self._listener.getsockname()
+        address = Address(socket.gethostname() if ip_address(host).is_unspecified else host, port)
+        return f"{'https' if self._files.web.tls else 'http'}://{address}/runs/{{run}}"
 
     def _run_steps(self, session: Session, schedule: Schedule) -> RunResult:
         watched = [node.identity for node in self._files.session.fleet.nodes]

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from raftfleet.journal import Journal, Recorder
     from raftfleet.journal.audit import Audit
     from raftfleet.journal.events import ClusterDescribed, Event
-    from raftfleet.metrics import Live, MetricsState, MetricValues
+    from raftfleet.metrics import Live, MetricsState, MetricValues, Sample
     from raftfleet.metrics.grafana import Grafana
     from raftfleet.metrics.pushgateway import Pushgateway
 
@@ -53,6 +53,7 @@ class Exports:
 
     def __init__(self, options: ExportOptions, project: Path) -> None:
         self._directory = _check_textfile_dir(options.textfile_dir)
+        self._options = options
         self._project = project
         self._gateway = _open_gateway(options.push_gateway)
         self._grafana = _open_grafana(options.grafana_url)
@@ -92,7 +93,7 @@ class Exports:
 
         cluster = cluster_name(described)
         metric_values = _attempt(lambda: self.state(cluster).begin(described, drill))
-        for push in self.pushes(metric_values, cluster) if metric_values else ():
+        for push in self._pushes(metric_values, described, None) if metric_values else ():
             _attempt(push)
 
     def close(self) -> None:
@@ -108,7 +109,6 @@ class Exports:
         """
         from raftfleet.metrics import run_metrics, write_textfile  # noqa: PLC0415 - slow
         from raftfleet.metrics.backfill import write_openmetrics  # noqa: PLC0415
-        from raftfleet.metrics.run_samples import cluster_of  # noqa: PLC0415
 
         for thread in self._starting:
             thread.join()
@@ -118,8 +118,7 @@ class Exports:
         file = folder / "raftfleet.prom"
         _attempt(lambda: write_textfile(metric_values or run_metrics(judgement, journal), file))
         _attempt(lambda: write_openmetrics(judgement, journal, folder / "metrics.om"))
-        cluster, run = cluster_of(journal), (judgement, journal)
-        for push in self.pushes(metric_values, cluster, run) if metric_values else ():
+        for push in self.pushes(metric_values, judgement, journal) if metric_values else ():
             _attempt(push)
         for push in self.annotations(judgement, journal):
             _attempt(push)
@@ -132,7 +131,7 @@ class Exports:
         from raftfleet.metrics.audit_samples import audit_metrics  # noqa: PLC0415 - slow
         from raftfleet.metrics.textfile import write_audit  # noqa: PLC0415
 
-        metric_values = audit_metrics(audit)
+        metric_values = audit_metrics(audit, self._options.stale_after)
         if directory is not None:
             _attempt(lambda: write_audit(metric_values, directory, cluster))
         if gateway is not None:
@@ -145,7 +144,15 @@ class Exports:
         """
         from raftfleet.metrics.run_samples import cluster_of  # noqa: PLC0415 - slow
 
-        return self.state(cluster_of(journal)).record_run(judgement, journal)
+        return self.state(cluster_of(journal)).record_run(
+            judgement, journal, self._settings(judgement, journal)
+        )
+
+    def _settings(self, judgement: Judgement, journal: Journal) -> Iterator[Sample]:
+        from raftfleet.metrics.run_samples import setting_samples  # noqa: PLC0415 - slow
+
+        options = self._options
+        return setting_samples(judgement, journal, options.stale_after, options.report_url)
 
     def state(self, cluster: str) -> MetricsState:
         """Return the on-disk state in which a cluster's metrics accumulate from run to run."""
@@ -154,27 +161,45 @@ class Exports:
         return MetricsState(state_path(self._project, cluster))
 
     def pushes(
-        self,
-        metric_values: MetricValues,
-        cluster: str,
-        run: tuple[Judgement, Journal] | None = None,
+        self, metric_values: MetricValues, judgement: Judgement, journal: Journal
     ) -> Iterator[Callable[[], str]]:
         """Yield a function for each configured metrics destination, such as a Pushgateway.
 
         Calling a function sends the metrics and returns the path or URL that received them.
-        ``run`` is the run that has just been added to ``metric_values``, if any.
+        ``metric_values`` is the result of `count` for the run.
         """
+        from raftfleet.journal.events import ClusterDescribed  # noqa: PLC0415
+
+        return self._pushes(metric_values, journal.of(ClusterDescribed)[-1], (judgement, journal))
+
+    def _pushes(
+        self,
+        metric_values: MetricValues,
+        described: ClusterDescribed,
+        run: tuple[Judgement, Journal] | None,
+    ) -> Iterator[Callable[[], str]]:
+        from raftfleet.history import history_path  # noqa: PLC0415 - slow
+        from raftfleet.metrics import MetricValues  # noqa: PLC0415 - slow
+        from raftfleet.metrics.history_samples import history_metrics  # noqa: PLC0415 - slow
+        from raftfleet.metrics.publication import Publication  # noqa: PLC0415 - slow
+        from raftfleet.metrics.run_samples import cluster_name  # noqa: PLC0415 - slow
         from raftfleet.metrics.state import single_run  # noqa: PLC0415 - slow
         from raftfleet.metrics.textfile import write_shared  # noqa: PLC0415 - slow
 
         directory, gateway = self._directory, self._gateway
+        if directory is None and gateway is None:
+            return
+        cluster = cluster_name(described)
+        state = self.state(cluster)
+        gauges = _attempt(lambda: history_metrics(history_path(), described)) or MetricValues()
+        publication = Publication(gauges, self._options.compact_metrics)
         if directory is not None:
             yield lambda: str(
-                write_shared(metric_values, directory, cluster, self.state(cluster).path)
+                write_shared(publication.of(metric_values), directory, cluster, state.path)
             )
         if gateway is not None:
             yield lambda: gateway.add_runs(
-                self.state(cluster), single_run(*run) if run else None, warn
+                state, single_run(*run, self._settings(*run)) if run else None, warn, publication
             )
 
     def annotations(self, judgement: Judgement, journal: Journal) -> Iterator[Callable[[], str]]:

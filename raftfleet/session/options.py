@@ -35,6 +35,12 @@ class ExportOptions(Record, frozen=True, kw_only=True):
     push_gateway: str | None = None
     grafana_url: str | None = None
     metrics_port: int | None = None
+    compact_metrics: bool = False
+    """Whether to export only the series that the bundled dashboards and alerts use."""
+    stale_after: float | None = None
+    """The seconds after which a drill or audit is overdue, or 0 for never."""
+    report_url: str | None = None
+    """The URL of a run's report, in which `{run}` stands for the run's name."""
 
 
 @dataclass(kw_only=True)

@@ -31,7 +31,7 @@ from raftfleet.errors import (
     UsageError,
 )
 from raftfleet.journal import Recorder, make_run_folder, set_latest
-from raftfleet.journal.events import RunEnded, RunStarted
+from raftfleet.journal.events import DrillStarted, RunEnded, RunStarted
 from raftfleet.playbook import Engine, FactCache, Options, index_of_start_playbook, undefined
 from raftfleet.playbook.syntax.problems import raise_together
 from raftfleet.playbook.templating.other_functions import close_ansible_fallback
@@ -249,11 +249,24 @@ class Session:
     def conclude(self, *codes: ExitCode) -> RunResult:
         """Judge the run, and write its reports and metrics. ``codes`` count towards its exit code."""
         self._codes += codes
+        self._record_accepted_failures()
         interrupted = [ExitCode.INTERRUPTED] if self.signals.interrupted else []
         result = finish(self.recorder, [*self._codes, *interrupted], self.folder, self.options.runs)
         if result.judgement is not None:
             self.export(result.judgement, result.journal)
         return result
+
+    def _record_accepted_failures(self) -> None:
+        if (
+            self.folder
+            and self.fleet.hosts
+            and (drills := self.recorder.journal().of(DrillStarted))
+        ):
+            from .accepted_failures import record_accepted_failures  # noqa: PLC0415 - for drills
+
+            # A failed drill ends the run, so only the last playbook can have failed.
+            names = {self._playing[0].path.stem: drills[-1].drill} if self._playing else {}
+            record_accepted_failures(self.fleet, self.recorder, names)
 
     def _is_observable(self) -> bool:
         from .before_drill import is_observable  # noqa: PLC0415 - only for drills

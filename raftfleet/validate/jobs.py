@@ -19,6 +19,7 @@ from raftfleet.redaction import mask_concealed
 from raftfleet.report import LiveConsole, Terminal
 from raftfleet.report.event_warnings import warning_of
 from raftfleet.session import ExportOptions, Session
+from raftfleet.session.accepted_failures import accepted_failures
 from raftfleet.session.applicability import assess, refusal_of
 from raftfleet.session.audit import audit, is_audit_enabled
 from raftfleet.session.heal import heal
@@ -26,7 +27,7 @@ from raftfleet.session.left_down import nodes_left_down
 from raftfleet.session.messages import say, warn
 from raftfleet.session.shipped_drills import drills, restart_step
 
-from .objectives import accepted_failures, limits_of
+from .objectives import limits_of
 from .record import ClusterPlan, PlannedDrill
 
 if TYPE_CHECKING:
@@ -86,7 +87,7 @@ class Survey(Record, frozen=True):
                 depends_on=self.cluster.depends_on,
                 holds_data=bool(session.fleet.system.writes or session.fleet.system.messaging),
                 limits=limits_of(session),
-                accepted=accepted_failures(session, sorted(known)),
+                accepted=accepted_failures(session.fleet, sorted(known)),
                 drills=[
                     PlannedDrill(name=d.name, exclusive=d.suite.exclusive) for d in self.drills
                 ],

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import datetime as dt
 import enum
 from collections import Counter
 from typing import TYPE_CHECKING, TypeAlias
@@ -13,8 +12,11 @@ from raftfleet.analysis.scope import MessagingScope
 from raftfleet.checks import Severity, Verdict
 from raftfleet.checks.recommendations import Recommendation
 from raftfleet.errors import ExitCode
+from raftfleet.history.samples import Sample
+from raftfleet.history.state import State
 from raftfleet.journal import phrases
 from raftfleet.journal.audit import Audit
+from raftfleet.journal.events.drills import Acceptance
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -45,19 +47,6 @@ class Outcome(enum.StrEnum):
     INCONCLUSIVE = "inconclusive"
     NOT_APPLICABLE = "not applicable"
     NOT_RUN = "not run"
-
-
-class Acceptance(msgspec.Struct, frozen=True, kw_only=True):
-    """An entry of `accepted_failures`: a known failure that does not fail `raftfleet validate`.
-
-    It is valid up to and including the day ``expires``. It covers the violations of ``check`` in
-    ``drill``, or those of all checks if ``check`` is empty.
-    """
-
-    drill: str
-    reason: str
-    expires: dt.date
-    check: str = ""
 
 
 class Problem(msgspec.Struct, frozen=True):
@@ -102,6 +91,8 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
         assistance: raftfleet's repairs that a real incident would not get, as a sentence, or "".
         caveats: The (label, text) of each result line that reports a problem with an endpoint, a
             messaging client, `kubectl`, a health probe or the write rate.
+        samples: The timings that `--baseline` compares. Results of 1.1.0 have none.
+        state: The versions and settings of the cluster, which `--baseline` also compares.
     """
 
     outcome: Outcome
@@ -128,6 +119,8 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     assistance: str = ""
     caveats: tuple[tuple[str, str], ...] = ()
     recommendations: tuple[Recommendation, ...] = ()
+    samples: tuple[Sample, ...] = ()
+    state: State = {}
 
     @property
     def refused(self) -> bool:
@@ -218,8 +211,8 @@ class ClusterResult(msgspec.Struct, frozen=True, kw_only=True):
 class Change(msgspec.Struct, frozen=True):
     """A difference between this result of `raftfleet validate` and an earlier one (`--baseline`).
 
-    ``kind`` is ``regressed``, ``improved`` or ``not compared``. ``drill`` is empty if the
-    difference concerns the whole cluster.
+    ``kind`` is ``regressed``, ``improved``, ``not compared``, or ``changed`` for a version or a
+    setting. ``drill`` is empty if the difference concerns the whole cluster.
     """
 
     kind: str

@@ -140,6 +140,27 @@ def test_a_scheduled_drill_ended_in_the_middle_leaves_all_nodes_running(
         assert daemon.log().count("cannot read the metrics of past drills") == 1
 
 
+def test_a_scheduled_drill_is_tracked_with_compact_metrics(cluster: Fleet, schedule: Path) -> None:
+    with serving(cluster, "--config", schedule, "--compact-metrics") as daemon:
+        passed = {"schedule": "leaders", "result": "pass"}
+        until(
+            lambda: daemon.value("raftfleet_schedule_runs_total", **passed), "a drill", daemon.log
+        )
+        of_drill = partial(daemon.value, drill="a-remove")
+        until(
+            lambda: of_drill("raftfleet_timing_seconds", measure="failover"),
+            "the history",
+            daemon.log,
+        )
+        assert of_drill("raftfleet_drill_due_timestamp_seconds")
+        assert of_drill("raftfleet_drill_stale_after_seconds") == pytest.approx(6 * 3600, abs=10)
+        metrics = daemon.get("/metrics")[1]
+        assert len(re.findall(r"^\w", metrics, re.MULTILINE)) <= 1000
+        (report,) = re.findall(r'drill="a-remove",report="http://[^/]+([^"]+)', metrics)
+        assert daemon.get(report)[0] == 200
+        assert daemon.end() in {0, 130}
+
+
 def test_files_are_checked_without_starting_anything(cluster: Fleet, schedule: Path) -> None:
     output = cluster.run("serve", "-i", cluster.inventory, "--config", schedule, "--check")
     assert output.code == 0, output.text

@@ -11,7 +11,7 @@ import pytest
 
 from raftfleet import sandbox
 from raftfleet.journal import read_journal
-from tests.grafana.test_dashboard import FILLED, QUERIES, silent
+from tests.grafana.test_dashboard import BACKFILLED, FILLED, silent
 from tests.metrics.servers import prometheus, promtool
 from tests.requirements import PACKAGES, need, need_hosts
 from tests.simulator.processes import free_ports
@@ -27,16 +27,18 @@ pytestmark = pytest.mark.hosts
 
 NAME = f"tutorial-{os.getpid()}"
 NOT_IN_A_DEMO = {
-    "Writes: Outages: C",  # the tutorial sets no outage limit
-    "Writes: Write latency: B",  # and no latency limit
-    "Writes: Outage through client endpoints: A",  # the demo has no endpoint
-    "Writes: Stalls of producers and consumers: A",  # and sends no messages
-    "Writes: Lost, duplicated and reordered messages: A",
-    "Drills: Time to detection: A",  # and names no alerts
-    "Drills: Time to detection: B",
-    "Drills: Time to full redundancy: A",  # its nodes have no supervisor
-    "Drills: Time to full redundancy: B",
+    "Timings: Write outage: B",  # the tutorial sets no outage limit
+    "Timings: Exit latency: B",  # no exit limit
+    "Clients: Write latency: B",  # and no latency limit
+    "Clients: Outage through client endpoints: A",  # the demo has no endpoint
+    "Clients: Stalls of producers and consumers: A",  # and sends no messages
+    "Clients: Lost, duplicated and reordered messages: A",
+    "Failovers: Time to detection: A",  # and names no alerts
+    "Failovers: Time to detection: B",
+    "Failovers: Time to full redundancy: A",  # its nodes have no supervisor
+    "Failovers: Time to full redundancy: B",
     "annotation Faults",  # the demo pauses and partitions nothing
+    "Live: Active drills and faults: B",
     "annotation Simulated",
 }
 
@@ -106,8 +108,7 @@ def test_the_dashboard_has_data_after_the_demo_and_the_failed_drill(
                 not math.isnan(value) for series in found.values() for value in series.values()
             )
 
-        of_runs = [query for query in QUERIES if not query.where.startswith("Audit")]
-        assert set(silent(has_data, of_runs)) == NOT_IN_A_DEMO
+        assert set(silent(has_data, BACKFILLED)) == NOT_IN_A_DEMO
 
 
 def test_the_tutorial_installs_the_packages_that_the_demo_needs() -> None:

@@ -1,97 +1,89 @@
-"""The dashboard's first row, which compares all clusters of an environment."""
+"""The overview dashboard, which shows the clusters that are failing, slower or overdue."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from tests.grafana.panels import lines, matrix, numbers, rows, states
-from tests.grafana.queries import CLUSTER, DRILL, RAFT, last, peak
+from tests.grafana.panels import lines, matrix, numbers, rows
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Iterator
 
     from grafana_foundation_sdk.cog.builder import Builder
     from grafana_foundation_sdk.models.dashboard import Panel
 
 VERDICTS = {"pass": "green", "inconclusive": "yellow", "fail": "red"}
-SIMULATED = peak("raftfleet_cluster_simulated", "cluster", CLUSTER)
-_DRILL = "cluster, drill"
-_VERSION = "cluster, system, build"
+_ACCEPTED = "on (cluster, drill) raftfleet_drill_accepted_until_timestamp_seconds > time()"
+_FAILING = f'raftfleet_drill_verdict{{verdict="fail"}} == 1 unless {_ACCEPTED}'
+_SLOWER = "raftfleet_timing_regression_ratio"
+_OVERDUE = "time() - raftfleet_drill_due_timestamp_seconds > 0"
+_CRITICAL = 'raftfleet_audit_finding_nodes{result="critical"}'
 
 
 def overview() -> Iterator[Builder[Panel]]:
-    """Yield the panels of the row "Environment"."""
-    yield states(
-        "Real or simulated nodes",
-        "Measurements of a simulated cluster do not apply to the real product. Use the cluster variable to exclude it.",
-        {"{{cluster}}": f"1 + {SIMULATED}"},
-        {"real": "green", "simulated": "orange"},
-        size=(24, 3),
+    """Yield the panels of the overview."""
+    for title, problem, series, colour in (
+        ("Failing", "a failed drill that is not in accepted_failures", _FAILING, "red"),
+        ("Slower", "an open regression", _SLOWER, "orange"),
+        ("Overdue", "a drill that has not run in time", _OVERDUE, "orange"),
+        ("Critical findings", "a critical audit finding", _CRITICAL, "red"),
+    ):
+        # Without any metrics the panel shows no data, instead of a reassuring 0.
+        count = f"count(group by (cluster) ({series})) or 0 * group(raftfleet_cluster_info)"
+        text = f"The number of clusters with {problem}."
+        yield numbers(title, text, {"clusters": count}, unit="none", size=(6, 4), alarm=colour)
+    yield rows(
+        "Clusters",
+        "Select a cluster to open its dashboard. The timings are the slowest in the latest run of any drill. The build `simulator` marks simulated nodes.",
+        {
+            "product": ("group by (cluster, system, build) (raftfleet_cluster_info)", ""),
+            "last run": (
+                "1000 * max by (cluster) (raftfleet_drill_last_start_timestamp_seconds)",
+                "dateTimeFromNow",
+            ),
+            "failover": ("max by (cluster) (raftfleet_failover_counted_min_seconds)", "s"),
+            "exit": ("max by (cluster) (raftfleet_exit_latency_node_seconds)", "s"),
+            "critical findings": (
+                'max by (cluster) (raftfleet_audit_rules{result="critical"})',
+                "none",
+            ),
+        },
+        {"build": {"simulator": "orange"}},
+        red_above={"critical findings": 1},
     )
-    verdicts = " or ".join(
-        f'{place} * last_over_time(raftfleet_drill_verdict{{{DRILL},verdict="{verdict}"}}[$__range])'
-        for place, verdict in enumerate(VERDICTS, 1)
+    not_passed = f'raftfleet_drill_run_info{{verdict!="pass"}} unless {_ACCEPTED}'
+    yield rows(
+        "Drills that did not pass",
+        "The drills whose latest run failed or was inconclusive, except accepted failures.",
+        {"run": (f"group by (cluster, drill, verdict, report) ({not_passed})", "")},
+        {"verdict": VERDICTS},
+        size=(16, 7),
     )
+    yield rows(
+        "Overdue drills",
+        "The drills that have not run within their schedule, or within --stale-after.",
+        {"overdue for": (f"min by (cluster, drill) ({_OVERDUE})", "s")},
+        {},
+        size=(8, 7),
+    )
+    yield rows(
+        "Open regressions",
+        "A regression is listed until the timing recovers, or until it is accepted with `raftfleet history accept`.",
+        {"factor": (f"max by (cluster, drill, measure, change) ({_SLOWER})", "suffix:x")},
+        {},
+    )
+    for title, measure in (("Failover time", "failover"), ("Exit latency", "exit")):
+        medians = f'raftfleet_timing_seconds{{measure="{measure}",statistic="p50"}}'
+        yield lines(
+            title,
+            "The median of the recent runs, for each cluster's slowest drill.",
+            {"{{cluster}}": f"max by (cluster) ({medians})"},
+            logarithmic=True,
+        )
     yield matrix(
         "Last verdict by cluster and drill",
-        "The last verdict of each drill on each cluster. A cell is empty if the drill has not run on that cluster.",
-        f"max by ({_DRILL}) ({verdicts}) > 0",
-        ("drill", "cluster"),
+        "A cell is empty if the drill has not run on that cluster.",
+        "group by (drill, cluster, verdict) (raftfleet_drill_verdict == 1)",
+        ("drill", "cluster", "verdict"),
         VERDICTS,
     )
-    yield numbers(
-        "Time without a leader",
-        "The total time in the displayed range in which a Raft group had no leader, accurate to the scrape interval. It needs live metrics.",
-        {
-            "{{group}}": "5 * sum_over_time((min by (cluster, group)"
-            f" (raftfleet_raft_has_leader{{{RAFT}}}) == bool 0)[$__range:5s])"
-        },
-        size=(8, 10),
-        instant=True,
-    )
-    yield lines(
-        "Failover time by cluster and version",
-        "The slowest failover in the latest run of any drill, by the product version that the drill tested. The dashed line is the cluster's strictest limit.",
-        {
-            "{{system}} {{build}}": _by_version("max", _slowest(peak), peak),
-            "limit": f"min by (cluster) ({peak('raftfleet_failover_budget_seconds', _DRILL, DRILL)})",
-        },
-        dashed=".* limit",
-    )
-    slowest, limit = _slowest(last), last("raftfleet_failover_budget_seconds", _DRILL, DRILL)
-    columns = {
-        "slowest failover": ("max", slowest, "s"),
-        "limit": ("min", limit, "s"),
-        "share of limit": ("max", f"{slowest} / {limit}", "percentunit"),
-    }
-    # The step is shorter than Prometheus's lookback, and the offset includes the newest run.
-    yield rows(
-        "Failover time against the limit",
-        "The slowest failover of each product version in the displayed range. A share above 100% means that a drill exceeded its limit. It is empty for drills without a failover limit.",
-        {
-            name: (
-                f"{function}_over_time({_by_version(function, query, last)}[$__range:4m] offset -4m)",
-                unit,
-            )
-            for name, (function, query, unit) in columns.items()
-        },
-        {},
-        size=(12, 8),
-        red_above={"share of limit": 1},
-    )
-
-
-def _slowest(gauge: Callable[[str, str, str], str]) -> str:
-    """Return a query for each drill's slowest failover. Older versions exported only the last."""
-    slowest = gauge("raftfleet_failover_counted_min_seconds", _DRILL, DRILL)
-    return f"({slowest} or {gauge('raftfleet_failover_last_seconds', _DRILL, DRILL)})"
-
-
-def _by_version(function: str, per_drill: str, gauge: Callable[[str, str, str], str]) -> str:
-    """Return a query that aggregates a value of each drill by the product version that it tested.
-
-    Results that an older version of raftfleet exported have no product version.
-    """
-    info = gauge("raftfleet_drill_info", f"{_VERSION}, drill", DRILL)
-    labelled = f"{info} * on ({_DRILL}) group_left () ({per_drill})"
-    return f"{function} by ({_VERSION}) ({labelled} or on ({_DRILL}) ({per_drill}))"

@@ -1,13 +1,13 @@
-"""Builders for the panel types that the dashboard uses."""
+"""Builders for the panel types that the dashboards use."""
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from grafana_foundation_sdk.builders import (
     barchart,
     common,
-    heatmap,
     prometheus,
     stat,
     statetimeline,
@@ -17,13 +17,22 @@ from grafana_foundation_sdk.builders import (
 from grafana_foundation_sdk.builders import dashboard as build
 from grafana_foundation_sdk.models import common as style
 from grafana_foundation_sdk.models import dashboard as model
-from grafana_foundation_sdk.models.heatmap import HeatmapColorMode
 from grafana_foundation_sdk.models.prometheus import PromQueryFormat
 
 if TYPE_CHECKING:
     from grafana_foundation_sdk.cog.builder import Builder
 
 SOURCE = model.DataSourceRef(type_val="prometheus", uid="${datasource}")
+MIN_INTERVAL = "1m"
+"""The smallest distance between two points of a graph. It has to include at least one scrape."""
+_LINKS = {
+    "cluster": {
+        "title": "Open the cluster's dashboard",
+        "url": "/d/raftfleet-cluster?var-cluster=${__value.raw:percentencode}&${datasource:queryparam}&${__url_time_range}",
+    },
+    "report": {"title": "Open the run's report", "url": "${__value.raw}", "targetBlank": True},
+}
+"""The links in the cells of tables, by column."""
 Targets: TypeAlias = "dict[str, str]"
 """PromQL queries, keyed by their legend format."""
 
@@ -49,17 +58,9 @@ def _equipped(
     width, height = size
     panel = panel.title(title).description(text).datasource(SOURCE).span(width).height(height)
     for place, (legend, expression) in enumerate(targets.items()):
-        query = target(expression, _with_cluster(legend, expression), place)
+        query = target(expression, legend, place)
         panel = panel.with_target(query.instant() if instant else query)
-    return panel
-
-
-def _with_cluster(legend: str, expression: str) -> str:
-    """Prefix a legend with the cluster's name if the query returns separate series per cluster."""
-    outermost_labels = expression.partition(" by (")[2]
-    if outermost_labels.startswith("cluster") and "{{cluster}}" not in legend:
-        return f"{{{{cluster}}}} {legend}"
-    return legend
+    return panel.interval(MIN_INTERVAL)
 
 
 def lines(
@@ -70,17 +71,19 @@ def lines(
     unit: str = "s",
     size: tuple[int, int] = (12, 8),
     dashed: str = "",
-    stacked: bool = False,
+    logarithmic: bool = False,
 ) -> Builder[model.Panel]:
     """Return a time series panel. Series whose names match ``dashed`` are drawn dashed."""
     panel: timeseries.Panel = _equipped(timeseries.Panel(), title, text, targets, size)
     legend = common.VizLegendOptions().display_mode(style.LegendDisplayMode.LIST)
     legend = legend.placement(style.LegendPlacement.BOTTOM).show_legend(True)
     tooltip = common.VizTooltipOptions().mode(style.TooltipDisplayMode.MULTI)
-    panel = panel.unit(unit).min(0).legend(legend).tooltip(tooltip).line_width(1)
-    panel = panel.show_points(style.VisibilityMode.AUTO).fill_opacity(40 if stacked else 0)
-    if stacked:
-        panel = panel.stacking(common.StackingConfig().mode(style.StackingMode.NORMAL).group("A"))
+    panel = panel.unit(unit).legend(legend).tooltip(tooltip).line_width(1)
+    panel = panel.show_points(style.VisibilityMode.AUTO).line_interpolation(
+        style.LineInterpolation.STEP_AFTER
+    )
+    scale = common.ScaleDistributionConfig().type(style.ScaleDistribution.LOG).log(10)
+    panel = panel.scale_distribution(scale) if logarithmic else panel.min(0)
     if dashed:
         look = {"custom.lineStyle": {"fill": "dash", "dash": [8, 8]}, "custom.showPoints": "never"}
         values = [model.DynamicConfigValue(name, value) for name, value in look.items()]
@@ -89,11 +92,16 @@ def lines(
 
 
 def states(
-    title: str, text: str, targets: Targets, names: dict[str, str], size: tuple[int, int] = (12, 8)
+    title: str,
+    text: str,
+    targets: Targets,
+    names: dict[int, tuple[str, str]],
+    size: tuple[int, int] = (12, 8),
 ) -> Builder[model.Panel]:
-    """Return a state timeline panel. ``names`` maps the states, numbered from 1, to colours."""
+    """Return a state timeline panel. ``names`` maps each value to its text and colour."""
+    mapping = {str(value): model.ValueMappingResult(*look) for value, look in names.items()}
     panel: statetimeline.Panel = _equipped(statetimeline.Panel(), title, text, targets, size)
-    panel = panel.mappings([_mapping(names)]).merge_values(True).row_height(0.8)
+    panel = panel.mappings([model.ValueMap(mapping)]).merge_values(True).row_height(0.8)
     return panel.show_value(style.VisibilityMode.NEVER).fill_opacity(80)
 
 
@@ -104,27 +112,16 @@ def numbers(
     *,
     unit: str = "s",
     size: tuple[int, int] = (8, 4),
-    colours: dict[str, str] | None = None,
-    instant: bool = False,
+    alarm: str = "",
 ) -> Builder[model.Panel]:
-    """Return a stat panel that shows the latest values."""
-    panel: stat.Panel = _equipped(stat.Panel(), title, text, targets, size, instant=instant)
+    """Return a stat panel that shows current values, in the colour ``alarm`` if they are at least 1."""
+    panel: stat.Panel = _equipped(stat.Panel(), title, text, targets, size, instant=True)
     panel = panel.unit(unit).reduce_options(common.ReduceDataOptions().calcs(["lastNotNull"]))
     panel = panel.graph_mode(style.BigValueGraphMode.NONE)
-    panel = panel.text_mode(style.BigValueTextMode.VALUE_AND_NAME)
-    for name, colour in (colours or {}).items():
-        fixed = {"mode": "fixed", "fixedColor": colour}
-        panel = panel.override_by_name(name, [model.DynamicConfigValue("color", fixed)])
-    return panel
-
-
-def heat(title: str, text: str, expression: str, size: tuple[int, int]) -> Builder[model.Panel]:
-    """Return a heatmap of a histogram over time, with exemplars that identify runs."""
-    panel: heatmap.Panel = _equipped(heatmap.Panel(), title, text, {}, size)
-    query = target(expression, "{{le}}", 0, PromQueryFormat.HEATMAP).exemplar(True)
-    colours = heatmap.HeatmapColorOptions().mode(HeatmapColorMode.SCHEME).scheme("Oranges")
-    panel = panel.with_target(query).calculate(False).color(colours.steps(64))
-    return panel.y_axis(heatmap.YAxisConfig().unit("s")).interval("1m")
+    steps = [model.Threshold(None, "green"), model.Threshold(1, alarm or "green")]
+    return panel.thresholds(
+        build.ThresholdsConfig().mode(model.ThresholdsMode.ABSOLUTE).steps(steps)
+    )
 
 
 def rows(
@@ -146,20 +143,14 @@ def rows(
     renamed, hidden = {}, {"Time": True}
     for place, (name, (expression, unit)) in enumerate(columns.items()):
         panel = panel.with_target(target(expression, name, place, PromQueryFormat.TABLE))
-        field = f"Value #{chr(ord('A') + place)}"
+        field = f"Value #{chr(ord('A') + place)}" if len(columns) > 1 else "Value"
         if unit:
             renamed[field] = name
             panel = panel.override_by_name(name, [model.DynamicConfigValue("unit", unit)])
         else:
             hidden[field] = True
     for name, colours in named.items():
-        cells = {"type": "color-text"}
-        mapping = model.ValueMap(
-            {value: model.ValueMappingResult(value, colour) for value, colour in colours.items()}
-        )
-        looks = {"mappings": [mapping], "custom.cellOptions": cells}
-        values = [model.DynamicConfigValue(key, value) for key, value in looks.items()]
-        panel = panel.override_by_name(name, values)
+        panel = panel.override_by_name(name, _coloured(colours))
     for name, limit in (red_above or {}).items():
         steps = [{"color": "green", "value": None}, {"color": "red", "value": limit}]
         looks = {
@@ -168,33 +159,26 @@ def rows(
         }
         values = [model.DynamicConfigValue(key, value) for key, value in looks.items()]
         panel = panel.override_by_name(name, values)
+    queries = " ".join(expression for expression, _ in columns.values())
+    for name, link in _LINKS.items():
+        if re.search(rf"by \([^)]*\b{name}\b", queries):
+            panel = panel.override_by_name(name, [model.DynamicConfigValue("links", [link])])
     tidy = {"excludeByName": hidden, "renameByName": renamed, "indexByName": {}}
     panel = panel.with_transformation(model.DataTransformerConfig("merge", options={}))
     return panel.with_transformation(model.DataTransformerConfig("organize", options=tidy))
 
 
 def matrix(
-    title: str, text: str, expression: str, axes: tuple[str, str], names: dict[str, str]
+    title: str, text: str, expression: str, labels: tuple[str, str, str], colours: dict[str, str]
 ) -> Builder[model.Panel]:
-    """Return a table of coloured states. ``axes`` are the labels for its rows and columns.
-
-    ``names`` maps the states, numbered from 1, to colours.
-    """
-    row_label, column_label = axes
-    panel: table.Panel = _equipped(table.Panel(), title, text, {}, (16, 10))
+    """Return a table of coloured texts. ``labels`` provide its rows, its columns and its cells."""
+    panel: table.Panel = _equipped(table.Panel(), title, text, {}, (24, 10))
     panel = panel.with_target(target(expression, "", 0, PromQueryFormat.TABLE))
-    options = {
-        "rowField": row_label,
-        "columnField": column_label,
-        "valueField": "Value",
-        "emptyValue": "null",
-    }
+    options = dict(zip(("rowField", "columnField", "valueField"), labels, strict=True))
     panel = panel.with_transformation(
         model.DataTransformerConfig("groupingToMatrix", options=options)
     )
-    looks = {"mappings": [_mapping(names)], "custom.cellOptions": {"type": "color-text"}}
-    values = [model.DynamicConfigValue(key, value) for key, value in looks.items()]
-    return panel.override_by_field_type("number", values)
+    return panel.override_by_regexp(".*", _coloured(colours))
 
 
 def parts(
@@ -217,13 +201,14 @@ def parts(
     return panel.orientation(style.VizOrientation.HORIZONTAL)
 
 
-def _mapping(names: dict[str, str]) -> model.ValueMap:
-    return model.ValueMap(
-        {
-            str(place): model.ValueMappingResult(name, colour, index=place)
-            for place, (name, colour) in enumerate(names.items(), 1)
-        }
-    )
+def _coloured(colours: dict[str, str]) -> list[model.DynamicConfigValue]:
+    mapping = {value: model.ValueMappingResult(value, colour) for value, colour in colours.items()}
+    looks = {
+        "mappings": [model.ValueMap(mapping)],
+        "color": {"mode": "fixed", "fixedColor": "text"},
+        "custom.cellOptions": {"type": "color-text"},
+    }
+    return [model.DynamicConfigValue(key, value) for key, value in looks.items()]
 
 
 def row(title: str) -> build.Row:

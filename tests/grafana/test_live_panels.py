@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.grafana.test_dashboard import DASHBOARD, QUERIES, filled
+from tests.grafana.test_dashboard import DASHBOARDS, QUERIES, filled
 from tests.metrics.servers import Prometheus, prometheus_with
 
 if TYPE_CHECKING:
@@ -36,23 +36,23 @@ SERIES = {
     'cluster_simulated{job="serve"': (0, 0, 0),
 }
 EXPECTED = {
-    # the graph's points before, just after and long after the incident; None if there is no point
-    "Environment: Time without a leader: A": (0, 40, 40),
-    "Live: Roles: A": (1, 3, 1),
-    "Live: Nodes: A": (1, 3, 1),
+    # the sum of the graph's points before, just after and long after the incident; None if there is no point
+    "Live: Time without a leader: A": (0, 40, 40),
+    "Live: Roles: A": (1, 2, 1),
+    "Live: Nodes: A": (1, 2, 1),
     "Live: Terms: A": (4, 5, 5),
-    "Live: Index lag: A": (0, 30, 0),
-    "Live: Leaders: A": (2, 1, 2),
+    "Live: Index lag: A": (0, 0, 0),  # it is sampled, so it only shows a lag that lasts
+    "Live: Leaders: A": (1, 0, 1),
     "Live: Members: A": (3, 2, 3),
     "Live: Members: B": (3, 3, 3),
     "Live: Observer coverage: A": (1, 0.25, 1),
     "Live: Active drills and faults: A": (0, 1, 0),
-    "Live: Active drills and faults: B": (0, 1, 0),
+    "Live: Active drills and faults: B": (None, 1, None),
     "annotation Drills": (None, 1, None),
     "annotation Faults": (None, 1, None),
     "annotation Nodes down": (None, 1, None),
     "annotation Simulated": (None, None, None),
-    "annotation Elections": (None, 5, None),
+    "annotation Elections": (None, pytest.approx(1, rel=0.05), None),
 }
 LIVE = {query.where: query.expression for query in QUERIES if query.live}
 
@@ -74,20 +74,20 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Prometheus]:
 
 
 def test_every_live_query_has_an_expected_value() -> None:
-    assert DASHBOARD["time"] == {"from": "now-7d", "to": "now"}
+    assert DASHBOARDS["raftfleet-details"]["time"] == {"from": "now-7d", "to": "now"}
     assert LIVE.keys() == EXPECTED.keys()
 
 
 @pytest.mark.parametrize("where", LIVE)
 def test_an_incident_between_two_points_is_shown(server: Prometheus, where: str) -> None:
-    expression = filled(LIVE[where], {"__interval": f"{STEP}s", "__range": "7d"})
+    expression = filled(
+        LIVE[where], {"__interval": f"{STEP}s", "__rate_interval": f"{STEP + 15}s", "__range": "7d"}
+    )
     times = range(START + STEP, START + 3 * STEP + 1, STEP)
     graphs = server.range(expression, times[0], times[-1], STEP).values()
-    points = [max((graph[at] for graph in graphs if at in graph), default=None) for at in times]
-    assert tuple(points) == EXPECTED[where]
+    points = [[graph[at] for graph in graphs if at in graph] for at in times]
+    assert tuple(sum(values) if values else None for values in points) == EXPECTED[where]
 
 
-def test_a_graph_with_more_points_than_scrapes_has_no_holes(server: Prometheus) -> None:
-    expression = filled(LIVE["Live: Leaders: A"], {"__interval": "1s"})
-    (graph,) = server.range(expression, START, START + 19).values()
-    assert list(graph.values()) == [2] * 20
+def test_a_short_lag_is_shown_after_zooming_in(server: Prometheus) -> None:
+    assert [*server.query(filled(LIVE["Live: Index lag: A"]), INCIDENT.start).values()] == [30]

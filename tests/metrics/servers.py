@@ -116,7 +116,9 @@ def _labels(metric: dict[str, str]) -> frozenset[tuple[str, str]]:
 
 
 @contextmanager
-def prometheus(folder: Path, port: int, config: str = "") -> Iterator[Prometheus]:
+def prometheus(
+    folder: Path, port: int, config: str = "", flags: Iterable[str] = ()
+) -> Iterator[Prometheus]:
     """A Prometheus on ``folder/data``, which may hold blocks already."""
     program = tool("prometheus", "prometheus")
     (folder / "prometheus.yml").write_text(config)
@@ -127,6 +129,7 @@ def prometheus(folder: Path, port: int, config: str = "") -> Iterator[Prometheus
         f"--storage.tsdb.path={folder}/data",
         "--storage.tsdb.retention.time=100y",
         f"--web.listen-address=127.0.0.1:{port}",
+        *flags,
     ]
     with running(command, f"{url}/-/ready"):
         yield Prometheus(url)

@@ -51,7 +51,10 @@ def durations(journal: Journal) -> set[str]:
     ("kind", "left_out"),
     [
         (ev.NodeSignalled, {"exit"}),
-        (ev.NodeExited, {"raftfleet_exit_latency_seconds", "raftfleet_exit_latency_last_seconds"}),
+        (
+            ev.NodeExited,
+            {f"raftfleet_exit_latency_{kind}seconds" for kind in ("", "last_", "node_")},
+        ),
         (ev.NodeStarted, {"raftfleet_rejoin_seconds", "raftfleet_rejoin_last_seconds"}),
     ],
 )

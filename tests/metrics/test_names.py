@@ -57,9 +57,10 @@ def test_a_planted_rule_violation_is_detected(metric: Metric, what: str) -> None
     assert wrong(metric) == [what]
 
 
-def test_only_two_metrics_name_runs() -> None:
+def test_only_three_metrics_name_runs() -> None:
     assert [metric.name for metric in ALL if "run_id" in metric.labels] == [
         "raftfleet_run",
+        "raftfleet_drill_run",
         PUSHED_RUNS,
     ]
 

@@ -19,7 +19,6 @@ from raftfleet.journal import events as ev
 from raftfleet.metrics import MetricsState, state_path
 from raftfleet.metrics.pushgateway import Pushgateway
 from raftfleet.metrics.state import single_run
-from raftfleet.metrics.textfile import write_textfile
 from raftfleet.session.exports import Exports
 from raftfleet.session.options import ExportOptions
 from raftfleet.testing.journal import Story
@@ -46,7 +45,7 @@ def night(number: int, drill: str = "stop-leader") -> Journal:
 def export(workspace: Path, url: str, journal: Journal) -> None:
     """Count and push a run like `raftfleet export` does in the directory ``workspace``."""
     exports, run = Exports(ExportOptions(push_gateway=url), workspace), (judge(journal), journal)
-    for push in exports.pushes(exports.count(*run), "raft", run):
+    for push in exports.pushes(exports.count(*run), *run):
         push()
 
 
@@ -106,11 +105,11 @@ def url(shared_gateway: str) -> str:
 
 def test_fresh_directories_push_the_same_totals_as_one_directory(url: str, tmp_path: Path) -> None:
     runs = [night(1), night(2, "kill-leader"), night(4), night(3)]
-    one_directory = MetricsState(state_path(tmp_path / "kept", "raft"))
+    one_directory = Exports(ExportOptions(textfile_dir=tmp_path), tmp_path / "kept")
     for number, journal in enumerate(runs):
         export(tmp_path / str(number), url, journal)
-        one_directory.record_run(judge(journal), journal)
-    expected = write_textfile(one_directory.metric_values(), tmp_path / "expected.prom")
+        one_directory.deliver(judge(journal), journal, tmp_path)
+    expected = tmp_path / "raftfleet-raft.prom"
     assert failovers(url) == 4
     assert pushed(url) == pytest.approx(samples(expected.read_text()), rel=1e-12)
     until(lambda: jobs(url) == ["raftfleet"], "the lock is released")

@@ -123,11 +123,12 @@ def test_the_login_goes_with_every_request() -> None:
         server.shutdown()
         thread.join()
     login = "Basic " + base64.b64encode(b"me:p@ss").decode()
-    (put, put_path, _), (delete, delete_path, _) = seen
+    (put, put_path, _), (delete, delete_path, _), (_, audit_path, _) = seen
+    assert "/raftfleet-audit/" in audit_path
     assert (put, delete) == ("PUT", "DELETE")
     assert put_path == delete_path
     assert put_path.startswith("/metrics/job/raftfleet/cluster@base64/")
-    assert [request[2] for request in seen] == [login, login]
+    assert [request[2] for request in seen] == [login] * 3
 
 
 def test_export_pushes_and_deletes(

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from raftfleet.journal import Journal
     from raftfleet.metrics import MetricValues
 
-_COUNTED = re.compile(r"(?:increase|rate)\((raftfleet_[a-z0-9_]+)_total\b")
+_COUNTED = re.compile(r"(raftfleet_\w+)_total")
 
 
 def counters(metric_values: MetricValues) -> dict[str, dict[tuple[str, ...], float]]:
@@ -58,7 +58,7 @@ def test_every_counter_of_a_run_exists_from_its_start() -> None:
 
 def test_every_counter_that_a_rule_looks_at_is_there_from_the_start() -> None:
     asked = {name for rule in ALL for name in _COUNTED.findall(rule["expr"])}
-    assert {"raftfleet_exits", "raftfleet_failovers_censored"} <= asked
+    assert {"raftfleet_drills", "raftfleet_failovers_censored"} <= asked
     assert asked <= begun(eventful()).values.keys()
 
 

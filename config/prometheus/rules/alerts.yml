@@ -1,10 +1,21 @@
 # The same metric can be exported in several ways (textfile, serve, Pushgateway). `max without` merges the duplicates.
-# increase() ignores a counter's first value, so counters that are less than a day old are used directly.
 groups:
   - name: raftfleet-drills
     rules:
+      # The drills whose results raise no alert: a failure in `accepted_failures` until it expires, and
+      # a run that will not be repeated, such as that of `raftfleet observe`, after four days.
+      - record: cluster_drill:raftfleet_drill_muted:group
+        expr: |
+          group without (instance, job) (
+            raftfleet_drill_accepted_until_timestamp_seconds > time()
+            or raftfleet_drill_stale_after_seconds == 0
+              and time() - raftfleet_drill_last_start_timestamp_seconds > 4 * 86400
+          )
+
       - alert: RaftfleetDrillFailed
-        expr: max without (instance, job) (raftfleet_drill_verdict{verdict="fail"}) == 1
+        expr: |
+          max without (instance, job) (raftfleet_drill_verdict{verdict="fail"}) == 1
+          unless ignoring (verdict) cluster_drill:raftfleet_drill_muted:group
         labels:
           severity: critical
         annotations:
@@ -12,50 +23,52 @@ groups:
           description: "A check found a violation. Run `raftfleet report --details` for details. The metric raftfleet_drill_findings counts violations by check."
 
       - alert: RaftfleetDrillInconclusive
-        expr: max without (instance, job) (raftfleet_drill_verdict{verdict="inconclusive"}) == 1
+        expr: |
+          max without (instance, job) (raftfleet_drill_verdict{verdict="inconclusive"}) == 1
+          unless ignoring (verdict) cluster_drill:raftfleet_drill_muted:group
         labels:
           severity: warning
         annotations:
           summary: "Drill {{ $labels.drill }} was inconclusive on {{ $labels.cluster }}"
           description: "The drill ran, but did not collect enough evidence to pass or fail. Run `raftfleet report --details` to see what is missing."
 
+      - alert: RaftfleetTimingRegressed
+        expr: max without (instance, job) (raftfleet_timing_regression_ratio)
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The {{ $labels.measure }} time of {{ $labels.cluster }} in drill {{ $labels.drill }} is {{ printf "%.1f" $value }}x {{ $labels.change }}'
+          description: "Run `raftfleet history` for details. The alert ends when the timing recovers, or when you accept the regression with `raftfleet history accept`."
+
+      # raftfleet 1.1 and older export neither a due time nor raftfleet_node_info.
       - alert: RaftfleetDrillStale
         expr: |
-          time() - max without (instance, job) (raftfleet_drill_last_success_timestamp_seconds) > 86400
-          or (
-            time() - max without (instance, job) (raftfleet_drill_last_start_timestamp_seconds) > 86400
-            unless max without (instance, job) (raftfleet_drill_last_success_timestamp_seconds)
-          )
+          time() - max without (instance, job) (
+            raftfleet_drill_due_timestamp_seconds
+            or raftfleet_drill_last_success_timestamp_seconds + 4 * 86400
+              unless on (cluster) raftfleet_node_info
+          ) > 0
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: "Drill {{ $labels.drill }} has not passed on {{ $labels.cluster }} for {{ $value | humanizeDuration }}"
-          description: "The drill is no longer being run, or it keeps failing. Check its schedule and `raftfleet runs`. If it has never passed, the time is counted from its last start."
+          summary: "Drill {{ $labels.drill }} on {{ $labels.cluster }} has been overdue for {{ $value | humanizeDuration }}"
+          description: "Check the job that runs the drill, or raftfleet_schedule_skips_total. If the drill runs less often, set `--stale-after`. To retire it, run `raftfleet export RUN --stale-after never` with its latest run."
 
       - alert: RaftfleetFailoverBudgetBroken
         expr: |
-          label_replace(
-            (
-              max without (instance, job) (raftfleet_outage_counted_min_seconds)
-              or max without (instance, job) (raftfleet_outage_longest_seconds)
+          (
+            label_replace(
+              max without (instance, job) (raftfleet_outage_counted_min_seconds > raftfleet_outage_budget_seconds),
+              "budget", "outage", "", ""
             )
-            > max without (instance, job) (raftfleet_outage_budget_seconds),
-            "budget", "outage", "", ""
+            or label_replace(
+              max without (instance, job) (raftfleet_failover_last_seconds > raftfleet_failover_predicted_max_seconds),
+              "budget", "timing", "", ""
+            )
+            or label_replace(max without (instance, job) (raftfleet_drill_censored_failovers), "budget", "watch", "", "")
           )
-          or label_replace(
-            max without (instance, job) (raftfleet_failover_last_seconds)
-            > max without (instance, job) (raftfleet_failover_predicted_max_seconds),
-            "budget", "timing", "", ""
-          )
-          or label_replace(
-            sum without (instance, job) (
-              raftfleet_failovers_censored_total
-              and ignoring (group, cause) raftfleet_drill_first_timestamp_seconds > time() - 86400
-              or round(increase(raftfleet_failovers_censored_total[1d]))
-            ) > 0,
-            "budget", "watch", "", ""
-          )
+          unless ignoring (group, cause, budget) cluster_drill:raftfleet_drill_muted:group
         labels:
           severity: critical
         annotations:
@@ -64,12 +77,8 @@ groups:
 
       - alert: RaftfleetExitForced
         expr: |
-          max without (instance, job) (raftfleet_exit_latency_last_seconds{class="forced"}) >= 0
-          or sum without (instance, job) (
-            raftfleet_exits_total{class=~"forced|none"}
-            and ignoring (class) raftfleet_drill_first_timestamp_seconds > time() - 86400
-            or increase(raftfleet_exits_total{class=~"forced|none"}[1d])
-          ) > 0
+          max without (instance, job) (raftfleet_drill_unclean_exits)
+          unless ignoring (class) cluster_drill:raftfleet_drill_muted:group
         labels:
           severity: warning
         annotations:
@@ -104,12 +113,16 @@ groups:
           description: "Renew the certificate, and reload or restart one node at a time. Within 14 days it also becomes a critical finding."
 
       - alert: RaftfleetAuditStale
-        expr: time() - max without (instance, job) (raftfleet_audit_timestamp_seconds) > 2 * 86400
+        expr: |
+          time() - max without (instance, job) (
+            raftfleet_audit_due_timestamp_seconds
+            or raftfleet_audit_timestamp_seconds + 4 * 86400 unless on (cluster) raftfleet_audit_node_info
+          ) > 0
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.cluster }} has not been audited for {{ $value | humanizeDuration }}"
-          description: "The findings and certificate dates are outdated. Check the job that runs `raftfleet audit`, or the log of `raftfleet serve`."
+          summary: "The audit of {{ $labels.cluster }} has been overdue for {{ $value | humanizeDuration }}"
+          description: "The findings and certificate dates are outdated. Check the job that runs `raftfleet audit`, or the log of `raftfleet serve`. If audits run less often, set `--stale-after`."
 
   - name: raftfleet-watching
     rules:
@@ -119,6 +132,7 @@ groups:
           and on (cluster, node)
           max without (instance, job, standing) (raftfleet_node_standing{standing="unknown"}) == 1
           or max without (instance, job) (raftfleet_drill_watched_ratio) < 0.95
+          unless cluster_drill:raftfleet_drill_muted:group
         for: 30s
         labels:
           severity: warning

@@ -1,3 +1,6 @@
+# Optional rules for your own queries. The dashboards and alerts do not use them, and the 28-day rules
+# have no input with --compact-metrics.
+#
 # Rules are named level:metric:operations. The window is four weeks, because a daily drill yields few
 # samples. Failovers are kept apart by Raft group and cause, because their distributions differ.
 #

@@ -48,7 +48,7 @@ tests:
   - name: a write outage above the drill's limit exceeds the budget
     interval: 1m
     input_series:
-      - series: raftfleet_outage_longest_seconds{cluster="raft",drill="a-remove"}
+      - series: raftfleet_outage_counted_min_seconds{cluster="raft",drill="a-remove"}
         values: 10 41
       - series: raftfleet_outage_budget_seconds{cluster="raft",drill="a-remove"}
         values: 40 40
@@ -100,27 +100,8 @@ tests:
   - name: a failover that never completed exceeds the budget
     interval: 1m
     input_series:
-      - series: raftfleet_failovers_censored_total{cluster="raft",drill="a-remove",group="data",cause="stop"}
-        values: 0 0 1
-    alert_rule_test:
-      - alertname: RaftfleetFailoverBudgetBroken
-        eval_time: 1m
-        exp_alerts: []
-      - alertname: RaftfleetFailoverBudgetBroken
-        eval_time: 2m
-        exp_alerts:
-          - exp_labels: {severity: critical, cluster: raft, drill: a-remove, group: data, cause: stop, budget: watch}
-            exp_annotations:
-              summary: "Failover on raft exceeded its watch budget in drill a-remove (value 1)"
-              description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet report --details` for details."
-
-  - name: a censored failover fires even if its counter was never scraped at 0
-    interval: 1m
-    input_series:
-      - series: raftfleet_failovers_censored_total{cluster="raft",drill="a-remove",group="data",cause="stop"}
+      - series: raftfleet_drill_censored_failovers{cluster="raft",drill="a-remove",group="data",cause="stop"}
         values: _ _ 1
-      - series: raftfleet_drill_first_timestamp_seconds{cluster="raft",drill="a-remove"}
-        values: _ _ 30
     alert_rule_test:
       - alertname: RaftfleetFailoverBudgetBroken
         eval_time: 1m
@@ -136,10 +117,8 @@ tests:
   - name: a forced exit fires as long as it is the drill's latest
     interval: 1m
     input_series:
-      - series: raftfleet_exit_latency_last_seconds{cluster="raft",drill="c-shutdown",class="forced"}
-        values: _ 20.1 20.1 stale
-      - series: raftfleet_exit_latency_last_seconds{cluster="raft",drill="c-shutdown",class="graceful"}
-        values: 1 1 1 1
+      - series: raftfleet_drill_unclean_exits{cluster="raft",drill="c-shutdown",class="forced"}
+        values: _ 1 1 stale
     alert_rule_test:
       - alertname: RaftfleetExitForced
         eval_time: 0m
@@ -155,39 +134,46 @@ tests:
         eval_time: 3m
         exp_alerts: []
 
-  - name: a node that did not exit has no latency but still fires
+  - name: an accepted failure fires only after its acceptance has expired
     interval: 1m
     input_series:
-      - series: raftfleet_exits_total{cluster="raft",drill="c-shutdown",class="none"}
-        values: 0 1
-      - series: raftfleet_exits_total{cluster="raft",drill="c-shutdown",class="killed"}
-        values: 0 1
-    alert_rule_test:
-      - alertname: RaftfleetExitForced
-        eval_time: 1m
-        exp_alerts:
-          - exp_labels: {severity: warning, cluster: raft, drill: c-shutdown, class: none}
-            exp_annotations:
-              summary: A node of raft did not shut down gracefully in drill c-shutdown (none)
-              description: "forced: the node's watchdog terminated the process, or its log shows no orderly shutdown. none: the process was still running after the grace period. Check the node's log in the run directory."
+      - {series: 'raftfleet_drill_verdict{cluster="raft",drill="crash",verdict="fail",job="node"}', values: 1x3}
+      - {series: 'raftfleet_drill_accepted_until_timestamp_seconds{cluster="raft",drill="crash",job="node"}', values: 90x3}
+      - {series: 'raftfleet_drill_censored_failovers{cluster="raft",drill="crash",group="data",cause="kill"}', values: 1x3}
+      - {series: 'raftfleet_drill_unclean_exits{cluster="raft",drill="crash",class="none"}', values: 1x3}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 0m}
+      - {expr: count(ALERTS), eval_time: 2m, exp_samples: [{value: 3}]}
 
-  - name: a missing exit fires even if its counter was never scraped at 0
+  - name: a failed observation fires for four days, and is never stale
     interval: 1m
     input_series:
-      - series: raftfleet_exits_total{cluster="raft",drill="c-shutdown",class="none"}
-        values: _ 1
-      - series: raftfleet_exits_total{cluster="raft",drill="c-shutdown",class="killed"}
-        values: _ 1
-      - series: raftfleet_drill_first_timestamp_seconds{cluster="raft",drill="c-shutdown"}
-        values: _ 30
+      - {series: 'raftfleet_drill_verdict{cluster="raft",drill="observe",verdict="fail"}', values: 1x3}
+      - {series: 'raftfleet_drill_stale_after_seconds{cluster="raft",drill="observe"}', values: 0x3}
+      - {series: 'raftfleet_drill_last_start_timestamp_seconds{cluster="raft",drill="observe"}', values: -345510x3}
+      - {series: 'raftfleet_drill_last_success_timestamp_seconds{cluster="raft",drill="observe"}', values: -999999x3}
+      - {series: 'raftfleet_node_info{cluster="raft"}', values: 1x3}
+    promql_expr_test:
+      - {expr: count(ALERTS), eval_time: 1m, exp_samples: [{value: 1}]}
+      - {expr: ALERTS, eval_time: 2m}
+      - {expr: "count(cluster_drill:raftfleet_drill_muted:group)", eval_time: 2m, exp_samples: [{value: 1}]}
+
+  - name: a regression fires while it is open, and names its cause
+    interval: 1m
+    input_series:
+      - series: 'raftfleet_timing_regression_ratio{cluster="raft",drill="crash",measure="failover",change="slower since 2026-12-14: a new version"}'
+        values: 2.91 stale
     alert_rule_test:
-      - alertname: RaftfleetExitForced
-        eval_time: 1m
+      - alertname: RaftfleetTimingRegressed
+        eval_time: 0m
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: raft, drill: c-shutdown, class: none}
+          - exp_labels: {severity: warning, cluster: raft, drill: crash, measure: failover, change: "slower since 2026-12-14: a new version"}
             exp_annotations:
-              summary: A node of raft did not shut down gracefully in drill c-shutdown (none)
-              description: "forced: the node's watchdog terminated the process, or its log shows no orderly shutdown. none: the process was still running after the grace period. Check the node's log in the run directory."
+              summary: "The failover time of raft in drill crash is 2.9x slower since 2026-12-14: a new version"
+              description: "Run `raftfleet history` for details. The alert ends when the timing recovers, or when you accept the regression with `raftfleet history accept`."
+      - alertname: RaftfleetTimingRegressed
+        eval_time: 1m
+        exp_alerts: []
 
   - name: a node that stays down
     interval: 1m
@@ -308,11 +294,11 @@ tests:
               summary: The certificate in port 2379 on n1 of raft expires within 30 days
               description: Renew the certificate, and reload or restart one node at a time. Within 14 days it also becomes a critical finding.
 
-  - name: an audit is stale after two days
+  - name: an audit is stale after its due time
     interval: 1m
     input_series:
-      - series: raftfleet_audit_timestamp_seconds{cluster="raft"}
-        values: -172740x3
+      - series: raftfleet_audit_due_timestamp_seconds{cluster="raft"}
+        values: 60x3
     alert_rule_test:
       - alertname: RaftfleetAuditStale
         eval_time: 1m
@@ -322,5 +308,5 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: raft}
             exp_annotations:
-              summary: raft has not been audited for 2d 0h 1m 0s
-              description: The findings and certificate dates are outdated. Check the job that runs `raftfleet audit`, or the log of `raftfleet serve`.
+              summary: The audit of raft has been overdue for 1m 0s
+              description: The findings and certificate dates are outdated. Check the job that runs `raftfleet audit`, or the log of `raftfleet serve`. If audits run less often, set `--stale-after`.

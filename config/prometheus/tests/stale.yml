@@ -4,41 +4,28 @@ rule_files:
 evaluation_interval: 15m
 
 tests:
-  - name: a drill that has not passed for a day is stale
+  - name: a drill is stale after its due time, however long ago it passed
     interval: 5m
     input_series:
-      - series: raftfleet_drill_last_success_timestamp_seconds{cluster="raft",drill="a-remove"}
-        values: 0x400
-      - series: raftfleet_drill_last_start_timestamp_seconds{cluster="raft",drill="a-remove"}
-        values: 0x400
+      - {series: 'raftfleet_drill_due_timestamp_seconds{cluster="raft",drill="a-remove"}', values: 3600x30}
+      - {series: 'raftfleet_drill_last_success_timestamp_seconds{cluster="raft",drill="a-remove"}', values: -999999x30}
     alert_rule_test:
       - alertname: RaftfleetDrillStale
-        eval_time: 24h
+        eval_time: 1h15m
         exp_alerts: []
       - alertname: RaftfleetDrillStale
-        eval_time: 24h15m
-        exp_alerts: []
-      - alertname: RaftfleetDrillStale
-        eval_time: 24h30m
+        eval_time: 1h30m
         exp_alerts:
           - exp_labels: {severity: warning, cluster: raft, drill: a-remove}
             exp_annotations:
-              summary: Drill a-remove has not passed on raft for 1d 0h 30m 0s
-              description: The drill is no longer being run, or it keeps failing. Check its schedule and `raftfleet runs`. If it has never passed, the time is counted from its last start.
+              summary: Drill a-remove on raft has been overdue for 30m 0s
+              description: "Check the job that runs the drill, or raftfleet_schedule_skips_total. If the drill runs less often, set `--stale-after`. To retire it, run `raftfleet export RUN --stale-after never` with its latest run."
 
-  - name: a drill that never passed is stale
+  - name: the drills and audits of raftfleet 1.1 are stale after four days, and not over a weekend
     interval: 5m
     input_series:
-      - series: raftfleet_drill_last_start_timestamp_seconds{cluster="raft",drill="new"}
-        values: 0x400
-    alert_rule_test:
-      - alertname: RaftfleetDrillStale
-        eval_time: 24h
-        exp_alerts: []
-      - alertname: RaftfleetDrillStale
-        eval_time: 25h
-        exp_alerts:
-          - exp_labels: {severity: warning, cluster: raft, drill: new}
-            exp_annotations:
-              summary: Drill new has not passed on raft for 1d 1h 0m 0s
-              description: The drill is no longer being run, or it keeps failing. Check its schedule and `raftfleet runs`. If it has never passed, the time is counted from its last start.
+      - {series: 'raftfleet_drill_last_success_timestamp_seconds{cluster="raft",drill="crash"}', values: 0x1200}
+      - {series: 'raftfleet_audit_timestamp_seconds{cluster="raft"}', values: 0x1200}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 95h}
+      - {expr: count(ALERTS), eval_time: 97h, exp_samples: [{value: 2}]}

@@ -55,7 +55,7 @@ METRICS = FeatureMetrics(
     topic="Latency",
     samples=_samples,
     labels={
-        "statistic": "of latency: p50, p99, max",
+        "statistic": "of latency: p50, p99, max; of a timing in the history: p50, p95",
     },
     metrics=(
         Metric(

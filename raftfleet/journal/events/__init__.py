@@ -31,7 +31,14 @@ from .cluster import (
     WaitBegan,
     WaitEnded,
 )
-from .drills import DrillEnded, DrillStarted, FindingMade, LeftoverHealed, VerdictGiven
+from .drills import (
+    DrillEnded,
+    DrillStarted,
+    FailuresAccepted,
+    FindingMade,
+    LeftoverHealed,
+    VerdictGiven,
+)
 from .faults import (
     FaultAcrossClusters,
     FaultAwaits,
@@ -109,6 +116,7 @@ __all__ = [
     "DrillEnded",
     "DrillStarted",
     "Event",
+    "FailuresAccepted",
     "FaultAcrossClusters",
     "FaultAwaits",
     "FaultConfirmed",

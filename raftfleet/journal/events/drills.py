@@ -2,9 +2,21 @@
 
 from __future__ import annotations
 
+import datetime as dt
+
+import msgspec
+
 from .base import Event
 
-__all__ = ["DrillEnded", "DrillStarted", "FindingMade", "LeftoverHealed", "VerdictGiven"]
+__all__ = [
+    "Acceptance",
+    "DrillEnded",
+    "DrillStarted",
+    "FailuresAccepted",
+    "FindingMade",
+    "LeftoverHealed",
+    "VerdictGiven",
+]
 
 
 class DrillStarted(Event, frozen=True, kw_only=True, tag="drill.started"):
@@ -50,6 +62,25 @@ class DrillEnded(Event, frozen=True, kw_only=True, tag="drill.ended"):
 
     drill: str
     aborted: str = ""
+
+
+class Acceptance(msgspec.Struct, frozen=True, kw_only=True):
+    """An entry of `accepted_failures`: a known failure that does not fail `raftfleet validate`.
+
+    It is valid up to and including the day ``expires``. It covers the violations of ``check`` in
+    ``drill``, or those of all checks if ``check`` is empty.
+    """
+
+    drill: str
+    reason: str
+    expires: dt.date
+    check: str = ""
+
+
+class FailuresAccepted(Event, frozen=True, kw_only=True, tag="drill.failures_accepted"):
+    """The cluster's `accepted_failures` at the time of the run. They do not change a verdict."""
+
+    entries: tuple[Acceptance, ...]
 
 
 class FindingMade(Event, frozen=True, kw_only=True, tag="check.finding"):

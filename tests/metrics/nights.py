@@ -32,7 +32,7 @@ NOW = MIDNIGHT + LAST_NIGHT * DAY + 2 * HOUR + 1800
 """The time of the queries: 20 minutes after the last run started, and within the same hour."""
 LIMITS = {"failover": 6.0, "outage": 20.0, "latency": 30.0}
 _UNUSED = re.compile(
-    r"^#|build_info|_pushed_|evidence|log_lines|task_results|findings_total|agreed|drill_duration"
+    r"^#|build_info|_pushed_|evidence|log_lines|task_results|findings_total|agreed|rejoin|drill_duration"
     r'|_sum\b|_count\b|cause="(?!stop)|le="[2-9]\d\.'
 )
 
@@ -41,11 +41,7 @@ _UNUSED = re.compile(
 class Night:
     """One nightly run: its results according to the checks, and the metrics that it exports."""
 
-    number: int
-    build: str
-    exit_bound: float
     drill: DrillJudgement
-    acknowledged_writes: int
     metrics: StateFile
 
 
@@ -56,14 +52,12 @@ def start_of(number: int) -> int:
 @cache
 def night(number: int) -> Night:
     """Return a run in which the leader stops. In some runs it is never replaced, or never returns."""
-    story, build = Story().running(), "1.0" if number < 21 else "2.0"
+    story = Story().running()
     story.drill("leader-moves", budget=LIMITS, stated={"failover": "--max-failover"})
     story.writer("n2").writes(0.5, via="n2").stop("n1", took=0.2 + number % 3 / 10)
     story.writes(0.5, "unknown", via="n2").let(2.5 + number % 5)
-    acknowledged = 5
     if number % 10 != 9:
         story.elect("n2", term=2 + number % 2).writes(0.5, via="n2")
-        acknowledged += 5
         if number % 6 == 5:
             story.spawn("n1")
         else:
@@ -74,16 +68,11 @@ def night(number: int) -> Night:
 
     def change(event: ev.Event) -> ev.Event:
         event = replace(event, wall=event.wall + shift)
-        if isinstance(event, ev.ClusterDescribed):
-            return replace(event, build=build)
         return replace(event, run=f"night-{number}") if isinstance(event, ev.RunStarted) else event
 
     journal = with_changes(journal, change)
     judgement = judge(journal)
-    exit_bound = journal.of(ev.ClusterDescribed)[0].exit_bound
-    return Night(
-        number, build, exit_bound, judgement.drills[0], acknowledged, single_run(judgement, journal)
-    )
+    return Night(judgement.drills[0], single_run(judgement, journal))
 
 
 @dataclass(frozen=True)

@@ -1,0 +1,41 @@
+"""Decides whether the user has accepted a drill's failure in `accepted_failures`."""
+
+from __future__ import annotations
+
+import datetime as dt
+from typing import TYPE_CHECKING
+
+from raftfleet.journal.events import FailuresAccepted
+
+from .finding import Severity
+
+if TYPE_CHECKING:
+    from raftfleet.journal import Journal
+
+    from .verdict import DrillJudgement
+
+__all__ = ["accepted_until"]
+
+
+def accepted_until(drill: DrillJudgement, journal: Journal) -> float | None:
+    """Return the Unix time until which all violations of a drill are accepted.
+
+    Returns None if the drill has no violation, or has one that was not accepted when it ran.
+    """
+    entries = [
+        entry
+        for event in journal.of(FailuresAccepted)
+        for entry in event.entries
+        if entry.drill == drill.drill
+    ]
+    expiries = [
+        max((_end_of(e.expires) for e in entries if e.check in {"", finding.check}), default=0.0)
+        for finding in drill.findings
+        if finding.severity is Severity.VIOLATION
+    ]
+    until = min(expiries, default=0.0)
+    return until if until > drill.ended_at else None
+
+
+def _end_of(day: dt.date) -> float:
+    return dt.datetime.combine(day, dt.time.min, dt.UTC).timestamp() + 86400
