@@ -1,4 +1,4 @@
-"""The HTTP endpoints of `serve`: `/metrics`, `/probe`, `/-/healthy` and `/-/ready`."""
+"""The HTTP endpoints of `serve`: the history, reports, `/metrics`, `/probe`, `/-/healthy` and `/-/ready`."""
 
 from __future__ import annotations
 
@@ -8,9 +8,11 @@ from typing import TYPE_CHECKING
 from urllib.parse import parse_qs
 
 from raftfleet.errors import RaftfleetError, UsageError, nearest
+from raftfleet.history import history_path
 from raftfleet.metrics.collector import make_registry
 
 from .cache import SharedCache
+from .history_pages import HistoryPages, ReportAccess
 from .probe import ProbeResult, Target, probe
 from .web_server import Reply, text
 
@@ -29,7 +31,7 @@ __all__ = ["PAGES", "Pages"]
 
 _log = logging.getLogger(__name__)
 
-PAGES = ("/", "/metrics", "/probe", "/-/healthy", "/-/ready")
+PAGES = ("/", "/runs", "/metrics", "/probe", "/-/healthy", "/-/ready")
 
 _TIMEOUT = 10.0
 _OFFSET = 0.5
@@ -41,6 +43,8 @@ _MAX_NAME_LENGTH = 200
 _INDEX = """\
 raftfleet serve
 
+/                     the history of all drills
+/runs/RUN             the report of a run
 /metrics              metrics of the monitored cluster, past drills and this process
 /probe?target=GROUP   checks the nodes of an inventory group on demand
 /-/healthy            200 while the cluster is being monitored
@@ -48,7 +52,7 @@ raftfleet serve
 
 
 class Pages:
-    """Routes HTTP requests to `/metrics`, `/probe` and the health endpoints. It is thread-safe.
+    """Routes HTTP requests to the endpoints in `PAGES`. It is thread-safe.
 
     Arguments:
         groups: The inventory groups that `/probe?target=GROUP` accepts.
@@ -56,6 +60,7 @@ class Pages:
             if the group is not a cluster.
         healthy: The check behind `/-/healthy`. It returns an error message, or None on success.
         ready: The same for `/-/ready`.
+        report_access: Which clients are allowed to read the reports of runs.
 
     A configuration reload can replace the attributes ``groups``, ``targets`` and ``users`` at any
     time.
@@ -72,6 +77,7 @@ class Pages:
         groups: Collection[str],
         healthy: Callable[[], str | None],
         ready: Callable[[], str | None],
+        report_access: ReportAccess = "local",
     ) -> None:
         from prometheus_client import ProcessCollector  # noqa: PLC0415 - slow to import
 
@@ -82,6 +88,7 @@ class Pages:
         self.groups = groups
         self._healthy = healthy
         self._ready = ready
+        self._history = HistoryPages(history_path(), clock, report_access)
         self._registry = make_registry(*sources)
         ProcessCollector(registry=self._registry)
         self._metrics: SharedCache[Reply] = SharedCache(_METRICS_SECONDS, clock)
@@ -91,7 +98,7 @@ class Pages:
     def __call__(self, request: Request) -> Reply:
         """Return the response to an HTTP request, and count it in the server's request metrics."""
         path, _, query = request.target.partition("?")
-        page = path if path in PAGES else "other"
+        page = path if path in PAGES else "/runs" if path.startswith("/runs/") else "other"
         reply = self._respond(request, page, path, query)
         self._count_response(page, reply.status)
         return reply
@@ -113,7 +120,9 @@ class Pages:
 
     def _page(self, request: Request, page: str, path: str, query: str) -> Reply:
         if page == "/":
-            return text(200, _INDEX)
+            return self._history.front_page(request, query)
+        if page == "/runs":
+            return self._history.run_file(request, path.removeprefix("/runs/"))
         if page == "/-/healthy":
             return _health(self._healthy())
         if page == "/-/ready":

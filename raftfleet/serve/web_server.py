@@ -46,11 +46,13 @@ _TOO_LARGE = (413, 414)
 
 
 class Request(Record, frozen=True):
-    """An HTTP request. Header names are lowercase."""
+    """An HTTP request. Header names are lowercase, and ``client`` is the peer's IP address."""
 
     method: str
     target: str
     headers: Mapping[str, str]
+    client: str = ""
+    version: str = "HTTP/1.1"
 
 
 class Reply(Record, frozen=True):
@@ -407,4 +409,7 @@ class _Gateway(Gateway):
             request.send(text(413, "a request must not have a body"))
         else:
             target = request.uri.decode("latin-1")
-            request.send(request.server.web.handler(Request(method, target, headers)))
+            client, version = request.conn.remote_addr or "", request.response_protocol
+            request.send(
+                request.server.web.handler(Request(method, target, headers, client, version))
+            )

@@ -1,4 +1,4 @@
-"""Generate the pictures in docs/images from drills on real etcd. This needs root.
+"""Generate the pictures in docs/images from drills on real etcd and a generated history. This needs root.
 
 make screenshots
 """
@@ -12,12 +12,16 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import ExitCode
+from raftfleet.report.page.history_page import write_history_page
 from tests.e2e.conftest import REPOSITORY, Fleet, shipped_fleet
 
 from .browser import offline_browser
+from .example_history import example_history
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+
+    from playwright.sync_api import Browser
 
 IMAGES = REPOSITORY / "docs" / "images"
 COLUMNS, CELL, LINE, MARGIN = 80, 8.4, 19, 18
@@ -71,11 +75,23 @@ def reports(folder: Path) -> Iterator[tuple[str, Path]]:
         yield name, (etcd.runs / "latest/report.html").resolve()
 
 
+def history_picture(browser: Browser, folder: Path) -> None:
+    page = folder / "history.html"
+    write_history_page(page, example_history(folder))
+    size = {"width": 1200, "height": 900}
+    tab = browser.new_page(viewport=size, color_scheme="light", device_scale_factor=1.5)
+    tab.goto(page.as_uri())
+    cluster = tab.locator("#cluster-1").bounding_box()
+    clip = {"x": 0, "y": 0, **size, "height": cluster["y"] + cluster["height"] + 14}
+    tab.screenshot(path=IMAGES / "history.png", clip=clip, full_page=True)
+
+
 def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
         (IMAGES / "demo.svg").write_text(terminal_svg(demo_output(Path(folder))))
         pages = dict(reports(Path(folder)))
         with offline_browser() as browser:
+            history_picture(browser, Path(folder))
             for name, page in pages.items():
                 size = {"width": 1200, "height": 900}
                 tab = browser.new_page(viewport=size, color_scheme="light", device_scale_factor=1.5)

@@ -1,0 +1,177 @@
+"""The history page: a plot of each timing, its changes, and the verdicts of all runs in a period."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections import Counter, defaultdict
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+from urllib.parse import quote
+
+from raftfleet.checks.finding import count_of
+from raftfleet.history import Status
+from raftfleet.history.samples import duration_text, factor_text
+from raftfleet.journal.run_folder import REPORT, write_file
+from raftfleet.record import Record
+
+from .render import render
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Mapping, Sequence
+
+    from raftfleet.history import History, Run, Series
+
+__all__ = ["Served", "history_page", "report_of", "write_history_page"]
+
+
+class Served(Record, frozen=True):
+    """The additions to the history page under `raftfleet serve`.
+
+    Attributes:
+        query: The current values of the page's filter form.
+        clusters: The clusters that the form offers.
+        restricted: Whether to omit all text that can quote a log or a configuration file.
+    """
+
+    query: Mapping[str, str]
+    clusters: Sequence[str]
+    restricted: bool
+
+
+class _Plot(Record, frozen=True):
+    """A series, with the number of its points that had a limit, exceeded it, or may have done so."""
+
+    series: Series
+    limited: int
+    exceeded: int
+    undecided: int
+
+    @classmethod
+    def of(cls, series: Series) -> _Plot:
+        limited = [(point, limit) for point in series.points if (limit := point.limit)]
+        # A run that passed met its limits. They exclude the time in which it broke the quorum.
+        failed = [(point.sample, limit) for point, limit in limited if point.run.verdict == "fail"]
+        exceeded = sum(sample.lo > limit for sample, limit in failed)
+        undecided = sum(sample.lo <= limit < sample.hi for sample, limit in failed)
+        return cls(series, len(limited), exceeded, undecided)
+
+    @property
+    def limit_text(self) -> str:
+        limits = {point.limit for point in self.series.points} - {None}
+        if not limits:
+            return "no limit"
+        name = f"limit of {limits.pop():g} s" if len(limits) == 1 else "limits"
+        runs = count_of(self.limited, "measured run")
+        if self.exceeded:
+            return f"{name} exceeded in {self.exceeded} of {runs}"
+        if self.undecided:
+            return f"{name} possibly exceeded in {self.undecided} of {runs}"
+        return f"{name} met in {runs}"
+
+
+def report_of(run: Run) -> Path | None:
+    """Return the path of a run's HTML report, or None if it is not readable on this machine."""
+    report = os.path.join(run.directory, REPORT)  # noqa: PTH118 - pathlib is slow for 10,000 runs
+    return Path(report) if run.directory and os.access(report, os.R_OK) else None
+
+
+def write_history_page(
+    path: Path, history: History, *, since: float | None = None, until: float | None = None
+) -> None:
+    """Write the history page to a file, with relative links to the reports that still exist."""
+    directory = path.parent.resolve()
+    page = history_page(
+        history, lambda _, report: quote(os.path.relpath(report, directory)), since, until
+    )
+    write_file(path, page.encode())
+
+
+def history_page(
+    history: History,
+    link: Callable[[Run, Path], str],
+    since: float | None = None,
+    until: float | None = None,
+    served: Served | None = None,
+) -> str:
+    """Return the page for a history that `History.select` has limited to ``since`` and ``until``.
+
+    ``link`` returns the URL of a run's report.
+    """
+    restricted = bool(served and served.restricted)
+    linked = () if restricted else history.runs
+    links = {run.id: link(run, report) for run in linked if (report := report_of(run))}
+    plots = sorted(
+        map(_Plot.of, history.series),
+        key=lambda plot: (not plot.series.regressions, not plot.exceeded),
+    )
+    drills: dict[str, dict[str, list[Run]]] = {c.label: defaultdict(list) for c in history.clusters}
+    for run in history.runs:
+        drills[run.cluster][run.drill].append(run)
+    return render(
+        "history.html",
+        "history.js",
+        history=history,
+        period=_period(history, since, until),
+        changes=sorted(history.changes, key=lambda c: (c.status is not Status.OPEN, -c.at)),
+        drills=drills,
+        plots=list(enumerate(plots)),
+        exceeded=sum(bool(plot.exceeded) for plot in plots),
+        data=_plot_data(history, plots, links),
+        links=links,
+        served=served,
+        restricted=restricted,
+        count_of=count_of,
+        duration=duration_text,
+        factor=factor_text,
+        utc=_utc,
+        verdicts=_verdicts,
+    )
+
+
+def _plot_data(
+    history: History, plots: Sequence[_Plot], links: Mapping[str, str]
+) -> dict[str, Any]:
+    """Return the input of history.js. A point refers to its run by the index in ``runs``."""
+    index = {(run.id, run.drill, run.started): n for n, run in enumerate(history.runs)}
+    return {
+        "runs": [
+            (run.started, run.cluster, run.drill, run.verdict, links.get(run.id))
+            for run in history.runs
+        ],
+        "plots": [
+            {
+                "name": plot.series.name,
+                "points": [
+                    (
+                        index[run.id, run.drill, run.started],
+                        round(sample.lo, 4),
+                        round(sample.hi, 4),
+                        point.limit,
+                        sample.node,
+                    )
+                    for point in plot.series.points
+                    for run, sample in [(point.run, point.sample)]
+                ],
+                "changes": [(c.at, c.status, factor_text(c.ratio)) for c in plot.series.changes],
+            }
+            for plot in plots
+        ],
+    }
+
+
+def _period(history: History, since: float | None, until: float | None) -> str:
+    if history.runs:
+        since = history.runs[0].started if since is None else since
+    last = history.runs[-1].started if history.runs else None
+    bounds = {"from": since, "to": last if until is None else until}
+    text = " ".join(f"{word} {_utc(at)}" for word, at in bounds.items() if at is not None)
+    return text and f"{text} UTC"
+
+
+def _utc(at: float) -> str:
+    return time.strftime("%Y-%m-%d %H:%M", time.gmtime(at))
+
+
+def _verdicts(runs: Iterable[Run]) -> Counter[str]:
+    return Counter(run.verdict for run in runs)
