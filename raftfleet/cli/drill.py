@@ -15,6 +15,7 @@ from .completion import drill_names
 from .messaging_options import DrillCommand, messaging_options
 from .options import export_options, limit_options, shared_options
 from .output import output_options
+from .regression_option import regression_option
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -34,6 +35,7 @@ if TYPE_CHECKING:
 @click.argument("names", nargs=-1, metavar="DRILL...", shell_complete=drill_names)
 @shared_options
 @messaging_options
+@regression_option
 @ignore_finding_option
 @no_audit_option
 @click.option(

@@ -12,6 +12,7 @@ from raftfleet.errors import UsageError
 from .messaging_options import messaging_options
 from .options import export_options, limit_options, shared_options
 from .output import output_options
+from .regression_option import regression_option
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -42,6 +43,7 @@ def _duration_option(name: str, text: str) -> Callable[[FC], FC]:
 @click.argument("argv", nargs=-1, metavar="[-- COMMAND...]")
 @shared_options
 @messaging_options
+@regression_option
 @click.option(
     "--name",
     default="observe",

@@ -78,12 +78,13 @@ def _age(_: click.Context, option: click.Parameter, value: str | None) -> float 
 )
 @click.pass_obj
 def prune(runs: Path, keep: int | None, older_than: float | None, *, dry_run: bool) -> None:
-    """Delete old run directories.
+    """Delete old run directories. Their verdicts and timings stay in the history.
 
     The latest drill and any run that may still be active are always kept. So is a run whose test
     keys are still in a cluster, because `raftfleet heal` needs its journal to delete them.
     """
-    from raftfleet.journal import list_runs
+    from raftfleet.history.stored_runs import import_or_warn
+    from raftfleet.journal import list_runs, runs_of
 
     if keep is None and older_than is None:
         raise UsageError(
@@ -100,8 +101,11 @@ def prune(runs: Path, keep: int | None, older_than: float | None, *, dry_run: bo
     size = sum(
         file.stat().st_size for folder in removed for file in folder.rglob("*") if file.is_file()
     )
-    for folder in removed if not dry_run else ():
-        shutil.rmtree(folder)
+    if not dry_run:
+        stored = [run for folder in removed for run in runs_of(folder)]
+        import_or_warn(stored, lambda text: click.echo(f"warning: {text}", err=True))
+        for folder in removed:
+            shutil.rmtree(folder)
     done = "would remove" if dry_run else "removed"
     click.echo(f"{done} {len(removed)} of {len(folders)} runs, {size / 1e6:.1f} MB")
 

@@ -16,6 +16,7 @@ from .completion import drill_names
 from .messaging_options import messaging_options
 from .options import export_options, limit_options, shared_options
 from .output import output_options
+from .regression_option import regression_option
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -58,6 +59,7 @@ def _report_file(_: click.Context, option: click.Parameter, path: Path | None) -
 @click.command("validate")
 @shared_options
 @messaging_options
+@regression_option
 @ignore_finding_option
 @no_audit_option
 @click.option(

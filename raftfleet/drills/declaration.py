@@ -93,6 +93,8 @@ class Declaration(Record, frozen=True):
     suite: Suite = field(default_factory=Suite)
     observes: bool = False
     """Whether raftfleet only observes a procedure of the user. A playbook cannot set this."""
+    variables: Mapping[str, Any] = field(default_factory=dict)
+    """The values of the drill's own variables, such as `rounds`, for the history."""
 
     def watch_seconds(self, reaction: float) -> float:
         """Return the observation period, given how long the cluster can take to react to a fault."""

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from msgspec.structs import replace
+
 from raftfleet.errors import UsageError
 from raftfleet.playbook import Scope
 from raftfleet.record import Record
@@ -82,6 +84,9 @@ class DrillExtension:
 
         variables = play.variables(play.everyone[0].name)
         declaration = resolved(parsed, Scope([variables]).template, variables)
+        # A template can depend on tasks that have not run yet.
+        names = [name for name, value in play.declared.items() if "{" not in str(value)]
+        declaration = replace(declaration, variables={name: variables[name] for name in names})
         limited = with_limits(declaration, variables, *self._limits)
         target = self._target()
         return with_sufficient_write_rate(limited, target.system, len(target.nodes), variables)

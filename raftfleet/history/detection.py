@@ -13,13 +13,14 @@ from typing import Final
 import msgspec
 
 from .samples import Sample
-from .significance import Outcome, compare_samples, level, logarithms, ratio_of
+from .significance import Criteria, Outcome, compare_samples, level, logarithms, ratio_of
 
 __all__ = ["Detector", "Reading", "Shift"]
 
-_ALPHA: Final = 2e-5
-"""The significance level. It is low because every series is tested again after every run."""
-_ALPHA_OF_RECOVERY: Final = 1e-3
+_CHANGE: Final = Criteria(alpha=1e-4, rank_alpha=2e-4, samples=6, margin=1.05)
+"""Strict, because every series is tested again after every run. See tests/bench/bench_detection.py."""
+_RECOVERY: Final = Criteria(alpha=1e-3, rank_alpha=0.01, samples=4, margin=0.6)
+"""For a return to the level before a regression, which can have lasted only a few runs."""
 _FIRST: Final = 50
 """The samples that are kept from the start of a level, so that a slow drift cannot go unnoticed."""
 _LATEST: Final = 30
@@ -66,49 +67,57 @@ class Detector(msgspec.Struct):
         del self.readings[_FIRST:-_LATEST]
         if len(self.readings) >= 2 * _CONFIRMATIONS:
             self._find_shift()
-        if not self.shifts:
-            return
-        current, latest = level(kept.sample for kept in self.readings), self.shifts[-1]
-        for shift in self._unrecovered():
-            if ratio_of(shift.before, current) <= _RECOVERED_WITHIN:
-                shift.recovered = reading.at
-        if latest.recovered is None and (current > latest.before) == latest.slower:
-            latest.after, latest.runs_after = current, self.count
+        current = level(kept.sample for kept in self.readings)
+        for shift in self._recovered_at(current):
+            shift.recovered = reading.at
+        self._update_latest(current, self.count)
 
-    def _unrecovered(self) -> list[Shift]:
-        return [shift for shift in self.shifts if shift.slower and shift.recovered is None]
+    def _recovered_at(self, seconds: float) -> list[Shift]:
+        """Return the regressions that a level of ``seconds`` would end."""
+        lasting = (shift for shift in self.shifts if shift.slower and shift.recovered is None)
+        return [shift for shift in lasting if ratio_of(shift.before, seconds) <= _RECOVERED_WITHIN]
+
+    def _update_latest(self, seconds: float, runs: int) -> None:
+        """Refine the size of the latest change, for as long as the change lasts."""
+        for latest in self.shifts[-1:]:
+            if latest.recovered is None and (seconds > latest.before) == latest.slower:
+                latest.after, latest.runs_after = seconds, runs
 
     def _find_shift(self) -> None:
+        best, size = self._best_split(), len(self.readings)
+        if self._differs(best):
+            self._shift_at(best)
+        elif size >= 2 * _CHANGE.samples and self._differs(size - _CHANGE.samples):
+            self._shift_at(max(best, size - _CHANGE.samples))
+        elif self._differs(size - _CONFIRMATIONS):
+            self._shift_at(size - _CONFIRMATIONS)
+
+    def _sides(self, split: int) -> tuple[list[Sample], list[Sample]]:
         samples = [reading.sample for reading in self.readings]
-        for split in sorted({self._best_split(), len(samples) - _CONFIRMATIONS}):
-            before, after = samples[:split], samples[split:]
-            outcome = compare_samples(before, after, _ALPHA)
-            if outcome is Outcome.UNDECIDED and self._is_recent_regression(level(after)):
-                outcome = compare_samples(before, after, _ALPHA_OF_RECOVERY)
-            if outcome not in {Outcome.SLOWER, Outcome.FASTER}:
-                continue
-            shift = Shift(
+        return samples[:split], samples[split:]
+
+    def _differs(self, split: int) -> bool:
+        before, after = self._sides(split)
+        criteria = _RECOVERY if self._recovered_at(level(after)) else _CHANGE
+        return compare_samples(before, after, criteria) in {Outcome.SLOWER, Outcome.FASTER}
+
+    def _shift_at(self, split: int) -> None:
+        before, after = map(level, self._sides(split))
+        runs = len(self.readings) - split
+        self._update_latest(before, self.count - runs)
+        self.shifts.append(
+            Shift(
                 last_before=self.readings[split - 1],
                 first_after=self.readings[split],
-                slower=outcome is Outcome.SLOWER,
+                slower=after > before,
                 detected=self.readings[-1].at,
-                before=level(before),
-                after=level(after),
-                runs_before=self.count - len(after),
-                runs_after=len(after),
+                before=before,
+                after=after,
+                runs_before=self.count - runs,
+                runs_after=runs,
             )
-            for previous in self.shifts[-1:]:
-                if previous.recovered is None:
-                    previous.after, previous.runs_after = shift.before, shift.runs_before
-            self.shifts.append(shift)
-            self.readings, self.count = self.readings[split:], len(after)
-            return
-
-    def _is_recent_regression(self, seconds: float) -> bool:
-        """Return whether ``seconds`` would undo a regression that has too few runs for `_ALPHA`."""
-        return self.count < _LATEST and any(
-            ratio_of(shift.before, seconds) <= _RECOVERED_WITHIN for shift in self._unrecovered()
         )
+        self.readings, self.count = self.readings[split:], runs
 
     def _best_split(self) -> int:
         """Return the index at which a new level most probably begins.
@@ -116,7 +125,7 @@ class Detector(msgspec.Struct):
         Noise blurs that index, so a run with a changed cluster state wins if it fits nearly as well.
         """
         readings, size = self.readings, len(self.readings)
-        sums = [0.0, *accumulate(logarithms(reading.sample.seconds for reading in readings))]
+        sums = [0.0, *accumulate(logarithms(reading.sample.per_election for reading in readings))]
         fit = {
             split: abs(sums[split] - sums[-1] * split / size) / math.sqrt(split * (size - split))
             for split in range(max(_CONFIRMATIONS, size - _LATEST + 1), size - _CONFIRMATIONS + 1)

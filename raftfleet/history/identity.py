@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from raftfleet.journal.cluster_names import is_default_name
+
 if TYPE_CHECKING:
     from raftfleet.journal.events import ClusterDescribed
 
@@ -21,10 +23,12 @@ class Identity(msgspec.Struct, frozen=True):
     simulated: bool = False
 
     def matches(self, other: Identity) -> bool:
-        """Return whether both are the same cluster. One common member is sufficient."""
+        """Return whether both are the same cluster. A default name also needs a common member."""
         own = self.name, self.system, self.simulated
         return own == (other.name, other.system, other.simulated) and (
-            self.members == other.members or not set(self.members).isdisjoint(other.members)
+            not is_default_name(self.name, self.system)
+            or self.members == other.members
+            or not set(self.members).isdisjoint(other.members)
         )
 
 
@@ -38,8 +42,8 @@ def members_of(described: ClusterDescribed) -> frozenset[str]:
     return frozenset(members)
 
 
-def identity_of(described: ClusterDescribed, history_id: str = "") -> Identity:
-    """Return a cluster's identity. ``history_id`` (`raft_history_id`) counts as another member."""
-    members = members_of(described) | ({f"id:{history_id}"} if history_id else set())
+def identity_of(described: ClusterDescribed) -> Identity:
+    """Return the identity of the cluster that a journal describes."""
+    members = members_of(described)
     name = described.cluster or described.system
     return Identity(name, described.system, tuple(sorted(members)), bool(described.simulated))

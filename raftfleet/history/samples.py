@@ -37,6 +37,11 @@ class Sample(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
         """The midpoint of the bounds."""
         return (self.lo + self.hi) / 2
 
+    @property
+    def per_election(self) -> float:
+        """The duration of one election round, which a split vote does not double."""
+        return (self.lo + self.hi) / 2 / self.elections
+
 
 def timing_name(measure: str, kind: str) -> str:
     """Return the name of a series of timings, such as "exit (leader)"."""
@@ -51,5 +56,5 @@ def duration_text(seconds: float) -> str:
 def factor_text(ratio: float) -> str:
     """Format the ratio of a new duration to an old one, such as "2.9x slower"."""
     factor = max(ratio, 1 / ratio)
-    digits = 1 if factor < 10 else 0  # noqa: PLR2004 - two significant digits
+    digits = 1 if factor < 10 else 0
     return f"{factor:.{digits}f}x {'slower' if ratio > 1 else 'faster'}"

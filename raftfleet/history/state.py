@@ -78,7 +78,7 @@ def causes(before: State, after: State) -> tuple[Difference, ...]:
     def is_repeated(changed: Difference) -> bool:
         if changed.section == "timing":
             return not sections.isdisjoint({"setting", "configuration"})
-        if changed.section == "build":
+        if changed.section in {"build", "product"}:
             return "version" in sections
         return changed.section != "setting" and _letters(changed.name).endswith(settings)
 

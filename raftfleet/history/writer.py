@@ -28,9 +28,14 @@ __all__ = ["accept", "add_entries", "merge"]
 _ACCEPT: Final = "INSERT OR IGNORE INTO acceptances VALUES (?, ?, ?, ?, ?, ?, ?)"
 
 
-def add_entries(path: Path, entries: Iterable[Entry]) -> int:
-    """Add runs in any order, and return how many were new. A known run is updated."""
+def add_entries(path: Path, entries: Iterable[Entry], finished: Iterable[Path] = ()) -> int:
+    """Add runs in any order, and return how many were new. A known run is updated.
+
+    ``finished`` are the run directories that no later run has to add.
+    """
     with transaction(path, write=True) as database:
+        directories = [(str(folder.resolve()),) for folder in finished]
+        database.executemany("DELETE FROM unfinished WHERE directory = ?", directories)
         return _Writer(database).add(entries, update=True)
 
 

@@ -14,7 +14,7 @@ import msgspec
 
 from raftfleet.features import provided_classes
 
-from . import events, load_events, timing_events
+from . import events, history_events, load_events, timing_events
 from .events import Event, UnknownEvent
 
 __all__ = ["Stamps", "decode", "decode_lines", "encode", "skim", "traffic_kinds"]
@@ -35,7 +35,7 @@ def _kinds() -> dict[str, type[Event]]:
     """Return the event classes of the core and of the features, by the name in the journal."""
     core = (
         kind
-        for module in (events, load_events, timing_events)
+        for module in (events, history_events, load_events, timing_events)
         for kind in vars(module).values()
         if isinstance(kind, type) and issubclass(kind, Event) and kind not in {Event, UnknownEvent}
     )

@@ -31,6 +31,8 @@ class PlayInfo(Record, frozen=True, kw_only=True):
     variables: Callable[[str], Mapping[str, Any]]
     check_mode: bool
     mark: Mark | None = None
+    declared: Mapping[str, Any] = {}
+    """The play's own `vars:`, with their templates not evaluated."""
 
 
 class PlayExtension(Protocol):

@@ -1,43 +1,67 @@
-"""Compares two runs and reports which verdicts, findings and durations got worse or better.
-
-Election timeouts are randomized, so a single slower failover proves nothing. Durations are
-therefore compared with a one-sided permutation test on their ranks, at the 5% significance level.
-Each duration is measured as a lower and an upper bound, and two durations count as equal if these
-ranges overlap.
-"""
+"""Compares two runs, series or validations: their verdicts, findings, timings and cluster states."""
 
 from __future__ import annotations
 
-import math
-import random
-from itertools import combinations
-from statistics import median
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeAlias
 
-from raftfleet.checks import Severity, Verdict
-from raftfleet.journal.values import Interval
+from raftfleet.checks import Finding, Severity, Verdict, judge
+from raftfleet.checks.parallel import can_fork, in_parallel
+from raftfleet.errors import JournalError
+from raftfleet.history.comparison import CRITERIA, by_name, compare_timings
+from raftfleet.history.extract import drill_entries
+from raftfleet.history.samples import duration_text
+from raftfleet.history.significance import Outcome, level
+from raftfleet.history.state import causes
+from raftfleet.journal import read_journal, runs_of
+from raftfleet.journal.history_events import REGRESSION_CHECK
+from raftfleet.journal.run_folder import is_validation
 from raftfleet.record import Record
 
-from .text import one_line, seconds
+from .text import one_line
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
+    from pathlib import Path
 
-    from raftfleet.checks import DrillJudgement, Judgement
-    from raftfleet.journal.events import ClusterDescribed
+    from raftfleet.history import Sample
+    from raftfleet.history.model import Entry
 
-__all__ = ["Difference", "differences", "not_compared", "why_incomparable"]
+__all__ = [
+    "Difference",
+    "Execution",
+    "by_drill",
+    "differences",
+    "has_few_samples",
+    "inconclusive",
+    "not_compared",
+    "read_executions",
+    "state_changes",
+    "why_incomparable",
+]
 
-_SIGNIFICANCE_LEVEL: Final = 0.05
-_MAX_PERMUTATIONS: Final = 20_000
 _WORST_FIRST: Final = (Verdict.FAIL, Verdict.INCONCLUSIVE, Verdict.PASS)
+
+
+class Execution(Record, frozen=True):
+    """One execution of a drill. ``findings`` omits the regressions, which refer to other runs."""
+
+    entry: Entry
+    findings: tuple[Finding, ...]
+
+    @property
+    def verdict(self) -> Verdict:
+        """The verdict that follows from ``findings``."""
+        return Verdict.of(self.findings)
+
+
+Drills: TypeAlias = "Mapping[str, Sequence[Execution]]"
 
 
 class Difference(Record, frozen=True):
     """A difference between two runs of a drill, such as a changed verdict or a slower failover.
 
-    ``worse`` is True for a regression and False for an improvement. It is None if a difference in
-    duration is not statistically significant.
+    ``worse`` is True for a regression and False for an improvement. It is None if there are too few
+    samples to rule out chance.
     """
 
     drill: str
@@ -45,137 +69,144 @@ class Difference(Record, frozen=True):
     worse: bool | None
 
 
-def why_incomparable(old: ClusterDescribed | None, new: ClusterDescribed | None) -> str:
-    """Return why runs on two clusters cannot be compared, such as different products, or ""."""
-    if old is None or new is None:
-        return ""
-    if old.system != new.system:
-        return f"the runs tested different products: {old.product} and {new.product}"
-    if bool(old.simulated) != bool(new.simulated):
-        return f"only one of the runs used a simulator: {old.product} and {new.product}"
+def read_executions(folder: Path) -> list[Execution]:
+    """Judge the drills of a run, a series or a validation. A validation's last attempts count."""
+    if (runs := runs_of(folder)) == [folder]:
+        return _executions(folder)
+    judged = in_parallel(runs, _if_readable) if can_fork() else map(_if_readable, runs)
+    executions = [execution for run in judged for execution in run]
+    if is_validation(folder):
+        return [*{(e.entry.identity.name, e.entry.run.drill): e for e in executions}.values()]
+    return executions
+
+
+def _executions(run: Path) -> list[Execution]:
+    journal = read_journal(run)
+    return [
+        Execution(entry, tuple(f for f in drill.findings if f.check != REGRESSION_CHECK))
+        for drill, entry in drill_entries(judge(journal), journal)
+    ]
+
+
+def _if_readable(run: Path) -> list[Execution]:
+    try:
+        return _executions(run)
+    except JournalError:  # the run was killed before its first event
+        return []
+
+
+def by_drill(*sides: Sequence[Execution]) -> Iterator[Drills]:
+    """Yield each side's executions by drill, and also by cluster if any side has several."""
+    several = any(len({e.entry.identity.name for e in side}) > 1 for side in sides)
+    for side in sides:
+        drills: dict[str, list[Execution]] = {}
+        for execution in side:
+            label = f"{execution.entry.identity.name} " * several + execution.entry.run.drill
+            drills.setdefault(one_line(label), []).append(execution)
+        yield drills
+
+
+def _common(old: Drills, new: Drills) -> list[tuple[str, Sequence[Execution], Sequence[Execution]]]:
+    return [(drill, old[drill], new[drill]) for drill in new if drill in old]
+
+
+def _samples(executions: Sequence[Execution]) -> list[Sample]:
+    return [sample for execution in executions for sample in execution.entry.run.samples]
+
+
+def why_incomparable(old: Drills, new: Drills) -> str:
+    """Return why the two sides cannot be compared, such as different products, or ""."""
+    for _, before, after in _common(old, new):
+        was, now = before[-1].entry, after[-1].entry
+        products = f"{was.run.product} and {now.run.product}"
+        if was.identity.system != now.identity.system:
+            return f"the runs tested different products: {products}"
+        if was.identity.simulated != now.identity.simulated:
+            return f"only one of the runs used a simulator: {products}"
     return ""
 
 
-def not_compared(old: Judgement, new: Judgement) -> Iterator[str]:
-    """Yield a message for each drill or measurement that only one of the two runs has."""
-    for drill in dict.fromkeys(judged.drill for judged in (*old.drills, *new.drills)):
-        before, after = (
-            [judged for judged in run.drills if judged.drill == drill] for run in (old, new)
-        )
-        if not (before and after):
-            yield f"{drill}: only in the {'old' if before else 'new'} run"
+def state_changes(old: Drills, new: Drills) -> list[str]:
+    """Describe each recorded value, such as a version or a setting, that differs between the sides."""
+    texts = (
+        one_line(changed.text)
+        for _, before, after in _common(old, new)
+        for changed in causes(before[-1].entry.state, after[-1].entry.state)
+    )
+    return [*dict.fromkeys(texts)]
+
+
+def inconclusive(old: Drills, new: Drills) -> list[str]:
+    """Return the common drills that are inconclusive on the new side."""
+    return sorted(drill for drill, _, after in _common(old, new) if not _is_conclusive(after))
+
+
+def _is_conclusive(executions: Sequence[Execution]) -> bool:
+    return all(execution.verdict is not Verdict.INCONCLUSIVE for execution in executions)
+
+
+def has_few_samples(old: Drills, new: Drills) -> bool:
+    """Return whether a drill has so few runs that only a drastic change of a timing would show."""
+    return any(
+        min(len(before), len(after)) < CRITERIA.samples for _, before, after in _common(old, new)
+    )
+
+
+def not_compared(old: Drills, new: Drills) -> Iterator[str]:
+    """Yield a message for each drill or timing that only one of the two sides has."""
+    for drill in {**old, **new}:
+        if not (drill in old and drill in new):
+            yield f"{drill}: only in the {'old' if drill in old else 'new'} run"
             continue
-        measured = {"old": _measured(before), "new": _measured(after)}
-        for what in sorted(measured["old"].keys() ^ measured["new"].keys()):
-            run = "old" if what in measured["old"] else "new"
-            yield f"{drill}: {what}: {seconds(_median(measured[run][what]))}, only in the {run} run"
+        timings = {"old": by_name(_samples(old[drill])), "new": by_name(_samples(new[drill]))}
+        for name in sorted(timings["old"].keys() ^ timings["new"].keys()):
+            side = "old" if name in timings["old"] else "new"
+            median = duration_text(level(timings[side][name]))
+            yield f"{drill}: {name}: {median}, only in the {side} run"
 
 
-def differences(old: Judgement, new: Judgement) -> Iterator[Difference]:
-    """Yield the differences in verdicts, findings and durations of the drills that both runs have."""
-    for drill in dict.fromkeys(judged.drill for judged in new.drills):
-        before = [judged for judged in old.drills if judged.drill == drill]
-        after = [judged for judged in new.drills if judged.drill == drill]
-        if before:
-            yield from _verdicts(drill, before, after)
-            yield from _durations(drill, before, after)
+def differences(old: Drills, new: Drills) -> Iterator[Difference]:
+    """Yield the differences in verdicts, findings and timings of the drills that both sides have."""
+    for drill, before, after in _common(old, new):
+        yield from _verdicts(drill, before, after)
+        for timing in compare_timings(_samples(before), _samples(after)):
+            if timing.outcome is not Outcome.SIMILAR:
+                sizes = f"{timing.samples_after} and {timing.samples_before}"
+                counted = f"medians of {sizes} samples" if sizes != "1 and 1" else "one sample each"
+                worse = {Outcome.SLOWER: True, Outcome.FASTER: False}.get(timing.outcome)
+                yield Difference(drill, f"{timing.name}: {timing.medians} ({counted})", worse)
 
 
 def _verdicts(
-    drill: str, before: Sequence[DrillJudgement], after: Sequence[DrillJudgement]
+    drill: str, before: Sequence[Execution], after: Sequence[Execution]
 ) -> Iterator[Difference]:
-    was, now = (
-        min((judged.verdict for judged in run), key=_WORST_FIRST.index) for run in (before, after)
-    )
-    # An inconclusive run cannot show that a problem is gone.
-    conclusive = all(judged.verdict is not Verdict.INCONCLUSIVE for judged in after)
+    was, now = (Verdict.worst(execution.verdict for execution in side) for side in (before, after))
+    conclusive = _is_conclusive(after)  # an inconclusive run cannot show that a problem is gone
     worse = _WORST_FIRST.index(now) < _WORST_FIRST.index(was)
     if was is not now and (worse or conclusive):
         yield Difference(drill, f"verdict {now}, was {was}", worse)
     old, new = _problems(before), _problems(after)
-    for check in sorted(old.keys() | new.keys()):
-        if check not in old or (conclusive and check not in new):
-            text = new.get(check) or f"resolved: {old[check]}"
-            yield Difference(drill, f"{check}: {one_line(text)}", check in new)
+    for check in sorted(old.keys() ^ new.keys() if conclusive else new.keys() - old.keys()):
+        is_new = check in new
+        findings, side = (new[check], after) if is_new else (old[check], before)
+        # A warning, such as that of a split vote, can occur by chance.
+        is_certain = (
+            Verdict.of(findings) is Verdict.FAIL or len(findings) == len(side) >= CRITERIA.samples
+        )
+        text = f"{check}: {'' if is_new else 'resolved: '}{one_line(findings[0].message)}"
+        yield Difference(drill, text, is_new if is_certain else None)
 
 
-def _problems(drills: Sequence[DrillJudgement]) -> dict[str, str]:
-    """Return the message of each check's first violation or warning, keyed by the check's name."""
-    messages: dict[str, str] = {}
-    for drill in drills:
-        for finding in drill.findings:
-            if finding.severity in {Severity.VIOLATION, Severity.WARNING}:
-                messages.setdefault(finding.check, finding.message)
-    return messages
-
-
-def _durations(
-    drill: str, before: Sequence[DrillJudgement], after: Sequence[DrillJudgement]
-) -> Iterator[Difference]:
-    old, new = _measured(before), _measured(after)
-    for what in sorted(old.keys() & new.keys()):
-        change = _change(old[what], new[what])
-        if change == 0:
-            continue
-        sizes = f"{len(new[what])} and {len(old[what])}"
-        counted = f"medians of {sizes} samples" if sizes != "1 and 1" else "one sample each"
-        text = f"{what}: {seconds(_median(new[what]))}, was {seconds(_median(old[what]))}"
-        rare = abs(change) <= _SIGNIFICANCE_LEVEL
-        yield Difference(drill, f"{text} ({counted})", change > 0 if rare else None)
-
-
-def _measured(drills: Sequence[DrillJudgement]) -> dict[str, list[Interval]]:
-    """Return all measured durations, keyed by a description such as "rejoin"."""
-    durations: dict[str, list[Interval]] = {}
-    for drill in drills:
-        for failover in drill.failovers:
-            if failover.elected:
-                what = f"failover of {failover.group_label} after {failover.cause}"
-                durations.setdefault(what, []).append(failover.elected)
-        for outage in drill.outages:
-            # A short observation gap in which no write failed does not count as an outage.
-            if not outage.via and (outage.confirmed or outage.cause):
-                # The cluster may have recovered before the workload sent its next write.
-                bounds = outage.bounds
-                seen = Interval(max(0.0, bounds.lo - drill.shortest_outage), bounds.hi)
-                durations.setdefault("write outage", []).append(seen)
-        for exit_ in drill.exits:
-            if exit_.latency:
-                durations.setdefault(f"exit by {exit_.signal}", []).append(exit_.latency)
-        for rejoin in drill.rejoins:
-            if rejoin.lasted:
-                durations.setdefault("rejoin", []).append(rejoin.lasted)
-    return durations
-
-
-def _median(durations: Sequence[Interval]) -> Interval:
-    return Interval(
-        median(duration.lo for duration in durations), median(duration.hi for duration in durations)
-    )
-
-
-def _change(old: Sequence[Interval], new: Sequence[Interval]) -> float:
-    """Test whether the durations ``new`` differ from ``old``, and return a signed p-value.
-
-    Its magnitude comes from a one-sided permutation test on ranks. It is positive if ``new`` tends
-    to be longer and negative if shorter. The special value 0 means that there is no tendency.
-    """
-    every = [*new, *old]
-    longer = [sum((a.lo > b.hi) - (a.hi < b.lo) for b in every) for a in every]
-    observed = sum(longer[: len(new)])
-    if observed == 0:
-        return 0.0
-    splits = _splits(longer, len(new))
-    as_uneven = sum(total >= observed if observed > 0 else total <= observed for total in splits)
-    return math.copysign(max(as_uneven, 1) / len(splits), observed)
-
-
-def _splits(values: Sequence[int], size: int) -> list[int]:
-    """Return the sums of all ways to choose ``size`` of the values, for a permutation test.
-
-    If there are more than 20,000 ways, a reproducible random sample of them is used.
-    """
-    if math.comb(len(values), size) <= _MAX_PERMUTATIONS:
-        return [sum(group) for group in combinations(values, size)]
-    chance = random.Random(0)  # noqa: S311 - seeded, so that a comparison is reproducible
-    return [sum(chance.sample(values, size)) for _ in range(_MAX_PERMUTATIONS)]
+def _problems(executions: Sequence[Execution]) -> dict[str, list[Finding]]:
+    """Return each execution's first violation, or else its first warning, by check."""
+    problems: dict[str, list[Finding]] = {}
+    for execution in executions:
+        worst = {
+            finding.check: finding
+            for severity in (Severity.WARNING, Severity.VIOLATION)
+            for finding in reversed(execution.findings)
+            if finding.severity is severity
+        }
+        for check, finding in worst.items():
+            problems.setdefault(check, []).append(finding)
+    return problems

@@ -14,6 +14,7 @@ from raftfleet.analysis.spans import longest_of
 from raftfleet.checks import ExitClass, Finding, Outcome, Severity, Verdict
 from raftfleet.checks.released_attributes import OfSeveralDrills
 from raftfleet.journal.events import ClusterDescribed, DrillStarted, RunEnded, RunStarted
+from raftfleet.journal.history_events import REGRESSION_CHECK
 from raftfleet.record import Record
 
 from .targets import describe_targets
@@ -399,9 +400,9 @@ def _by_importance(findings: Iterable[Finding]) -> tuple[Finding, ...]:
 
     def weight(finding: Finding) -> tuple[int, int]:
         place = _FIRST.index(finding.check) if finding.check in _FIRST else len(_FIRST)
-        return _WEIGHT.index(
-            finding.severity
-        ), place if finding.severity is Severity.VIOLATION else 0
+        if finding.severity is not Severity.VIOLATION:
+            place = int(finding.check != REGRESSION_CHECK)
+        return _WEIGHT.index(finding.severity), place
 
     ranked = sorted((finding for finding in findings if finding.severity in _WEIGHT), key=weight)
     if cause := next((finding for finding in ranked if finding.explains), None):

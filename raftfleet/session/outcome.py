@@ -53,6 +53,10 @@ def finish(
         from raftfleet.checks import judge  # noqa: PLC0415 - only where there is something
 
         judgement = judge(recorder.journal())
+        if folder is not None and judgement.drills:
+            from .history import add_to_history  # noqa: PLC0415 - as above
+
+            judgement = add_to_history(judgement, recorder, folder)
     code = worst([*codes, judgement.exit_code if judgement else ExitCode.PASSED])
     _record_judgement(recorder, judgement)
     recorder.record(RunEnded(exit_code=code))

@@ -1,9 +1,7 @@
 """Compares the result of `raftfleet validate` with an earlier result, for `--baseline`.
 
-Each drill runs only once, and election timeouts are random. A duration therefore counts as changed
-only under two conditions. The difference has to be large, and the slower value has to be longer
-than the faster run's election timeouts predict for a failover. To detect smaller changes, repeat a
-drill and use `raftfleet compare`.
+Each drill runs only once, so only a drastic change of a timing can be confirmed. The history
+detects smaller changes.
 """
 
 from __future__ import annotations
@@ -13,11 +11,14 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from raftfleet.errors import UsageError
+from raftfleet.history import Sample, significance
+from raftfleet.history.comparison import compare_timings
+from raftfleet.history.extract import OUTAGE_PER_FAILOVER
+from raftfleet.history.state import causes, causes_text
 from raftfleet.journal.dynamic_groups import some_of
 
 from .outcomes import Change, Outcome, Result
 from .record import latest_validation
-from .wording import measured
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -25,18 +26,17 @@ if TYPE_CHECKING:
 
     from raftfleet.journal.audit import Audit
 
-    from .outcomes import AttemptResult, Bounds, ClusterResult, DrillResult
+    from .outcomes import AttemptResult, ClusterResult, DrillResult
 
-__all__ = ["NOT_COMPARED", "REGRESSED", "RESULT", "changes_since", "read_baseline"]
+__all__ = ["CHANGED", "NOT_COMPARED", "REGRESSED", "RESULT", "changes_since", "read_baseline"]
 
 RESULT: Final = "result.json"
 """The file in a validation's directory that holds its result."""
 REGRESSED: Final = "regressed"
 IMPROVED: Final = "improved"
 NOT_COMPARED: Final = "not compared"
-_KINDS: Final = (REGRESSED, IMPROVED, NOT_COMPARED)
-_FACTOR: Final = 1.5
-_SECONDS: Final = 1.0
+CHANGED: Final = "changed"
+_KINDS: Final = (REGRESSED, IMPROVED, CHANGED, NOT_COMPARED)
 _BEST_FIRST: Final = (Outcome.PASSED, Outcome.INCONCLUSIVE, Outcome.FAILED)
 
 
@@ -73,6 +73,8 @@ def changes_since(old: Sequence[ClusterResult], new: Sequence[ClusterResult]) ->
             Change(kind, cluster.name, "", text)
             for kind, text in _audit_changes(earlier.audit, cluster.audit)
         ]
+        if text := _state_changes(earlier, cluster):
+            changes.append(Change(CHANGED, cluster.name, "", text))
         drills = {drill.drill: drill for drill in earlier.drills}
         for drill in cluster.drills:
             found = _drill_changes(drills.pop(drill.drill, None), drill)
@@ -82,6 +84,16 @@ def changes_since(old: Sequence[ClusterResult], new: Sequence[ClusterResult]) ->
             changes.append(Change(NOT_COMPARED, cluster.name, "", text))
     changes += [Change(NOT_COMPARED, name, "", "only the baseline includes it") for name in before]
     return sorted(changes, key=lambda change: _KINDS.index(change.kind))
+
+
+def _state_changes(old: ClusterResult, new: ClusterResult) -> str:
+    """Describe the versions and settings that differ. Return "" if there is nothing to explain."""
+    before = {drill.drill: drill.final for drill in old.drills if drill.final and drill.final.state}
+    pairs = [(before[d.drill], d.final) for d in new.drills if d.final and d.drill in before]
+    found = [*dict.fromkeys(cause for was, now in pairs for cause in causes(was.state, now.state))]
+    timings = (timing for was, now in pairs for timing in compare_timings(was.samples, now.samples))
+    is_slower = any(timing.outcome is significance.Outcome.SLOWER for timing in timings)
+    return causes_text(found) if found or is_slower else ""
 
 
 def _audit_changes(old: Audit | None, new: Audit | None) -> Iterator[tuple[str, str]]:
@@ -132,21 +144,31 @@ def _drill_changes(old: DrillResult | None, new: DrillResult) -> Iterator[tuple[
 
 
 def _figure_changes(old: AttemptResult, new: AttemptResult) -> Iterator[tuple[str, str]]:
-    for name, was, now in (
-        ("failover", old.failover, new.failover),
-        ("outage", old.outage, new.outage),
-    ):
-        text = f"{name} {measured(now)}, was {measured(was)}"
-        if _is_slower(now, was, old.expected_failover):
-            yield REGRESSED, text
-        elif _is_slower(was, now, new.expected_failover):
-            yield IMPROVED, text
+    kinds = {significance.Outcome.SLOWER: REGRESSED, significance.Outcome.FASTER: IMPROVED}
+    sides = (old.samples, new.samples) if old.samples else (_headline(old), _headline(new))
+    undecided = []
+    for timing in compare_timings(*sides):
+        if kind := kinds.get(timing.outcome):
+            yield kind, f"{timing.name} {timing.medians}"
+        elif timing.outcome is significance.Outcome.UNDECIDED and timing.after > timing.before:
+            undecided.append(f"{timing.name} {timing.medians}")
+    if undecided:
+        yield NOT_COMPARED, f"too few samples to decide: {'; '.join(undecided)}"
     if old.data_loss and new.data_loss and bool(old.lost_writes) != bool(new.lost_writes):
         text = f"lost writes {new.lost_writes}, was {old.lost_writes}"
         yield REGRESSED if new.lost_writes else IMPROVED, text
 
 
-def _is_slower(slow: Bounds | None, fast: Bounds | None, expected: float | None) -> bool:
-    if slow is None or fast is None or fast[1] is None:
-        return False
-    return slow[0] > max(fast[1] * _FACTOR, fast[1] + _SECONDS, expected or 0.0)
+def _headline(attempt: AttemptResult) -> list[Sample]:
+    """Return the only timings that a result of 1.1.0 has: the longest failover and outage."""
+    elections = max((sample.elections for sample in attempt.samples), default=1)
+    expected = (attempt.expected_failover or 0.0) / elections
+    timings = (
+        ("failover", None if attempt.handover else attempt.failover, expected),
+        ("outage", attempt.outage, OUTAGE_PER_FAILOVER * expected),
+    )
+    return [
+        Sample(measure, "", bounds[0], bounds[1], "", elections, longest)
+        for measure, bounds, longest in timings
+        if bounds and bounds[1] is not None
+    ]

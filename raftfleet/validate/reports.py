@@ -19,7 +19,7 @@ from raftfleet.report.page.render import render
 from raftfleet.session.exports import write_report
 
 from . import wording
-from .baseline import REGRESSED, RESULT
+from .baseline import CHANGED, REGRESSED, RESULT
 from .outcomes import Outcome, tally
 
 if TYPE_CHECKING:
@@ -161,6 +161,7 @@ def as_junit(result: Result) -> str:
         where = f"raftfleet.validate.{cluster.name}"
         cases = [_junit_case(drill, where) for drill in cluster.drills]
         cases += audit_cases(cluster.audit) if cluster.audit else []
+        cases += _baseline_cases(result, cluster, where)
         if cluster.problem:
             cases.append(
                 Case("cluster", where, 0.0, "error", cluster.problem, cluster.problem, "cluster")
@@ -170,6 +171,15 @@ def as_junit(result: Result) -> str:
             Suite(f"{cluster.name} ({cluster.product})", 0.0, result.started, seconds, cases)
         )
     return suites_xml(suites, [("run", result.name), ("level", result.level)], ())
+
+
+def _baseline_cases(result: Result, cluster: ClusterResult, where: str) -> Iterator[Case]:
+    """Yield a skipped case with the regressions since `--baseline`, which fail nothing."""
+    changes = [c for c in result.changes if c.cluster == cluster.name]
+    if any(change.kind == REGRESSED for change in changes):
+        shown = [change for change in changes if change.kind in {REGRESSED, CHANGED}]
+        lines = [f"{change.kind}: {wording.change_text(change)}" for change in shown]
+        yield Case("baseline", where, 0.0, "skipped", lines[0], "\n".join(lines))
 
 
 def _junit_case(drill: DrillResult, where: str) -> Case:

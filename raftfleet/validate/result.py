@@ -10,6 +10,7 @@ from raftfleet.analysis.scope import combined_scope
 from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.checks.recommendations import distinct
 from raftfleet.errors import ExitCode, JournalError
+from raftfleet.history.extract import entries_of
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import RunEnded, RunError
 from raftfleet.journal.run_folder import REPORT
@@ -105,6 +106,7 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         *(client.total_lost for client in clients),
     ]
     data_loss = _worst([*map(_data_loss, drills), *(_bounds(c.data_loss) for c in clients)])
+    entries = entries_of(judgement, journal)
     return AttemptResult(
         outcome=outcome,
         run=attempt.run,
@@ -141,6 +143,8 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
             if not (row.minor or row.about in _IN_TABLE or row.verdict is Verdict.PASS)
         ),
         recommendations=judgement.recommendations,
+        samples=tuple(sample for entry in entries for sample in entry.run.samples),
+        state=entries[0].state if entries else {},
     )
 
 

@@ -163,6 +163,8 @@ def _by_importance(drills: Sequence[DrillResult]) -> list[DrillResult]:
 def _show_remarks_briefly(terminal: Terminal, cluster: ClusterResult) -> None:
     assisted = [drill.drill for drill in cluster.drills if drill.final and drill.final.assistance]
     _show_names(terminal, "assisted in", assisted)
+    regressed = [drill.drill for drill in cluster.drills if wording.regressions(drill)]
+    _show_names(terminal, "open regressions (see `raftfleet history`) in", regressed, "yellow")
     remarked = [drill.drill for drill in cluster.drills if any(wording.remarks(drill))]
     _show_names(terminal, "warnings in", remarked, "yellow")
     settings = [f"`{advice.setting}`" for advice in wording.recommendations(cluster)]

@@ -9,6 +9,7 @@ from raftfleet.analysis.scope import MessagingScope, Scope, combined_scope
 from raftfleet.checks import Severity, Verdict
 from raftfleet.checks.data_loss_limit import LOST_WRITES
 from raftfleet.checks.finding import count_of
+from raftfleet.journal.history_events import REGRESSION_CHECK
 from raftfleet.journal.values import Interval
 from raftfleet.report.scope_text import scope_text
 from raftfleet.report.text import duration_range, precise_range
@@ -45,6 +46,7 @@ __all__ = [
     "objective_text",
     "opt_in_lines",
     "recommendations",
+    "regressions",
     "remarks",
     "scope",
 ]
@@ -153,6 +155,7 @@ def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:
             messages = _first_per_check(drill, severity)
             yield from ((f"also {label}", text) for text in messages if text != drill.reason)
     yield from drill.final.caveats if drill.final else ()
+    yield from (("regression", text) for text in regressions(drill))
     for entry in drill.accepted:
         yield "accepted", f"until {entry.expires}: {entry.reason}"
     if drill.note:
@@ -161,11 +164,20 @@ def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:
         yield from (("warning", message) for message in _first_per_check(drill, Severity.WARNING))
 
 
+def regressions(drill: DrillResult) -> list[str]:
+    """Describe the drill's open regressions, unless they are already reported as its failure."""
+    return [
+        problem.message
+        for problem in (drill.final.problems if drill.final else ())
+        if problem.check == REGRESSION_CHECK and problem.severity is Severity.WARNING
+    ]
+
+
 def _first_per_check(drill: DrillResult, severity: Severity) -> list[str]:
     """Return each check's first message of this severity in the drill's final attempt."""
     messages: dict[str, str] = {}
     for problem in drill.final.problems if drill.final else ():
-        if problem.severity is severity:
+        if problem.severity is severity and problem.message not in regressions(drill):
             messages.setdefault(problem.check, problem.message)
     return list(messages.values())
 

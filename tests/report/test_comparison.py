@@ -6,38 +6,29 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
-from msgspec.structs import replace
 
-from raftfleet.checks import Finding, Severity, Verdict, judge
+from raftfleet.checks import Finding, Severity
 from raftfleet.cli import run
 from raftfleet.errors import ExitCode
-from raftfleet.journal import read_journal
-from raftfleet.journal.values import Interval
-from raftfleet.report.comparison import differences, not_compared
+from raftfleet.history.comparison import compare_timings
+from raftfleet.history.significance import Outcome
+from raftfleet.report.comparison import Execution, by_drill, differences, not_compared
+from raftfleet.testing.history import nightly, noisy
+from tests.history.series import MEASURED, drawn
 from tests.report.test_simulated_nodes import stored_run
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.checks import Judgement
+    from raftfleet.history import Sample
+    from raftfleet.report.comparison import Drills
 
 RUN = Path(__file__).parents[1] / "compatibility/run"
+LOST = Finding("writes-survive", Severity.VIOLATION, "2 acknowledged writes\nare lost")
 
 
-@pytest.fixture(scope="module")
-def judged() -> Judgement:
-    return judge(read_journal(RUN))
-
-
-def with_failovers(judged: Judgement, seconds: Sequence[float]) -> Judgement:
-    (drill,) = judged.drills
-    failover = drill.failovers[0]
-    failovers = tuple(replace(failover, elected=Interval(s, s + 0.02)) for s in seconds)
-    return replace(judged, drills=(replace(drill, failovers=failovers),))
-
-
-def test_a_run_does_not_differ_from_itself(judged: Judgement) -> None:
-    assert list(differences(judged, judged)) == []
+def runs(failovers: Sequence[float | None], *findings: Finding) -> Drills:
+    return {"crash": [Execution(entry, findings) for entry in nightly(failover=failovers)]}
 
 
 @pytest.mark.parametrize(
@@ -47,29 +38,46 @@ def test_a_run_does_not_differ_from_itself(judged: Judgement) -> None:
         ([2.0, 2.2, 2.4], [1.0, 1.2, 1.1], [False]),
         ([1.0], [2.0], [None]),
         ([1.0, 2.0], [3.0, 4.0], [None]),
-        ([1.0, 1.2, 1.4, 1.6], [1.1, 1.3, 1.5, 1.7], [None]),
-        ([1.0, 1.2, 1.4], [1.01, 1.21, 1.41], []),
-        ([n / 10 for n in range(40)], [n / 10 + 2 for n in range(40)], [True]),
+        ([1.0], [1.0], []),
+        ([1.0], [20.0], [True]),
+        ([1.0, 1.2, 1.4, 1.6], [1.1, 1.3, 1.5, 1.7], []),
+        (noisy(1.0, 40), noisy(1.15, 40), [True]),
     ],
 )
 def test_durations_are_worse_only_where_chance_does_not_explain_it(
-    judged: Judgement, old: list[float], new: list[float], worse: list[bool | None]
+    old: list[float], new: list[float], worse: list[bool | None]
 ) -> None:
-    found = list(differences(with_failovers(judged, old), with_failovers(judged, new)))
-    assert [difference.worse for difference in found] == worse
-    assert all("failover of" in difference.text for difference in found)
+    assert [difference.worse for difference in differences(runs(old), runs(new))] == worse
 
 
-def test_a_new_violation_and_a_worse_verdict_are_said(judged: Judgement) -> None:
-    (drill,) = judged.drills
-    lost = Finding("writes-survive", Severity.VIOLATION, "2 acknowledged writes\nare lost")
-    failed = replace(drill, verdict=Verdict.FAIL, findings=(*drill.findings, lost))
-    bad = replace(judged, drills=(failed,))
-    assert [(difference.text, difference.worse) for difference in differences(judged, bad)] == [
+@pytest.mark.parametrize("size", [1, 3, 10])
+def test_an_unchanged_cluster_is_rarely_slower(size: int) -> None:
+    def samples(seed: int) -> list[Sample]:
+        return [sample for measure in MEASURED for sample in drawn(measure, [1] * size, seed)]
+
+    timings = [t for seed in range(1, 201) for t in compare_timings(samples(seed), samples(-seed))]
+    assert sum(timing.outcome is Outcome.SLOWER for timing in timings) <= 4
+
+
+def test_a_new_violation_and_a_worse_verdict_are_reported() -> None:
+    good, bad = runs([1.0]), runs([1.0], LOST)
+    assert [(difference.text, difference.worse) for difference in differences(good, bad)] == [
         ("verdict fail, was pass", True),
         ("writes-survive: 2 acknowledged writes are lost", True),
     ]
-    assert [difference.worse for difference in differences(bad, judged)] == [False, False]
+    assert [difference.worse for difference in differences(bad, good)] == [False, False]
+
+
+@pytest.mark.parametrize(("count", "worse"), [(1, [None]), (3, [True])])
+def test_a_new_warning_is_worse_only_if_it_recurs(count: int, worse: list[bool | None]) -> None:
+    warned = runs([1.0] * count, Finding("split-votes", Severity.WARNING, "2 elections"))
+    assert [difference.worse for difference in differences(runs([1.0] * count), warned)] == worse
+
+
+def test_the_clusters_of_a_validation_are_compared_separately() -> None:
+    east, west = (Execution(nightly(name, exit=[1.0])[0], ()) for name in ("east", "west"))
+    assert [*not_compared(*by_drill([east, west], [west]))] == ["east crash: only in the old run"]
+    assert [*not_compared(*by_drill([east], [west]))] == []
 
 
 @pytest.mark.parametrize(
@@ -96,16 +104,11 @@ def test_an_inconclusive_run_does_not_show_that_nothing_got_worse(
     assert "cannot tell whether anything got worse" in capsys.readouterr().out
 
 
-def test_an_inconclusive_run_is_not_better_than_a_failed_run(judged: Judgement) -> None:
-    (drill,) = judged.drills
-    lost = Finding("writes-survive", Severity.VIOLATION, "writes are lost")
-    failed = replace(judged, drills=(replace(drill, verdict=Verdict.FAIL, findings=(lost,)),))
-    unknown = replace(judged, drills=(replace(drill, verdict=Verdict.INCONCLUSIVE, findings=()),))
-    assert list(differences(failed, unknown)) == []
+def test_an_inconclusive_run_is_not_better_than_a_failed_run() -> None:
+    unknown = runs([None], Finding("evidence", Severity.GAP, "n1 was not observed"))
+    assert list(differences(runs([1.0], LOST), unknown)) == []
 
 
-def test_a_measurement_that_only_one_run_has_is_listed(judged: Judgement) -> None:
-    assert list(not_compared(judged, judged)) == []
-    (row,) = not_compared(with_failovers(judged, []), with_failovers(judged, [1.0]))
-    assert "failover of" in row
-    assert row.endswith("only in the new run")
+def test_a_measurement_that_only_one_run_has_is_listed() -> None:
+    (row,) = not_compared(runs([None]), runs([1.0]))
+    assert row == "crash: failover (kill): 1.0 s, only in the new run"

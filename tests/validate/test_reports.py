@@ -170,6 +170,15 @@ def test_the_baseline_shows_what_regressed_and_what_improved(
     assert "regressed: east a-remove: failed, was passed" in project.text
 
 
+def test_a_baseline_of_1_1_0_is_compared_and_junit_shows_the_regression(project: Project) -> None:
+    project.validate("--json", "before.json")
+    before = project.folder / "before.json"
+    before.write_text(re.sub(r'"(samples|state)":', r'"unknown_\1":', before.read_text()))
+    project.workers.elections = {"east crash": 50}
+    project.validate("--baseline", "before.json", "--junit", "junit.xml")
+    assert "regressed: east crash: failover" in (project.folder / "junit.xml").read_text()
+
+
 def test_a_baseline_with_other_clusters_is_not_a_regression(project: Project) -> None:
     project.validate("--json", "before.json")
     assert project.validate("--baseline", "before.json", "--cluster", "east") == 0

@@ -79,6 +79,7 @@ class PlayRun:
                 variables=partial(self._variables, state),
                 check_mode=options.check,
                 mark=self._play.mark,
+                declared=self._play.settings.variables,
             )
             proceed = partial(self._extensions[key].wrap, parsed, info, proceed)
         proceed()

@@ -1,0 +1,197 @@
+"""`raftfleet history`: shows how timings have changed, and maintains the history file."""
+
+from __future__ import annotations
+
+import sys
+import time
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from raftfleet.errors import ExitCode, UsageError
+
+from .options import RUNS
+
+if TYPE_CHECKING:
+    from raftfleet.history import History
+
+_CLUSTER = click.option("--cluster", metavar="NAME", help="Select only this cluster.")
+_DRILL = click.option("--drill", metavar="NAME", help="Select only this drill or procedure.")
+_MEASURE = click.option(
+    "--measure",
+    type=click.Choice(["failover", "exit", "outage", "rejoin"]),
+    help="Select only this timing.",
+)
+
+
+@click.group("history", invoke_without_command=True)
+@_CLUSTER
+@_DRILL
+@_MEASURE
+@click.option(
+    "--since",
+    metavar="TIME",
+    help="Start at this date or time in UTC, such as 2026-12-01, or at an age such as 30d.",
+)
+@click.option(
+    "--until", metavar="TIME", help="End at this time or age, or at the end of this date."
+)
+@click.option("--json", "as_json", is_flag=True, help="Print the runs and changes as JSON.")
+@click.option("--csv", "as_csv", is_flag=True, help="Print one row for each sample as CSV.")
+@click.option(
+    "--html",
+    type=click.Path(path_type=Path, dir_okay=False),
+    help="Also write a self-contained page with plots and links to the runs' reports to this file.",
+)
+@click.option(
+    "--fail-on-regression",
+    is_flag=True,
+    help="Exit with code 3 if a regression is open, and with 6 if there are no samples.",
+)
+@click.pass_context
+def command(
+    context: click.Context,
+    *,
+    cluster: str | None,
+    drill: str | None,
+    measure: str | None,
+    since: str | None,
+    until: str | None,
+    as_json: bool,
+    as_csv: bool,
+    html: Path | None,
+    fail_on_regression: bool,
+) -> int:
+    """Show the trend of failover, exit, outage and rejoin times, and when and why they changed.
+
+    Every drill, validation and observation adds to the history. It is the file
+    `.raftfleet/history.sqlite`, or the file that the environment variable `RAFTFLEET_HISTORY` names.
+    """
+    if subcommand := context.invoked_subcommand:
+        if any(context.params.values()):
+            raise UsageError(f"the options of `history {subcommand}` belong after `{subcommand}`")
+        return ExitCode.PASSED
+    from raftfleet.history import history_path
+    from raftfleet.history.period import parse_period
+    from raftfleet.report.history import history_json, history_lines, write_csv
+
+    if as_json and as_csv:
+        raise UsageError("--json and --csv cannot be combined")
+    start, end = parse_period(since, until, time.time())
+    whole = _read(cluster, drill)
+    history = whole.select(cluster=cluster, drill=drill, measure=measure, since=start, until=end)
+    if html:
+        from raftfleet.report.page.history_page import write_history_page
+
+        write_history_page(html, history, since=start, until=end)
+    if as_json:
+        click.echo(history_json(history))
+    elif as_csv:
+        write_csv(history, sys.stdout)
+    elif history.runs:
+        click.echo("\n".join(history_lines(history)))
+    elif whole.runs:
+        click.echo(f"none of the {len(whole.runs)} runs in {history_path()} matches these options")
+    else:
+        click.echo(f"no runs in {history_path()}. `raftfleet history import` adds the stored runs")
+    if fail_on_regression and not history.series:
+        return ExitCode.INCONCLUSIVE
+    return ExitCode.DRILL_FAILED if fail_on_regression and history.regressions else ExitCode.PASSED
+
+
+def _read(cluster: str | None, drill: str | None) -> History:
+    """Read the history. Raise `UsageError` if it does not have this cluster or drill."""
+    from raftfleet.history import history_path, read_history
+
+    history = read_history(history_path())
+    clusters = {name for known in history.clusters for name in (known.label, known.identity.name)}
+    drills = {run.drill for run in history.runs}
+    for noun, name, names in (("cluster", cluster, clusters), ("drill", drill, drills)):
+        if name is not None and name not in names:
+            raise UsageError(
+                f"the history {history_path()} has no {noun} {name!r}",
+                hint=f"its {noun}s are {', '.join(sorted(names))}" if names else "it has no runs",
+            )
+    return history
+
+
+@command.command()
+@_CLUSTER
+@_DRILL
+@_MEASURE
+@click.option("--reason", required=True, help="Why the slower timing is acceptable.")
+@click.option(
+    "--by",
+    metavar="NAME",
+    envvar=["LOGNAME", "USER"],
+    help="Who accepts the regression. The default is the login name.",
+)
+def accept(
+    cluster: str | None, drill: str | None, measure: str | None, reason: str, by: str | None
+) -> None:
+    """Accept the open regressions of a cluster, so that they no longer cause warnings and alerts.
+
+    A further slowdown of the same timing is reported as a new regression.
+    """
+    from raftfleet.history import Acceptance, history_path, writer
+    from raftfleet.report.text import one_line
+
+    if not reason.strip():
+        raise UsageError("--reason is empty", hint="state why the slower timing is acceptable")
+    selected = _read(cluster, drill).select(cluster=cluster, drill=drill, measure=measure)
+    clusters = sorted({change.cluster for change in selected.regressions})
+    if not clusters:
+        raise UsageError("there is no such open regression", hint="`raftfleet history` lists them")
+    if len(clusters) > 1:
+        raise UsageError(
+            f"several clusters have open regressions: {', '.join(clusters)}",
+            hint="select one with --cluster",
+        )
+    acceptance = Acceptance(reason.strip(), by or "an unknown user", time.time())
+    writer.accept(history_path(), selected.regressions, acceptance)
+    for change in selected.regressions:
+        click.echo(one_line(f"accepted: {change.cluster} {change.drill}: {change.text}"))
+    click.echo("A textfile or Pushgateway shows this after the next run, or `raftfleet export`.")
+
+
+@command.command("import")
+@click.argument(
+    "directories", nargs=-1, type=click.Path(path_type=Path, exists=True, file_okay=False)
+)
+@RUNS
+def import_(directories: tuple[Path, ...], runs: Path) -> None:
+    """Add the runs that any release has stored in or below DIRECTORIES, by default in `--runs`.
+
+    A run is never counted twice.
+    """
+    from raftfleet.history import history_path
+    from raftfleet.history.stored_runs import import_runs, run_directories
+
+    places = directories or (runs,)
+    folders = [folder for place in places for folder in run_directories(place)]
+    if not folders:
+        raise UsageError(
+            f"there are no run directories in {', '.join(map(str, places))}",
+            hint="pass the directory that `--runs` named when the drills ran",
+        )
+    added = import_runs(
+        history_path(), folders, lambda text: click.echo(f"warning: {text}", err=True)
+    )
+    click.echo(f"run directories found: {len(folders)}. Runs added to {history_path()}: {added}")
+
+
+@command.command()
+@click.argument(
+    "files", nargs=-1, required=True, type=click.Path(path_type=Path, exists=True, dir_okay=False)
+)
+def merge(files: tuple[Path, ...]) -> None:
+    """Add the runs and the accepted regressions of other history FILES.
+
+    A run is never counted twice, and FILES are not changed.
+    """
+    from raftfleet.history import history_path, writer
+
+    for file in files:
+        added = writer.merge(history_path(), file)
+        click.echo(f"runs added from {file} to {history_path()}: {added}")

@@ -1,0 +1,31 @@
+"""`--fail-on-regression`, for the commands that run drills."""
+
+from __future__ import annotations
+
+import functools
+from typing import TYPE_CHECKING, Any
+
+import click
+from msgspec.structs import replace
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from .options import SharedOptions
+
+__all__ = ["regression_option"]
+
+
+def regression_option(function: Callable[..., int]) -> Callable[..., int]:
+    """Add `--fail-on-regression` to a command. It arrives as `raft_fail_on_regression`."""
+
+    @functools.wraps(function)
+    def command(shared: SharedOptions, *, fail_on_regression: bool, **values: Any) -> int:
+        variables = ["raft_fail_on_regression=true"] * fail_on_regression
+        return function(replace(shared, extra_vars=(*shared.extra_vars, *variables)), **values)
+
+    return click.option(
+        "--fail-on-regression",
+        is_flag=True,
+        help="Fail a drill that has an open regression in `raftfleet history`.",
+    )(command)

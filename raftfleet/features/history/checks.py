@@ -1,0 +1,37 @@
+"""`no-regression`: the history has no open regression for this drill on this cluster.
+
+A regression is a lasting slowdown of failover, exit, outage or rejoin. It is a warning in every
+drill, and a violation with `--fail-on-regression` or under `forbids:`.
+"""
+
+from __future__ import annotations
+
+import shlex
+from typing import TYPE_CHECKING
+
+from raftfleet.checks.finding import Check, Finding, Severity, Topic
+from raftfleet.journal.history_events import REGRESSION_CHECK, RegressionOpen, StateRecorded
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.analysis.drill import DrillFacts
+
+__all__ = ["NO_REGRESSION"]
+
+
+def _judge(window: DrillFacts) -> Iterator[Finding]:
+    fails = any(event.fail_on_regression for event in window.of(StateRecorded))
+    severity = Severity.VIOLATION if fails else Severity.WARNING
+    for event in window.run.journal.of(RegressionOpen):
+        if event.drill_seq == window.drill.seq:
+            options = shlex.join(["--cluster", event.cluster, "--drill", window.drill.drill])
+            hint = f"if the slowdown is intended, run `raftfleet history accept {options} --reason TEXT`"
+            yield Finding(
+                REGRESSION_CHECK, severity, event.text, stated=True, hint=hint, has_cause=True
+            )
+
+
+NO_REGRESSION = Check(
+    REGRESSION_CHECK, _judge, hint="run `raftfleet history` for the trend", topic=Topic.PERFORMANCE
+)

@@ -1,0 +1,71 @@
+"""Adds a finished run to the history, and brings the open regressions into its verdict."""
+
+from __future__ import annotations
+
+import logging
+from typing import TYPE_CHECKING
+
+from raftfleet.checks import judge
+from raftfleet.debug_log import internal_error_text
+from raftfleet.history import HistoryError, history_path, read_history
+from raftfleet.history.extract import entries_of
+from raftfleet.history.stored_runs import abandoned_runs, import_runs
+from raftfleet.history.writer import add_entries
+from raftfleet.journal.events import DrillStarted
+from raftfleet.journal.history_events import RegressionOpen
+
+from .messages import warn
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+    from pathlib import Path
+
+    from raftfleet.checks import Judgement
+    from raftfleet.history.model import Entry
+    from raftfleet.journal import Journal, Recorder
+
+__all__ = ["add_to_history"]
+
+_log = logging.getLogger(__name__)
+
+
+def add_to_history(judgement: Judgement, recorder: Recorder, folder: Path) -> Judgement:
+    """Add a run to the history, and return its judgement with the open regressions of its drills.
+
+    The regressions are recorded in the journal, so that later reports do not depend on the history.
+    A failure only causes a warning.
+    """
+    try:
+        path, journal = history_path(), recorder.journal()
+        if abandoned := abandoned_runs(path, journal.events[-1].wall):
+            import_runs(path, abandoned, warn)
+        entries = entries_of(judgement, journal, folder)
+        add_entries(path, entries, [folder])
+        if regressions := list(_regressions(path, entries, journal)):
+            for regression in regressions:
+                recorder.record(regression)
+            judgement = judge(journal := recorder.journal())
+            if (updated := entries_of(judgement, journal, folder)) != entries:
+                add_entries(path, updated)
+    except HistoryError as error:
+        warn(f"this run was not stored in the history or checked for regressions: {error}")
+    except Exception as error:  # noqa: BLE001 - the run still needs its verdict and its reports
+        _log.exception("history: internal error")
+        warn(internal_error_text(f"history: internal error in raftfleet: {error!r}"))
+    return judgement
+
+
+def _regressions(
+    path: Path, entries: Sequence[Entry], journal: Journal
+) -> Iterator[RegressionOpen]:
+    """Yield the open regressions of each drill that has measured something, at its last execution."""
+    seqs = {(event.drill, event.wall): event.seq for event in journal.of(DrillStarted)}
+    runs = {entry.run.drill: entry.run for entry in entries if entry.run.samples}
+    for change in read_history(path, of=entries[-1].identity, last=1).regressions if runs else ():
+        if run := runs.get(change.drill):
+            yield RegressionOpen(
+                drill_seq=seqs[run.drill, run.started],
+                cluster=change.cluster,
+                measure=change.measure,
+                text=change.text,
+            )
