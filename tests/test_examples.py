@@ -117,9 +117,9 @@ def commented(path: Path) -> Iterator[Example]:
             yield Example(f"{path.relative_to(REPOSITORY)}: {block.splitlines()[0]}", block)
 
 
-# The TLS example is tested in tests/serve/test_tls.py, and docs/guides/write-a-description.md in
+# The examples for `serve` are tested in tests/serve/, and docs/guides/write-a-description.md in
 # tests/e2e/test_any_system.py.
-ELSEWHERE = re.compile(r"tls_server_config:")
+ELSEWHERE = re.compile(r"tls_server_config:|time_zone:")
 EXAMPLES = [
     example
     for path in [REPOSITORY / "README.md", *sorted((REPOSITORY / "docs").rglob("*.md"))]

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from raftfleet import __version__
 
 from .definition import Kind, Sample
+from .due_times import periods_in
 from .names import FIRST_OBSERVED, METRICS
 from .state import add_run
 from .values import MetricValues
@@ -37,7 +38,7 @@ def merge(
     """Add new runs to a cluster's totals from a Pushgateway, and return the totals to push back.
 
     ``pushed`` holds the totals that the Pushgateway has now. Each item of ``runs`` holds the
-    metrics of one run. If ``pushed`` already includes that run, only its gauges are updated.
+    metrics of one run, and is not counted if ``pushed`` already includes that run.
 
     ``local`` holds the totals that are stored on this machine. They restore the counts that a
     Pushgateway lost in a restart, provided that they include every run in ``pushed``.
@@ -54,7 +55,7 @@ def merge(
             totals = add_run(totals, run_values, local.nodes)
             counted[name] = started
         else:
-            totals = add_run(totals, run_values.gauges(), local.nodes)
+            totals.add(periods_in(run_values))
 
     local_values = local.metric_values()
     totals.add(_zeroed_counters(local_values))
@@ -109,7 +110,8 @@ def _restore(totals: MetricValues, local: MetricValues, nodes: tuple[str, ...]) 
     takes the newer value. Every counter series in ``local`` must already exist in ``totals``.
     """
     counters = {name for name in local.values if METRICS[name].kind is Kind.COUNTER}
-    totals = add_run(totals, local.gauges(), nodes)
+    gauges = {name: series for name, series in local.values.items() if name not in counters}
+    totals = add_run(totals, MetricValues(gauges), nodes)
     for name in counters:
         for labels, value in local.values[name].items():
             totals.values[name][labels] = max(value, totals.values[name][labels])

@@ -16,6 +16,7 @@ from raftfleet.journal.events import ClusterDescribed
 
 from .cluster_files import file_name, file_of_cluster
 from .definition import Kind, Sample
+from .due_times import periods_in
 from .names import METRICS
 from .ownership import hosts_in, require_same_cluster
 from .run_samples import cluster_name, cluster_of, node_samples, run_metrics
@@ -122,8 +123,8 @@ class MetricsState:
     ) -> MetricValues:
         """Add a run's metrics to the file, and return the cluster's accumulated metrics.
 
-        A run that was added before is not counted again, but its gauges are updated. ``extra``
-        holds samples that are not derived from the journal.
+        A run that was added before is not counted again. ``extra`` holds samples that are not
+        derived from the journal.
 
         Raises `UsageError` if the file is damaged, belongs to another cluster or stays locked by
         another process. Raises `JournalError` if it cannot be written. The file is unchanged in
@@ -135,7 +136,7 @@ class MetricsState:
             self._check(kept, run.cluster, run.nodes, new)
             before = kept.metric_values()
             if judgement.run in kept.runs or _is_older_than_remembered(judgement.run, kept.runs):
-                if (totals := add_run(before, new.gauges(), kept.nodes)) != before:
+                if (totals := MetricValues.merged([before, periods_in(new)])) != before:
                     self._write(totals, run.cluster, kept.nodes, kept.runs)
             else:
                 runs = tuple(sorted({*kept.runs, judgement.run})[-REMEMBERED:])

@@ -106,11 +106,6 @@ class MetricValues(Record):
             value += series.get(labels, 0.0)
         series[labels] = value
 
-    def gauges(self) -> MetricValues:
-        """Return only the gauges and info metrics."""
-        names = (name for name in self.values if METRICS[name].kind is not Kind.COUNTER)
-        return MetricValues({name: self.values[name] for name in names})
-
     def value(self, name: str, *labels: str) -> float | None:
         """Return the value of a counter, gauge or info series, or None if it does not exist."""
         return self.values.get(name, {}).get(labels)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.history import HistoryError
 from raftfleet.metrics import MetricValues
-from raftfleet.metrics.due_times import DUE, LAST_START
+from raftfleet.metrics.due_times import DUE, LAST_START, PERIOD
 from raftfleet.metrics.history_samples import history_metrics
 from raftfleet.metrics.publication import Publication
 
@@ -54,7 +54,7 @@ class PastDrills:
         published = Publication(self._gauges).of(self._state.metric_values())
         for drill, schedules in self._schedules.items():
             since = self._loaded
-            if published.value("raftfleet_drill_stale_after_seconds", *drill):  # it ran on schedule
+            if published.value(PERIOD, *drill):  # it ran on schedule
                 since = published.value(LAST_START, *drill) or since
             published.values[DUE][drill] = min(schedule.overdue_at(since) for schedule in schedules)
         return published

@@ -15,6 +15,7 @@ from raftfleet.cli import root
 from raftfleet.clock import FakeClock
 from raftfleet.metrics import TABLE
 from raftfleet.serve.self_metrics import RESULTS, SKIPS, SelfMetrics
+from raftfleet.serve.serve_yml import read_settings
 
 if TYPE_CHECKING:
     from raftfleet.serve.watch import ClusterMonitor
@@ -44,6 +45,12 @@ def test_the_unit_runs_an_existing_command() -> None:
         command = root.get_command(click.Context(root), name)
         assert command is not None
         command.make_parser(click.Context(command)).parse_args(words)
+
+
+def test_the_example_schedules_are_valid(tmp_path: Path) -> None:
+    (example,) = re.findall(r"```yaml\n(time_zone:.*?)```", PAGE, re.DOTALL)
+    (tmp_path / "serve.yml").write_text(example)
+    assert len(read_settings(tmp_path / "serve.yml").schedules) == 2
 
 
 def test_the_page_names_every_reason_for_a_skip() -> None:

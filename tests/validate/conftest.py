@@ -18,9 +18,10 @@ from raftfleet.features.probes.events import ProbeStarted, ProbeTripped
 from raftfleet.journal.events import ClusterDescribed, RunEnded
 from raftfleet.journal.values import Role
 from raftfleet.session import Session
+from raftfleet.session.accepted_failures import accepted_failures
 from raftfleet.testing.journal import Story, journal_bytes, with_changes
 from raftfleet.validate.jobs import Drill, Survey
-from raftfleet.validate.objectives import accepted_failures, limits_of
+from raftfleet.validate.objectives import limits_of
 from raftfleet.validate.record import ClusterPlan, PlannedDrill
 from raftfleet.validate.worker import Failure, Finished, RunCreated
 from tests.features.messaging.story import MessagingStory
@@ -145,7 +146,7 @@ class ScriptedWorkers:
             product="toy 1.0",
             machines=job.cluster.hosts,
             limits=limits_of(session),
-            accepted=accepted_failures(session, [drill.name for drill in job.drills]),
+            accepted=accepted_failures(session.fleet, [drill.name for drill in job.drills]),
             problem="the cluster is not healthy: n3 not running" * (name in self.unhealthy),
         )
         for drill in job.drills:
