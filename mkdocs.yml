@@ -61,6 +61,8 @@ nav:
           - guides/observe.md
           - guides/limits.md
           - guides/repeat.md
+          - guides/history.md
+          - guides/history-page.md
           - guides/endpoints.md
           - guides/messaging.md
           - guides/load.md

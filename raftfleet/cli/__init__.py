@@ -57,14 +57,12 @@ _SECTIONS = {
         "export": ("export", "Export the metrics of a finished run."),
         "import": ("import_", "Convert a recording of a real cluster into a run directory."),
     },
-    "Control a cluster": {
+    "Control, set up and troubleshoot": {
         "status": ("status", "Show the role, term and leader that each node reports."),
         "heal": ("heal", "Undo the faults that a killed run left on the cluster."),
         "up": ("up", "Deploy any changes and start every node that is down."),
         "down": ("down", "Stop every node gracefully."),
         "play": ("play", "Run a playbook, as ansible-playbook would."),
-    },
-    "Set up and troubleshoot": {
         "ping": ("ping", "Check each host's connectivity, latency, clock and privileges."),
         "inventory": (
             "inventory",

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 __all__ = ["Criteria", "Outcome", "compare_samples", "level", "logarithms", "ratio_of"]
 
 _RELEVANT_FACTOR: Final = 1.3
+_RELEVANT_SECONDS: Final = 0.005
 _RESOLUTION: Final = 0.001
 _DRASTIC: Final = 10.0
 _DRASTIC_EXIT: Final = 5.0
@@ -79,7 +80,7 @@ def compare_samples(
     if (factor := max(ratio, 1 / ratio)) < criteria.factor:
         return Outcome.SIMILAR
     typical = median(sample.hi for sample in fast)
-    if median(sample.lo for sample in slow) <= typical + _RESOLUTION:
+    if median(sample.lo for sample in slow) <= typical + _RELEVANT_SECONDS:
         return Outcome.SIMILAR
     if _is_obvious(fast, slow, typical) or _is_significant(fast, slow, criteria):
         return Outcome.SLOWER if ratio > 1 else Outcome.FASTER

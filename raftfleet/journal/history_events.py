@@ -6,7 +6,7 @@ from typing import Final
 
 from .events import Event
 
-__all__ = ["REGRESSION_CHECK", "RegressionOpen", "StateRecorded"]
+__all__ = ["REGRESSION_CHECK", "HistoryUnavailable", "RegressionOpen", "StateRecorded"]
 
 REGRESSION_CHECK: Final = "no-regression"
 """The name of the check that reports each `RegressionOpen`."""
@@ -17,6 +17,12 @@ class StateRecorded(Event, frozen=True, kw_only=True, tag="history.state"):
 
     state: dict[str, dict[str, dict[str, str | None]]]
     fail_on_regression: bool = False
+
+
+class HistoryUnavailable(Event, frozen=True, kw_only=True, tag="history.unavailable"):
+    """The run could not be added to the history, so it was not checked for regressions."""
+
+    reason: str
 
 
 class RegressionOpen(Event, frozen=True, kw_only=True, tag="history.regression"):

@@ -12,7 +12,7 @@ from raftfleet.history.extract import entries_of
 from raftfleet.history.stored_runs import abandoned_runs, import_runs
 from raftfleet.history.writer import add_entries
 from raftfleet.journal.events import DrillStarted
-from raftfleet.journal.history_events import RegressionOpen
+from raftfleet.journal.history_events import HistoryUnavailable, RegressionOpen
 
 from .messages import warn
 
@@ -33,7 +33,7 @@ def add_to_history(judgement: Judgement, recorder: Recorder, folder: Path) -> Ju
     """Add a run to the history, and return its judgement with the open regressions of its drills.
 
     The regressions are recorded in the journal, so that later reports do not depend on the history.
-    A failure only causes a warning.
+    A failure is recorded there too, and is not raised.
     """
     try:
         path, journal = history_path(), recorder.journal()
@@ -49,10 +49,15 @@ def add_to_history(judgement: Judgement, recorder: Recorder, folder: Path) -> Ju
                 add_entries(path, updated)
     except HistoryError as error:
         warn(f"this run was not stored in the history or checked for regressions: {error}")
+        reason = error.message
     except Exception as error:  # noqa: BLE001 - the run still needs its verdict and its reports
         _log.exception("history: internal error")
-        warn(internal_error_text(f"history: internal error in raftfleet: {error!r}"))
-    return judgement
+        reason = f"internal error in raftfleet: {error!r}"
+        warn(internal_error_text(f"history: {reason}"))
+    else:
+        return judgement
+    recorder.record(HistoryUnavailable(reason=reason))
+    return judge(recorder.journal())
 
 
 def _regressions(

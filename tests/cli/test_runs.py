@@ -93,7 +93,7 @@ def test_runs_are_compared(project: Path, capsys: pytest.CaptureFixture[str]) ->
     del project
     kept("1-a-aaaa"), kept("2-a-bbbb")
     assert run(["compare", "1-a-aaaa", "2-a-bbbb"]) == 0
-    assert capsys.readouterr().out == "nothing got worse\n"
+    assert capsys.readouterr().out.endswith("\nnothing got worse\n")
 
 
 def test_latest_is_the_latest_drill_and_any_run_until_there_is_one(project: Path) -> None:

@@ -72,6 +72,7 @@ def test_a_damaged_history_does_not_stop_a_drill(
     assert drill("plain").exit_code == 0
     assert "is damaged" in capsys.readouterr().err
     assert run(["history"]) == 5
+    assert drill("plain", fails=True).exit_code == 6
 
 
 def test_a_later_run_adds_a_killed_run(path: Path) -> None:

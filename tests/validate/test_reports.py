@@ -166,6 +166,7 @@ def test_the_baseline_shows_what_regressed_and_what_improved(
         ("regressed", "east", "isolate-leader", "not"),
         ("improved", "west", "crash", "passed,"),
         ("improved", "west", "crash", "lost"),
+        ("changed", "east", "", "nothing"),
     ]
     assert "regressed: east a-remove: failed, was passed" in project.text
 

@@ -1,7 +1,8 @@
 """`no-regression`: the history has no open regression for this drill on this cluster.
 
 A regression is a lasting slowdown of failover, exit, outage or rejoin. It is a warning in every
-drill, and a violation with `--fail-on-regression` or under `forbids:`.
+drill, and a violation with `--fail-on-regression` or under `forbids:`. With that option, an
+unreadable history makes the drill inconclusive.
 """
 
 from __future__ import annotations
@@ -10,7 +11,12 @@ import shlex
 from typing import TYPE_CHECKING
 
 from raftfleet.checks.finding import Check, Finding, Severity, Topic
-from raftfleet.journal.history_events import REGRESSION_CHECK, RegressionOpen, StateRecorded
+from raftfleet.journal.history_events import (
+    REGRESSION_CHECK,
+    HistoryUnavailable,
+    RegressionOpen,
+    StateRecorded,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -22,6 +28,10 @@ __all__ = ["NO_REGRESSION"]
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     fails = any(event.fail_on_regression for event in window.of(StateRecorded))
+    for failure in window.run.journal.of(HistoryUnavailable) if fails else ():
+        text = f"regressions could not be checked: {failure.reason}"
+        hint = "run `raftfleet history` for advice on the history file"
+        yield Finding(REGRESSION_CHECK, Severity.GAP, text, stated=True, hint=hint)
     severity = Severity.VIOLATION if fails else Severity.WARNING
     for event in window.run.journal.of(RegressionOpen):
         if event.drill_seq == window.drill.seq:

@@ -38,7 +38,9 @@ def read_state(cluster: Cluster, drill: Declaration, extra_vars: Mapping[str, ob
     """Return the sections of the state that other events do not hold. A silent host is unknown."""
     prefix = f"{cluster.system.name.partition('-')[0]}_"
     state: State = {"configuration": {}}
-    for node in cluster.settings.as_read:
+    for node, assumed in zip(cluster.settings.as_read, cluster.settings.nodes, strict=True):
+        if node is not assumed:  # the node did not report its settings
+            continue
         settings = {
             name: node.variables[name] for name in node.variables if name.startswith(prefix)
         }
@@ -70,7 +72,7 @@ def host_sections(reply: Reply) -> dict[str, dict[str, str | None]]:
     unit: dict[str, str] = {}
     for line in reply.all("property"):
         name, _, value = plain(line).partition("=")
-        name = name.replace("USec", "Sec")  # as in unit files
+        name = name.removesuffix("PerSecUSec").replace("USec", "Sec")  # as in unit files
         if command := _COMMAND.search(value):  # the rest holds a PID and times
             value = command[1]
         unit[name] = f"{unit.get(name, '')} {value}".strip()

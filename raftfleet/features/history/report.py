@@ -1,0 +1,27 @@
+"""Shows open regressions in JUnit XML, which leaves out other warnings."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.checks import Severity
+from raftfleet.journal.history_events import REGRESSION_CHECK
+from raftfleet.report.feature_report import FeatureReport
+from raftfleet.report.junit_cases import Case
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from raftfleet.checks import DrillJudgement
+
+__all__ = ["HistoryReport"]
+
+
+class HistoryReport(FeatureReport):
+    """Reports the regressions that do not fail a drill."""
+
+    def cases(self, drill: DrillJudgement) -> Iterable[Case]:
+        """Yield a skipped case that lists the regressions."""
+        if texts := [f.message for f in drill.of(Severity.WARNING) if f.check == REGRESSION_CHECK]:
+            where = f"raftfleet.drill.{drill.drill}"
+            yield Case("open regressions", where, 0.0, "skipped", texts[0], "\n".join(texts))
