@@ -99,6 +99,7 @@ published: packages-soak $(VENV)/.dev
 # Takes twelve minutes on an idle machine.
 accuracy: packages-test $(VENV)/.dev
 	@$(BIN)/python -m tests.accuracy --trials $(or $(TRIALS),200) $(if $(BUSY),--busy)
+	@$(BIN)/python -m tests.accuracy.systemd_exits
 
 bench: packages-all $(VENV)/.dev
 	@missed=; for name in $(basename $(notdir $(wildcard tests/bench/bench_*.py))); do \

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.cluster.hosts.host_clocks import METHODS, HostClocks
-from raftfleet.cluster.hosts.host_shell import HostShell, host_script
+from raftfleet.cluster.hosts.host_shell import HostShell, Reply, host_script
 from raftfleet.cluster.process import stop as stopping
 from raftfleet.cluster.process.processes import find
 from raftfleet.cluster.process.stop import Ending, Stopped, signal_number
@@ -321,3 +321,23 @@ def test_a_node_that_is_to_stay_down_is_not_started_by_its_host(bench: Bench) ->
     process, _ = up(bench, SLOW)
     process.stop("KILL", 20)
     assert not (bench.records() / "armed").exists()
+
+
+@pytest.mark.parametrize(
+    ("lines", "expected"),
+    [
+        ({"deactivating": "10.05 10.05", "init_lag": "0.004"}, (0.15, 0.156)),
+        ({"deactivating": "10.05 10.05"}, (0.15, 0.172)),
+        ({"deactivating": "10.21 10.21", "init_lag": "0"}, (0.0, 0.022)),
+        ({"deactivating": "3 3", "init_lag": "0"}, (0.0, 0.201)),
+    ],
+    ids=["preempted", "unknown lag", "stamped after the exit", "stamp of an earlier stop"],
+)
+def test_systemd_takes_its_timestamp_after_the_signal(
+    lines: dict[str, str], expected: tuple[float, float]
+) -> None:
+    lines = {"sends": "15", "signalled": "10 10.02", "gone": "10.2 10.201", **lines}
+    reply = Reply("", 0.0, 0.0, {key: [value] for key, value in lines.items()})
+    record = stopping._StopRecord(None, None, "TERM", None, None, reply)
+    latency = record._gone.minus(record._signalled)
+    assert (latency.lo, latency.hi) == pytest.approx(expected)

@@ -41,13 +41,13 @@ def running(pid: int, start: str) -> bool:
     return fields[19].decode() == start and fields[0] not in (b"Z", b"X")
 
 
-def queued() -> float:
-    """Return the total seconds that this script has waited for a CPU, or -1 if unknown.
+def queued(process: str = "self") -> float:
+    """Return the total seconds that a process has waited for a CPU, or -1 if unknown.
 
-    Such waiting delays the detection of a process's exit, so it widens the reported time interval.
+    Such waiting delays the timestamps that the process takes, so it widens the reported time interval.
     """
     try:
-        with open("/proc/self/schedstat") as file:  # noqa: PTH123
+        with open(f"/proc/{process}/schedstat") as file:  # noqa: PTH123
             return int(file.read().split()[1]) / 1e9
     except (OSError, IndexError):
         return -1.0
@@ -155,7 +155,11 @@ def main(
     before = now()
     if send and handle is not None:
         line = f"{send} && {{ {hold or ':'}; }}"
-        report_end(by_command(handle, line, grace, waits=bool(waits)), before)
+        init_queued = queued("1")
+        gone = by_command(handle, line, grace, waits=bool(waits))
+        if init_queued >= 0:
+            report("init_lag", queued("1") - init_queued)
+        report_end(gone, before)
         return
     try:
         if handle is not None:

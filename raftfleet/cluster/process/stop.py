@@ -40,7 +40,9 @@ _MARGIN = 15.0
 
 _RIGHTS = "docs/guides/privileges.md lists what sudo must allow"
 _ASKED = 0.001
-"""The maximum seconds between systemd's timestamp of a stop and the signal that it sends."""
+"""The maximum seconds of CPU time between the beginning of a stop and its timestamp."""
+_SYSTEMD_LAG = 0.02
+"""How long systemd is assumed to have waited for a CPU, if the host could not measure that."""
 _SHELL_TICK = 0.01
 _SHELL_LAG = 0.05
 
@@ -222,7 +224,23 @@ class _StopRecord(Record, frozen=True):
         elif "sends" in self.reply and "gone" in self.reply:
             # The service manager may act after our command returned.
             hi = self.reply.pair("gone")[1]
-        return Interval(lo, hi + (_SHELL_TICK if self._by_shell else 0.0))
+        signalled = Interval(lo, hi + (_SHELL_TICK if self._by_shell else 0.0))
+        if "deactivating" in self.reply and "gone" in self.reply:
+            return meet(signalled, self._signalled_by_systemd)
+        return signalled
+
+    @property
+    def _signalled_by_systemd(self) -> Interval:
+        """When systemd sent the signal, or started `ExecStop=`.
+
+        systemd takes its timestamp afterwards, and the signalled process often preempts it in
+        between. The time for which systemd waited for a CPU bounds that delay.
+        """
+        (lo, hi), (gone, _) = self.reply.pair("deactivating"), self.reply.pair("gone")
+        # The wait is read at the exit, and does not include a wait that was still in progress.
+        is_measured = "init_lag" in self.reply and hi <= gone
+        lag = float(self.reply.last("init_lag")) if is_measured else _SYSTEMD_LAG
+        return Interval(min(lo, gone) - lag - _ASKED, hi)
 
     @property
     def _gone(self) -> Interval:

@@ -138,7 +138,25 @@ print_output() {
   journalctl _SYSTEMD_UNIT="$unit" --since="$1" --output=json --output-fields=MESSAGE,PRIORITY,PACKAGE --quiet --no-pager 2>/dev/null
 }
 
-# asked_at: prints when systemd began to stop the unit, which is earlier than the return of systemctl.
+# asked_at: prints when systemd began to stop the unit, which can be before or after the return of systemctl.
 asked_at() {
-  unit_stamp asked "$(systemctl show --property=ActiveExitTimestampMonotonic --value -- "$unit")" | grep '^asked'
+  deactivating=$(systemctl show --property=ActiveExitTimestampMonotonic --value -- "$unit")
+  [ "$deactivating" != 0 ] || deactivating=$(stopping_logged_at)
+  unit_stamp deactivating "$deactivating" | grep '^deactivating'
+}
+
+# stopping_logged_at: prints the monotonic time in microseconds at which systemd last logged "Stopping" for the unit.
+# systemd unloads a stopped unit that is not enabled, so that only the journal still has this time.
+stopping_logged_at() {
+  monotonic=0 received=0 sent=
+  while IFS='=' read -r key unit_text; do
+    case $key in
+      __MONOTONIC_TIMESTAMP) monotonic=$unit_text ;;
+      __REALTIME_TIMESTAMP) received=$unit_text ;;
+      _SOURCE_REALTIME_TIMESTAMP) sent=$unit_text ;;
+    esac
+  done <<END
+$(journalctl --boot _PID=1 UNIT="$unit" MESSAGE_ID=de5b426a63be47a7b6ac3eaac82e2f6f --lines=1 --output=export --quiet 2>/dev/null)
+END
+  [ -z "$sent" ] || echo "$((monotonic - (received - sent)))"
 }
