@@ -59,6 +59,8 @@ def test_every_documented_command_line_parses(page: Path) -> None:
         command: click.Command = root
         words = shlex.split(line, comments=True)[1:]
         while isinstance(command, click.Group) and (words or not command.invoke_without_command):
+            if command is not root and command.invoke_without_command and words[0].startswith("-"):
+                break
             subcommand = command.get_command(click.Context(command), words.pop(0))
             assert subcommand is not None, line
             command = subcommand

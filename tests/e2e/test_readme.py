@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -18,8 +19,8 @@ if TYPE_CHECKING:
 
     from .conftest import Fleet
 
-MAKE_DEMO, MAKE_TEST, INSTALL, DEMO, AUDIT, INIT, PLAN, DRILL, VALIDATE, OBSERVE, SERVE = commands(
-    "README.md"
+MAKE_DEMO, MAKE_TEST, INSTALL, DEMO, AUDIT, INIT, PLAN, DRILL, VALIDATE, OBSERVE, HISTORY, SERVE = (
+    commands("README.md")
 )
 ACCEPTED = """
 [[clusters.etcd.accepted_findings]]
@@ -58,10 +59,15 @@ def test_an_existing_cluster_is_drilled_validated_and_monitored(members: Fleet) 
     assert "verdict: PASS  crash on etcd" in execute(DRILL, folder).text
     validation = execute(VALIDATE if SOAK else with_options(VALIDATE, "--plan"), folder)
     assert "isolate-leader" in validation.text
+    execute(HISTORY, folder)
+    assert "/report.html" in (folder / "history.html").read_text()
     with start(with_options(SERVE, "--listen 127.0.0.1:0"), folder) as process:
         try:
             server = Serving(process)
             assert "raftfleet_" in server.get("/metrics")[1]
+            link = re.search(r'href="(runs/[^"]+-crash-[^"]+)"', server.get("/")[1])
+            assert link
+            assert "crash on etcd" in server.get(f"/{link[1]}")[1]
             assert server.end() == 0
         finally:
             process.kill()
