@@ -55,6 +55,7 @@ groups:
           summary: "Drill {{ $labels.drill }} on {{ $labels.cluster }} has been overdue for {{ $value | humanizeDuration }}"
           description: "Check the job that runs the drill, or raftfleet_schedule_skips_total. If the drill runs less often, set `--stale-after`. To retire it, run `raftfleet export RUN --stale-after never` with its latest run."
 
+      # A drill can pass with a failover outside the expected range, and must not page anyone then.
       - alert: RaftfleetFailoverBudgetBroken
         expr: |
           (
@@ -68,6 +69,7 @@ groups:
             )
             or label_replace(max without (instance, job) (raftfleet_drill_censored_failovers), "budget", "watch", "", "")
           )
+          unless on (cluster, drill) raftfleet_drill_verdict{verdict="pass"} == 1
           unless ignoring (group, cause, budget) cluster_drill:raftfleet_drill_muted:group
         labels:
           severity: critical

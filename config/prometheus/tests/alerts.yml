@@ -97,6 +97,16 @@ tests:
               summary: "Failover on raft exceeded its timing budget in drill a-remove (value 50)"
               description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet report --details` for details."
 
+  - name: a drill that passed does not exceed the budget
+    interval: 1m
+    input_series:
+      - {series: 'raftfleet_failover_last_seconds{cluster="kafka",drill="crash",group="(dynamic)"}', values: 23 23}
+      - {series: 'raftfleet_failover_predicted_max_seconds{cluster="kafka",drill="crash",group="(dynamic)"}', values: 12 12}
+      - {series: 'raftfleet_drill_verdict{cluster="kafka",drill="crash",verdict="pass"}', values: 1 0}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 0m}
+      - {expr: count(ALERTS), eval_time: 1m, exp_samples: [{value: 1}]}
+
   - name: a failover that never completed exceeds the budget
     interval: 1m
     input_series:
