@@ -6,11 +6,12 @@ import os
 import time
 from collections import Counter, defaultdict
 from pathlib import Path
+from statistics import median
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from raftfleet.checks.finding import count_of
-from raftfleet.history import Status
+from raftfleet.history import MEASURES, Status
 from raftfleet.history.samples import duration_text, factor_text
 from raftfleet.journal.run_folder import REPORT, write_file
 from raftfleet.record import Record
@@ -57,6 +58,25 @@ class _Plot(Record, frozen=True):
         return cls(series, len(limited), exceeded, undecided)
 
     @property
+    def order(self) -> tuple[bool, bool, bool, int]:
+        """The sort key. Problems come first, and timings that were too short to measure last."""
+        is_measurable = any(point.sample.lo for point in self.series.points)
+        measure = MEASURES.index(self.series.measure)
+        return not self.series.regressions, not self.exceeded, not is_measurable, measure
+
+    @property
+    def median_text(self) -> str:
+        samples = [point.sample for point in self.series.current]
+        return _bounded(
+            self.series.median, median(s.lo for s in samples), median(s.hi for s in samples)
+        )
+
+    @property
+    def worst_text(self) -> str:
+        worst = max((point.sample for point in self.series.points), key=lambda sample: sample.hi)
+        return _bounded(worst.seconds, worst.lo, worst.hi)
+
+    @property
     def limit_text(self) -> str:
         limits = {point.limit for point in self.series.points} - {None}
         if not limits:
@@ -68,6 +88,11 @@ class _Plot(Record, frozen=True):
         if self.undecided:
             return f"{name} possibly exceeded in {self.undecided} of {runs}"
         return f"{name} met in {runs}"
+
+
+def _bounded(seconds: float, lo: float, hi: float) -> str:
+    """Format a duration, or its upper bound if it may have been 0, like an outage that no client saw."""
+    return f"< {duration_text(hi)}" if hi and not lo else duration_text(seconds)
 
 
 def report_of(run: Run) -> Path | None:
@@ -101,10 +126,7 @@ def history_page(
     restricted = bool(served and served.restricted)
     linked = () if restricted else history.runs
     links = {run.id: link(run, report) for run in linked if (report := report_of(run))}
-    plots = sorted(
-        map(_Plot.of, history.series),
-        key=lambda plot: (not plot.series.regressions, not plot.exceeded),
-    )
+    plots = sorted(map(_Plot.of, history.series), key=lambda plot: plot.order)
     drills: dict[str, dict[str, list[Run]]] = {c.label: defaultdict(list) for c in history.clusters}
     for run in history.runs:
         drills[run.cluster][run.drill].append(run)

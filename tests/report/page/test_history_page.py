@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from playwright.sync_api import expect
 
 from raftfleet.cli import run
-from raftfleet.history import Acceptance, History, read_history
+from raftfleet.history import Acceptance, History, Sample, read_history
 from raftfleet.history.writer import accept
 from raftfleet.report.page.history_page import Served, history_page
 from raftfleet.testing.history import DAY, START, make_history, nightly, noisy
@@ -57,7 +57,7 @@ def centre(page: Page, selector: str) -> tuple[float, float]:
 
 def test_each_timing_is_plotted_with_its_limit_and_changes(project: Path, open_page: Open) -> None:
     page = open_page(written(project))
-    assert dots(page) == [59, 59, 60], "an inconclusive run is no sample"
+    assert dots(page) == [59, 60, 59], "an inconclusive run is no sample"
     assert centre(page, ".dots.fail")[1] < centre(page, ".limit")[1] < centre(page, ".median")[1]
     assert page.locator(".change.open").count() == 1
     expect(page.locator("figure").first).to_contain_text("limit of 5 s exceeded in 1 of 59")
@@ -94,6 +94,15 @@ def test_a_cluster_without_runs_in_the_period_is_named(tmp_path: Path, open_page
     page = open_page(history_page(history, lambda *_: ""))
     assert dots(page) == [1]
     assert "No drill ran" in page.inner_text("#cluster-2")
+
+
+def test_an_undetected_outage_is_shown_as_a_bound(tmp_path: Path, open_page: Open) -> None:
+    (entry,) = nightly(outage=[1])
+    entry = replace(entry, run=replace(entry.run, samples=(Sample("outage", "", 0, 0.75),)))
+    page = open_page(
+        history_page(make_history(tmp_path / "history.sqlite", [entry]), lambda *_: "")
+    )
+    assert "median < 750 ms, worst < 750 ms" in page.inner_text("figure")
 
 
 def test_an_empty_history_explains_how_to_fill_it(open_page: Open) -> None:
