@@ -24,7 +24,7 @@
   }
 
   function draw(svg) {
-    const { points, changes } = plots[svg.node().dataset.plot], width = svg.node().clientWidth;
+    const { points, changes } = plots[svg.node().dataset.plot], width = Math.max(svg.node().clientWidth, 3 * LEFT);
     const [first, last] = periods.get(points[0].run.cluster), margin = Math.max(120e3, (last - first) * 0.025);
     const x = d3.scaleUtc([first - margin, last + margin], [LEFT, width - RIGHT]);
     // A limit far above all measurements would flatten them. The caption still states it.
