@@ -13,7 +13,15 @@ from typing import Final
 import msgspec
 
 from .samples import Sample
-from .significance import Criteria, Outcome, compare_samples, level, logarithms, ratio_of
+from .significance import (
+    Criteria,
+    Outcome,
+    compare_samples,
+    is_relevant,
+    level,
+    logarithms,
+    ratio_of,
+)
 
 __all__ = ["Detector", "Reading", "Shift"]
 
@@ -73,9 +81,18 @@ class Detector(msgspec.Struct):
         self._update_latest(current, self.count)
 
     def _recovered_at(self, seconds: float) -> list[Shift]:
-        """Return the regressions that a level of ``seconds`` would end."""
+        """Return the regressions that a level of ``seconds`` would end.
+
+        After a confirmed improvement, it is enough that the remaining slowdown is not relevant.
+        """
+        improved = any(not latest.slower for latest in self.shifts[-1:])
         lasting = (shift for shift in self.shifts if shift.slower and shift.recovered is None)
-        return [shift for shift in lasting if ratio_of(shift.before, seconds) <= _RECOVERED_WITHIN]
+        return [
+            shift
+            for shift in lasting
+            if ratio_of(shift.before, seconds) <= _RECOVERED_WITHIN
+            or (improved and not is_relevant(shift.before, seconds))
+        ]
 
     def _update_latest(self, seconds: float, runs: int) -> None:
         """Refine the size of the latest change, for as long as the change lasts."""

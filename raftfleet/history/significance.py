@@ -24,7 +24,15 @@ if TYPE_CHECKING:
 
     from .samples import Sample
 
-__all__ = ["Criteria", "Outcome", "compare_samples", "level", "logarithms", "ratio_of"]
+__all__ = [
+    "Criteria",
+    "Outcome",
+    "compare_samples",
+    "is_relevant",
+    "level",
+    "logarithms",
+    "ratio_of",
+]
 
 _RELEVANT_FACTOR: Final = 1.3
 _RELEVANT_SECONDS: Final = 0.005
@@ -85,6 +93,11 @@ def compare_samples(
     if _is_obvious(fast, slow, typical) or _is_significant(fast, slow, criteria):
         return Outcome.SLOWER if ratio > 1 else Outcome.FASTER
     return Outcome.UNDECIDED if factor >= _RELEVANT_FACTOR else Outcome.SIMILAR
+
+
+def is_relevant(before: float, after: float) -> bool:
+    """Return whether the median ``after`` exceeds ``before`` by enough to be a regression."""
+    return after >= _RELEVANT_FACTOR * before and after > before + _RELEVANT_SECONDS
 
 
 def level(samples: Iterable[Sample]) -> float:

@@ -88,3 +88,11 @@ def test_an_acceptance_does_not_cover_a_further_slowdown(path: Path) -> None:
     entries = nightly(failover=noisy(1, 20) + noisy(3, 20) + noisy(9, 10))
     accept(path, make_history(path, entries[:30]).regressions, Acceptance("intended", "kim", 1.0))
     assert [c.status for c in make_history(path, entries).changes] == [Status.ACCEPTED, Status.OPEN]
+
+
+@pytest.mark.parametrize(("before", "after"), [(0.011, 0.015), (0.0, 0.003), (1.0, 1.25)])
+def test_an_irrelevant_remainder_keeps_no_regression_open(
+    path: Path, before: float, after: float
+) -> None:
+    history = make_history(path, nightly(exit=[before] * 20 + [9.0] * 5 + [after] * 5))
+    assert [change.status for change in history.changes] == ["recovered", "improved"]
