@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import sqlite3
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -33,7 +33,8 @@ class HistoryError(UsageError):
 
 def history_path() -> Path:
     """Return the path of the history: `RAFTFLEET_HISTORY`, or `.raftfleet/history.sqlite`."""
-    return Path(os.environ.get("RAFTFLEET_HISTORY") or ".raftfleet/history.sqlite").expanduser()
+    name = os.environ.get("RAFTFLEET_HISTORY") or ".raftfleet/history.sqlite"
+    return Path(os.path.expanduser(name))  # noqa: PTH111 - pathlib raises for an unknown user
 
 
 @contextmanager
@@ -51,6 +52,7 @@ def transaction(path: Path, *, write: bool = False) -> Iterator[sqlite3.Connecti
             if database.execute("SELECT count(*) FROM sqlite_master").fetchone()[0]:
                 _check(database, path, integrity=write)
             elif write:
+                _make_private(path)
                 _create(database)
             else:
                 with closing(sqlite3.connect(":memory:")) as empty:
@@ -59,7 +61,8 @@ def transaction(path: Path, *, write: bool = False) -> Iterator[sqlite3.Connecti
                 return
             yield database
             database.execute("COMMIT")
-    except (msgspec.DecodeError, UnicodeDecodeError) as error:
+    except (msgspec.DecodeError, UnicodeDecodeError, LookupError, TypeError) as error:
+        # SQLite has no checksums, so a damaged row can have any content.
         raise _damaged(path, error) from None
     except (sqlite3.Error, OSError) as error:
         code = getattr(error, "sqlite_errorcode", sqlite3.SQLITE_CORRUPT) & 0xFF
@@ -70,6 +73,13 @@ def transaction(path: Path, *, write: bool = False) -> Iterator[sqlite3.Connecti
             hint="check the permissions, the free space and other programs that use the file, "
             "or set RAFTFLEET_HISTORY to another file",
         ) from None
+
+
+def _make_private(path: Path) -> None:
+    """Protect a new history like a run directory, because failure messages can quote logs."""
+    if path.is_file():  # not /dev/null
+        with suppress(OSError):
+            path.chmod(0o600)
 
 
 def _create(database: sqlite3.Connection) -> None:

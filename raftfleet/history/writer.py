@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from .database import transaction
 from .detection import Detector, Reading
-from .model import Entry
+from .model import Acceptance, Entry
 from .reader import decode_run, read_detectors, read_identities
 from .state import State
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from sqlite3 import Connection
 
     from .identity import Identity
-    from .model import Acceptance, Change, Run
+    from .model import Change, Run
 
 __all__ = ["accept", "add_entries", "merge"]
 
@@ -50,6 +50,8 @@ def merge(path: Path, other: Path) -> int:
             for run, cluster, state in source.execute("SELECT run, cluster, state FROM runs")
         ]
         acceptances = source.execute("SELECT * FROM acceptances").fetchall()
+        for *_, acceptance in acceptances:  # do not copy damage into an intact history
+            decode(acceptance, type=Acceptance)
     with transaction(path, write=True) as database:
         database.executemany(_ACCEPT, acceptances)
         return _Writer(database).add(entries, update=False)

@@ -109,3 +109,24 @@ def test_an_unusable_file_is_left_unchanged(path: Path, damage: str, message: st
     with pytest.raises(HistoryError, match=message):
         add_entries(path, ENTRIES[-1:])
     assert path.read_bytes() == damaged
+
+
+@pytest.mark.parametrize(
+    "damage", ["DELETE FROM states", "UPDATE acceptances SET acceptance = '{'"]
+)
+def test_a_damaged_history_is_not_merged(path: Path, damage: str) -> None:
+    other = Path("other")
+    accept(other, make_history(other, ENTRIES).regressions, Acceptance("intended", "kim", 1.0))
+    with closing(sqlite3.connect(other, isolation_level=None)) as database:
+        database.execute(damage)
+    with pytest.raises(HistoryError, match="other is damaged"):
+        merge(path, other)
+    assert not path.exists()
+
+
+def test_a_history_is_private_until_its_owner_shares_it(path: Path) -> None:
+    add_entries(path, ENTRIES[:1])
+    assert path.stat().st_mode & 0o777 == 0o600
+    path.chmod(0o660)
+    add_entries(path, ENTRIES[:2])
+    assert path.stat().st_mode & 0o777 == 0o660
