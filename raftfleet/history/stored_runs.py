@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.checks import judge
 from raftfleet.errors import JournalError
 from raftfleet.journal import list_runs, read_journal
+from raftfleet.journal.events import RunStarted
 from raftfleet.journal.reader import JOURNAL
 
 from .database import HistoryError, history_path, transaction
@@ -27,7 +29,9 @@ _ABANDONED_AFTER: Final = 600.0
 
 def run_directories(folder: Path) -> Iterator[Path]:
     """Yield ``folder`` if it is a run directory, and otherwise the run directories below it."""
-    if any(folder.glob(f"{JOURNAL}*")):
+    # `import_runs` reports an unreadable directory, such as the run of another user.
+    is_unreadable = folder.is_dir() and not os.access(folder, os.R_OK | os.X_OK)
+    if is_unreadable or any(folder.glob(f"{JOURNAL}*")):
         yield folder
     else:
         for child in list_runs(folder):
@@ -40,19 +44,27 @@ def import_runs(path: Path, folders: Iterable[Path], warn: Callable[[str], None]
     A journal that cannot be read is reported to ``warn``. Raises `HistoryError`.
     """
     with transaction(path) as database:
-        query = "SELECT json_extract(run, '$.directory') FROM runs EXCEPT SELECT * FROM unfinished"
-        known = {directory for (directory,) in database.execute(query)}
+        rows = database.execute(
+            "SELECT name, json_extract(run, '$.directory') AS path FROM runs "
+            "WHERE path NOT IN unfinished"
+        )
+        # A directory with another name, such as an unpacked artifact, can hold a new run by now.
+        known = {directory for name, directory in rows if directory and directory.endswith(name)}
     missing = [folder for folder in folders if str(folder.resolve()) not in known]
     entries: list[Entry] = []
     for folder in missing:
         try:
             if folder.exists():
                 journal = read_journal(folder)
+                if not journal.of(RunStarted):
+                    warn(f"{folder}: the journal is empty or damaged")
                 entries += entries_of(
                     judge(journal), journal, folder if folder.is_dir() else folder.parent
                 )
         except JournalError as error:
             warn(f"{folder} was not added to the history: {error.message}")
+        except OSError as error:
+            warn(f"{folder} was not added to the history: {error.strerror}")
     return add_entries(path, entries, missing) if entries or (missing and path.exists()) else 0
 
 

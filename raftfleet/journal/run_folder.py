@@ -201,7 +201,8 @@ def write_file(
                 os.fsync(file)
         part.replace(path)
     except BaseException as error:
-        part.unlink(missing_ok=True)
+        with suppress(OSError):
+            part.unlink()
         if not isinstance(error, OSError):
             raise
         raise JournalError(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 import json
+import shutil
 from pathlib import Path
 
 import pytest
@@ -79,3 +80,22 @@ def test_merge_into_another_file(
 def test_invalid_input(words: str, message: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["history", *words.split()]) == 5
     assert message in capsys.readouterr().err
+
+
+def test_import_reads_a_reused_directory_and_reports_damage(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    for name in ("plain", "slower"):
+        shutil.copytree(Path(__file__).with_name("journals") / name, "artifact", dirs_exist_ok=True)
+        assert run(["history", "import", "artifact"]) == 0
+        assert capsys.readouterr().out.endswith(": 2\n")
+    Path("artifact/journal.jsonl").write_text("junk\n", "utf-8")
+    assert run(["history", "import", "artifact"]) == 0
+    assert "artifact: the journal is empty or damaged" in capsys.readouterr().err
+
+
+def test_an_unwritable_page_is_no_internal_error(
+    path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert run(["history", "--html", f"{path}/page.html"])
+    assert "error: cannot write" in capsys.readouterr().err
