@@ -9,10 +9,12 @@ from raftfleet.errors import UsageError
 from raftfleet.journal import write_file
 
 from .cluster_files import file_name, file_of_cluster
+from .definition import Sample
+from .names import TABLE
 from .ownership import hosts_in, require_same_cluster
 from .values import MetricValues
 
-__all__ = ["write_audit", "write_shared", "write_textfile"]
+__all__ = ["exported_history", "write_audit", "write_shared", "write_textfile"]
 
 _COUNTED_IN = "# counted in "
 _HOSTS = "# hosts "
@@ -51,7 +53,7 @@ def write_shared(
     values = {
         name: series for name, series in metric_values.values.items() if name != "raftfleet_build"
     }
-    path = file_of_cluster(directory / f"raftfleet-{file_name(cluster)}.prom", cluster, _cluster_in)
+    path = _shared_path(directory, cluster)
     state = "" if counted_in is None else str(counted_in.resolve())
     before = _text(path).partition("\n")[0]
     other = before.removeprefix(_COUNTED_IN) if before.startswith(_COUNTED_IN) else ""
@@ -63,6 +65,26 @@ def write_shared(
         )
     head = f"{_COUNTED_IN}{state}\n" if state else ""
     return _replace(path, MetricValues(values, metric_values.histograms), head)
+
+
+def _shared_path(directory: Path, cluster: str) -> Path:
+    return file_of_cluster(directory / f"raftfleet-{file_name(cluster)}.prom", cluster, _cluster_in)
+
+
+def exported_history(directory: Path, cluster: str) -> MetricValues:
+    """Return the history gauges that a cluster's textfile has now. A damaged file has none."""
+    from prometheus_client.parser import text_string_to_metric_families  # noqa: PLC0415 - slow
+
+    labels = {metric.name: metric.labels for metric in TABLE["History"]}
+    try:
+        return MetricValues.of(
+            Sample(name, tuple(values[label] for label in labels[name]), value)
+            for family in text_string_to_metric_families(_text(_shared_path(directory, cluster)))
+            for name, values, value, *_ in family.samples
+            if name in labels
+        )
+    except (ValueError, LookupError):
+        return MetricValues()
 
 
 def write_audit(metric_values: MetricValues, directory: Path, cluster: str) -> Path:

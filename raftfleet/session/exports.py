@@ -184,15 +184,17 @@ class Exports:
         from raftfleet.metrics.publication import Publication  # noqa: PLC0415 - slow
         from raftfleet.metrics.run_samples import cluster_name  # noqa: PLC0415 - slow
         from raftfleet.metrics.state import single_run  # noqa: PLC0415 - slow
-        from raftfleet.metrics.textfile import write_shared  # noqa: PLC0415 - slow
+        from raftfleet.metrics.textfile import exported_history, write_shared  # noqa: PLC0415 - slow
 
         directory, gateway = self._directory, self._gateway
         if directory is None and gateway is None:
             return
         cluster = cluster_name(described)
         state = self.state(cluster)
-        gauges = _attempt(lambda: history_metrics(history_path(), described)) or MetricValues()
-        publication = Publication(gauges, self._options.compact_metrics)
+        gauges = _attempt(lambda: history_metrics(history_path(), described))
+        if gauges is None and directory is not None:  # an unreadable history resolves no alert
+            gauges = _attempt(lambda: exported_history(directory, cluster))
+        publication = Publication(gauges or MetricValues(), self._options.compact_metrics)
         if directory is not None:
             yield lambda: str(
                 write_shared(publication.of(metric_values), directory, cluster, state.path)

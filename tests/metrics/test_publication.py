@@ -281,3 +281,11 @@ def test_the_audit_of_another_cluster_is_refused(destination: Destination) -> No
 def test_an_invalid_option_is_rejected(option: str) -> None:
     with pytest.raises(click.BadParameter):
         export_command.make_context("export", [option])
+
+
+def test_a_damaged_history_resolves_no_regression(destination: Destination) -> None:
+    (regression,) = add_history(night(1)).regressions
+    destination.export(night(1))
+    history_path().write_text("damaged", "utf-8")
+    destination.export(night(2))
+    assert destination.values(REGRESSION) == [regression.ratio]
