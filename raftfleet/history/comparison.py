@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.record import Record
 
-from .samples import duration_text, timing_name
+from .samples import median_text, timing_name
 from .significance import Criteria, Outcome, compare_samples, level
 
 if TYPE_CHECKING:
@@ -21,19 +21,22 @@ CRITERIA: Final = Criteria(alpha=0.002, rank_alpha=0.05, samples=3, factor=1.1)
 
 
 class TimingComparison(Record, frozen=True):
-    """The comparison of one timing, with its medians ``before`` and ``after`` in seconds."""
+    """The comparison of one timing, with the samples of both sides."""
 
     name: str
     outcome: Outcome
-    before: float
-    after: float
-    samples_before: int
-    samples_after: int
+    before: list[Sample]
+    after: list[Sample]
+
+    @property
+    def is_longer(self) -> bool:
+        """Whether the median has risen, even if only by chance."""
+        return level(self.after) > level(self.before)
 
     @property
     def medians(self) -> str:
         """A phrase such as "3.1 s, was 1.1 s"."""
-        return f"{duration_text(self.after)}, was {duration_text(self.before)}"
+        return f"{median_text(self.after)}, was {median_text(self.before)}"
 
 
 def by_name(samples: Iterable[Sample]) -> dict[str, list[Sample]]:
@@ -50,5 +53,4 @@ def compare_timings(old: Iterable[Sample], new: Iterable[Sample]) -> Iterator[Ti
     for name, after in by_name(new).items():
         if before := earlier.get(name):
             outcome = compare_samples(before, after, CRITERIA)
-            medians = level(before), level(after)
-            yield TimingComparison(name, outcome, *medians, len(before), len(after))
+            yield TimingComparison(name, outcome, before, after)

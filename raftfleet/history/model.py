@@ -119,6 +119,7 @@ class Change(msgspec.Struct, frozen=True, kw_only=True):
         detected: The start of the run that confirmed the change.
         causes: The differences of the cluster between the runs ``last_before`` and ``first_after``.
         recovered: The start of the run that confirmed the recovery.
+        undetected: Whether the faster side was too short to detect, as in a drill without an outage.
     """
 
     cluster: str
@@ -137,6 +138,12 @@ class Change(msgspec.Struct, frozen=True, kw_only=True):
     status: Status
     acceptance: Acceptance | None = None
     recovered: float | None = None
+    undetected: bool = False
+
+    def level_text(self, seconds: float) -> str:
+        """Format ``before`` or ``after``."""
+        is_faster = seconds == min(self.before, self.after)
+        return duration_text(seconds, undetected=self.undetected and is_faster)
 
     @property
     def name(self) -> str:
@@ -166,7 +173,7 @@ class Change(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def text(self) -> str:
         """One line with the timing, the size, the date and the causes."""
-        medians = f"{duration_text(self.after)}, was {duration_text(self.before)}"
+        medians = f"{self.level_text(self.after)}, was {self.level_text(self.before)}"
         return f"{self.name} is {self.summary} ({medians}). At that time, {self.cause}"
 
 

@@ -133,6 +133,7 @@ class _DrillReader:
             status=status if shift.recovered is None else Status.RECOVERED,
             acceptance=acceptance,
             recovered=shift.recovered,
+            undetected=not (shift.last_before if shift.slower else first).sample.lo,
         )
 
     def _acceptance(self, shift: Shift) -> Acceptance | None:

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Final
+from statistics import median
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-__all__ = ["MEASURES", "Sample", "duration_text", "factor_text", "timing_name"]
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+__all__ = ["MEASURES", "Sample", "duration_text", "factor_text", "median_text", "timing_name"]
 
 MEASURES: Final = ("failover", "exit", "outage", "rejoin")
 
@@ -48,8 +52,19 @@ def timing_name(measure: str, kind: str) -> str:
     return f"{measure} ({kind})" if kind else measure
 
 
-def duration_text(seconds: float) -> str:
-    """Format a duration, such as "3.1 s" or "11 ms"."""
+def median_text(samples: Sequence[Sample]) -> str:
+    """Format the median duration of samples."""
+    undetected = not median(sample.lo for sample in samples)
+    return duration_text(median(sample.seconds for sample in samples), undetected=undetected)
+
+
+def duration_text(seconds: float, *, undetected: bool = False) -> str:
+    """Format a duration, such as "3.1 s" or "11 ms".
+
+    An ``undetected`` duration is the midpoint between 0 and an upper bound, which is shown instead.
+    """
+    if undetected and seconds:
+        return f"< {duration_text(2 * seconds)}"
     return f"{seconds:.1f} s" if round(seconds, 3) >= 1 else f"{seconds * 1000:.0f} ms"
 
 

@@ -9,8 +9,8 @@ from raftfleet.checks.parallel import can_fork, in_parallel
 from raftfleet.errors import JournalError
 from raftfleet.history.comparison import CRITERIA, by_name, compare_timings
 from raftfleet.history.extract import drill_entries
-from raftfleet.history.samples import duration_text
-from raftfleet.history.significance import Outcome, level
+from raftfleet.history.samples import median_text
+from raftfleet.history.significance import Outcome
 from raftfleet.history.state import causes
 from raftfleet.journal import read_journal, runs_of
 from raftfleet.journal.history_events import REGRESSION_CHECK
@@ -161,7 +161,7 @@ def not_compared(old: Drills, new: Drills) -> Iterator[str]:
         timings = {"old": by_name(_samples(old[drill])), "new": by_name(_samples(new[drill]))}
         for name in sorted(timings["old"].keys() ^ timings["new"].keys()):
             side = "old" if name in timings["old"] else "new"
-            median = duration_text(level(timings[side][name]))
+            median = median_text(timings[side][name])
             yield f"{drill}: {name}: {median}, only in the {side} run"
 
 
@@ -171,7 +171,7 @@ def differences(old: Drills, new: Drills) -> Iterator[Difference]:
         yield from _verdicts(drill, before, after)
         for timing in compare_timings(_samples(before), _samples(after)):
             if timing.outcome is not Outcome.SIMILAR:
-                sizes = f"{timing.samples_after} and {timing.samples_before}"
+                sizes = f"{len(timing.after)} and {len(timing.before)}"
                 counted = f"medians of {sizes} samples" if sizes != "1 and 1" else "one sample each"
                 worse = {Outcome.SLOWER: True, Outcome.FASTER: False}.get(timing.outcome)
                 yield Difference(drill, f"{timing.name}: {timing.medians} ({counted})", worse)

@@ -11,7 +11,7 @@ import msgspec
 from msgspec.structs import asdict
 
 from raftfleet.history import Status
-from raftfleet.history.samples import duration_text, factor_text
+from raftfleet.history.samples import factor_text, median_text
 
 from .text import aligned, one_line
 
@@ -58,7 +58,11 @@ def _row(series: Series) -> list[str]:
         for change in series.regressions[-2:] or lasting
     ]
     names = map(one_line, (series.cluster, series.drill, series.name))
-    figures = str(len(series.points)), duration_text(series.median), _trend(series)
+    figures = (
+        str(len(series.points)),
+        median_text([point.sample for point in series.current]),
+        _trend(series),
+    )
     return [*names, *figures, ", another ".join(remarks)]
 
 
@@ -81,7 +85,7 @@ def _change_lines(change: Change) -> Iterator[str]:
         (change.before, change.runs_before, f"up to {change.last_before}"),
         (change.after, change.runs_after, f"from {change.first_after}"),
     ):
-        yield f"    {duration_text(seconds)} in {count} runs {one_line(run)}"
+        yield f"    {change.level_text(seconds)} in {count} runs {one_line(run)}"
 
 
 def _timestamp(at: float) -> str:

@@ -150,7 +150,7 @@ def _figure_changes(old: AttemptResult, new: AttemptResult) -> Iterator[tuple[st
     for timing in compare_timings(*sides):
         if kind := kinds.get(timing.outcome):
             yield kind, f"{timing.name} {timing.medians}"
-        elif timing.outcome is significance.Outcome.UNDECIDED and timing.after > timing.before:
+        elif timing.outcome is significance.Outcome.UNDECIDED and timing.is_longer:
             undecided.append(f"{timing.name} {timing.medians}")
     if undecided:
         yield NOT_COMPARED, f"too few samples to decide: {'; '.join(undecided)}"

@@ -81,6 +81,7 @@ def measure(runs: int) -> tuple[float, float, float]:
     with tempfile.TemporaryDirectory() as folder:
         original, path = Path(folder, "original"), Path(folder, "history.sqlite")
         os.environ["RAFTFLEET_HISTORY"] = str(path)
+        Path(folder, "journal.jsonl").touch()  # or the drill would count as a killed run
         in_new_process(fill, original, runs)
         shares = []
         for _ in range(REPETITIONS):

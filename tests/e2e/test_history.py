@@ -35,14 +35,14 @@ ALERT = 'ALERTS{alertname="RaftfleetTimingRegressed", alertstate="firing", measu
 
 @pytest.fixture
 def monitoring(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Prometheus]:
-    gateway = f"127.0.0.1:{free_ports(1)}"
+    gateway = f"127.0.0.1:{free_ports(1)[0]}"
     monkeypatch.setenv("RAFTFLEET_PUSH_GATEWAY", f"http://{gateway}")
     program = tool("prometheus-pushgateway", "prometheus-pushgateway")
     command = [program, f"--web.listen-address={gateway}", "--persistence.file="]
     config = CONFIG.format(rules=REPOSITORY / "config/prometheus/rules", gateway=gateway)
     with (
         running(command, f"http://{gateway}/-/ready"),
-        prometheus(tmp_path, free_ports(1), config) as server,
+        prometheus(tmp_path, free_ports(1)[0], config) as server,
     ):
         yield server
 

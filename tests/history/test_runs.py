@@ -75,6 +75,12 @@ def test_a_damaged_history_does_not_stop_a_drill(
     assert drill("plain", fails=True).exit_code == 6
 
 
+def test_a_drill_without_an_outage_shows_only_a_bound(capsys: pytest.CaptureFixture[str]) -> None:
+    drill("plain")
+    run(["history", "--drill", "a-remove", "--measure", "outage"])
+    assert "< 750 ms" in capsys.readouterr().out
+
+
 def test_a_later_run_adds_a_killed_run(path: Path) -> None:
     killed = new_folder()
     mark_unfinished(path, killed)
