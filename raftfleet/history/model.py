@@ -86,7 +86,7 @@ class Point(msgspec.Struct, frozen=True, gc=False):
     @property
     def seconds(self) -> float:
         """The measured duration."""
-        return self.sample.seconds
+        return self.sample.reported
 
     @property
     def limit(self) -> float | None:
@@ -120,6 +120,7 @@ class Change(msgspec.Struct, frozen=True, kw_only=True):
         causes: The differences of the cluster between the runs ``last_before`` and ``first_after``.
         recovered: The start of the run that confirmed the recovery.
         undetected: Whether the faster side was too short to detect, as in a drill without an outage.
+        remaining: The latest median, if the regression has recovered only in part.
     """
 
     cluster: str
@@ -139,6 +140,7 @@ class Change(msgspec.Struct, frozen=True, kw_only=True):
     acceptance: Acceptance | None = None
     recovered: float | None = None
     undetected: bool = False
+    remaining: float | None = None
 
     def level_text(self, seconds: float) -> str:
         """Format ``before`` or ``after``."""
@@ -153,7 +155,19 @@ class Change(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def ratio(self) -> float:
         """The size of the change. It is above 1 for a regression."""
-        return ratio_of(self.before, self.after)
+        return self._ratio_to(self.after)
+
+    @property
+    def current_ratio(self) -> float:
+        """The size of the change after any partial recovery."""
+        return self._ratio_to(self.remaining or self.after)
+
+    def _ratio_to(self, after: float) -> float:
+        """An undetected duration counts with its upper bound, which is twice its midpoint."""
+        faster, slower = sorted((self.before, after))
+        if self.undetected and 2 * faster < slower:
+            faster *= 2
+        return ratio_of(faster, slower) if after > self.before else ratio_of(slower, faster)
 
     @property
     def date(self) -> str:
@@ -163,7 +177,7 @@ class Change(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def summary(self) -> str:
         """A phrase such as "2.9x slower since 2026-12-14"."""
-        return f"{factor_text(self.ratio)} since {self.date}"
+        return f"{factor_text(self.current_ratio)} since {self.date}"
 
     @property
     def cause(self) -> str:
@@ -173,7 +187,9 @@ class Change(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def text(self) -> str:
         """One line with the timing, the size, the date and the causes."""
-        medians = f"{self.level_text(self.after)}, was {self.level_text(self.before)}"
+        medians = (
+            f"{self.level_text(self.remaining or self.after)}, was {self.level_text(self.before)}"
+        )
         return f"{self.name} is {self.summary} ({medians}). At that time, {self.cause}"
 
 

@@ -110,10 +110,12 @@ class _DrillReader:
                 points[sample.measure, sample.kind].append(Point(run, sample))
         for measure in MEASURES:
             for key in sorted(key for key in points if key[0] == measure):
-                changes = tuple(map(self._change, self._detectors.get(key, Detector()).shifts))
+                shifts = self._detectors.get(key, Detector()).shifts
+                changes = tuple(self._change(shift, shifts[-1].after) for shift in shifts)
                 yield Series(self._label, self._drill, *key, tuple(points[key]), changes)
 
-    def _change(self, shift: Shift) -> Change:
+    def _change(self, shift: Shift, latest: float) -> Change:
+        is_reduced = shift.recovered is None and shift.before < latest < shift.after
         first, acceptance = shift.first_after, self._acceptance(shift) if shift.slower else None
         status = Status.ACCEPTED if acceptance else Status.OPEN if shift.slower else Status.IMPROVED
         return Change(
@@ -133,6 +135,7 @@ class _DrillReader:
             status=status if shift.recovered is None else Status.RECOVERED,
             acceptance=acceptance,
             recovered=shift.recovered,
+            remaining=latest if is_reduced else None,
             undetected=not (shift.last_before if shift.slower else first).sample.lo,
         )
 

@@ -42,6 +42,11 @@ class Sample(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
         return (self.lo + self.hi) / 2
 
     @property
+    def reported(self) -> float:
+        """The value for gauges, JSON and CSV: the midpoint, or 0 if no outage was detected."""
+        return self.seconds if self.lo or self.measure != "outage" else 0.0
+
+    @property
     def per_election(self) -> float:
         """The duration of one election round, which a split vote does not double."""
         return (self.lo + self.hi) / 2 / self.elections

@@ -46,7 +46,9 @@ def _samples(history: History, cluster: str) -> Iterator[Sample]:
         yield Sample("raftfleet_timing_seconds", (*labels, "p50"), median(seconds))
         yield Sample("raftfleet_timing_seconds", (*labels, "p95"), p95)
     for change in history.regressions:
-        yield Sample("raftfleet_timing_regression_ratio", _labels(change, cluster), change.ratio)
+        yield Sample(
+            "raftfleet_timing_regression_ratio", _labels(change, cluster), change.current_ratio
+        )
     for change in history.changes[-_CHANGES:]:
         name = "raftfleet_timing_change_timestamp_seconds"
         yield Sample(name, _labels(change, cluster), change.at)

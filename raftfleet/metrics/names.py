@@ -273,7 +273,7 @@ _TABLE = {
                help="Number of runs of the drill from which the other history gauges are computed."),
         Metric("raftfleet_timing_seconds", G, (*_TIMING, "statistic"), kept=True,
                help="Median (p50) and 95th percentile (p95) of a timing, over the runs since its "
-                    "latest change, and over at most 30 runs."),
+                    "latest change, and over at most 30 runs. A run without an outage counts as 0."),
         Metric("raftfleet_timing_regression_ratio", G, (*_TIMING, "change"), kept=True,
                help="Factor by which a timing has become slower. The series ends when the timing "
                     "recovers or the regression is accepted."),

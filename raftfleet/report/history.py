@@ -86,6 +86,8 @@ def _change_lines(change: Change) -> Iterator[str]:
         (change.after, change.runs_after, f"from {change.first_after}"),
     ):
         yield f"    {change.level_text(seconds)} in {count} runs {one_line(run)}"
+    if change.remaining:
+        yield f"    {change.level_text(change.remaining)} after a partial recovery"
 
 
 def _timestamp(at: float) -> str:
@@ -118,9 +120,9 @@ def write_csv(history: History, out: TextIO) -> None:
         rows = [
             [
                 s.measure,
-                s.kind,
+                _cell(s.kind),
                 _cell(s.node),
-                round(s.seconds, 6),
+                round(s.reported, 6),
                 s.lo,
                 s.hi,
                 run.limits.get(s.measure),

@@ -32,6 +32,7 @@ from raftfleet.metrics import (
 )
 from raftfleet.metrics.compact import REQUIRED, compacted
 from raftfleet.metrics.due_times import DUE, LAST_START
+from raftfleet.metrics.history_samples import history_metrics
 from raftfleet.serve.past_drills import PastDrills
 from raftfleet.serve.serve_yml import GRACE, Schedule
 from raftfleet.serve.timetable import Cron
@@ -289,3 +290,24 @@ def test_a_damaged_history_resolves_no_regression(destination: Destination) -> N
     history_path().write_text("damaged", "utf-8")
     destination.export(night(2))
     assert destination.values(REGRESSION) == [regression.ratio]
+
+
+def test_a_partly_recovered_regression_has_its_remaining_size() -> None:
+    described = night(1).of(ev.ClusterDescribed)[0]
+    entries = nightly(identity_of(described), exit=[0.01] * 9 + [1.5] * 5 + [0.05] * 5)
+    (regression,) = make_history(history_path(), entries).regressions
+    assert "5.0x slower since 2026-10-10 (50 ms, was 10 ms)" in regression.text
+    assert [*history_metrics(history_path(), described).values[REGRESSION].values()] == [5]
+
+
+def test_an_undetected_outage_is_zero_and_inflates_no_regression() -> None:
+    described = night(1).of(ev.ClusterDescribed)[0]
+    entries = nightly(identity_of(described), outage=[0.75] * 20 + [3.0] * 8)
+    undetected = (replace(entries[0].run.samples[0], lo=0.0),)
+    make_history(
+        history_path(), [replace(e, run=replace(e.run, samples=undetected)) for e in entries[:20]]
+    )
+    gauges = history_metrics(history_path(), described)
+    assert [*gauges.values["raftfleet_timing_seconds"].values()] == [0, 0]
+    (regression,) = make_history(history_path(), entries[20:]).regressions
+    assert "4.0x slower since 2026-10-21 (3.0 s, was < 750 ms)" in regression.text
