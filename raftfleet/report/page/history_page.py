@@ -6,13 +6,12 @@ import os
 import time
 from collections import Counter, defaultdict
 from pathlib import Path
-from statistics import median
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from raftfleet.checks.finding import count_of
 from raftfleet.history import MEASURES, Status
-from raftfleet.history.samples import duration_text, factor_text
+from raftfleet.history.samples import factor_text, median_text
 from raftfleet.journal.run_folder import REPORT, write_file
 from raftfleet.record import Record
 
@@ -66,15 +65,12 @@ class _Plot(Record, frozen=True):
 
     @property
     def median_text(self) -> str:
-        samples = [point.sample for point in self.series.current]
-        return _bounded(
-            self.series.median, median(s.lo for s in samples), median(s.hi for s in samples)
-        )
+        return median_text([point.sample for point in self.series.current])
 
     @property
     def worst_text(self) -> str:
         worst = max((point.sample for point in self.series.points), key=lambda sample: sample.hi)
-        return _bounded(worst.seconds, worst.lo, worst.hi)
+        return median_text([worst])
 
     @property
     def limit_text(self) -> str:
@@ -88,11 +84,6 @@ class _Plot(Record, frozen=True):
         if self.undecided:
             return f"{name} possibly exceeded in {self.undecided} of {runs}"
         return f"{name} met in {runs}"
-
-
-def _bounded(seconds: float, lo: float, hi: float) -> str:
-    """Format a duration, or its upper bound if it may have been 0, like an outage that no client saw."""
-    return f"< {duration_text(hi)}" if hi and not lo else duration_text(seconds)
 
 
 def report_of(run: Run) -> Path | None:
@@ -144,7 +135,6 @@ def history_page(
         served=served,
         restricted=restricted,
         count_of=count_of,
-        duration=duration_text,
         factor=factor_text,
         utc=_utc,
         verdicts=_verdicts,
