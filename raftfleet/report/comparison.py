@@ -25,12 +25,14 @@ if TYPE_CHECKING:
 
     from raftfleet.history import Sample
     from raftfleet.history.model import Entry
+    from raftfleet.journal import Journal
 
 __all__ = [
     "Difference",
     "Execution",
     "by_drill",
     "differences",
+    "executions_in",
     "has_few_samples",
     "inconclusive",
     "not_compared",
@@ -72,7 +74,7 @@ class Difference(Record, frozen=True):
 def read_executions(folder: Path) -> list[Execution]:
     """Judge the drills of a run, a series or a validation. A validation's last attempts count."""
     if (runs := runs_of(folder)) == [folder]:
-        return _executions(folder)
+        return executions_in(read_journal(folder))
     judged = in_parallel(runs, _if_readable) if can_fork() else map(_if_readable, runs)
     executions = [execution for run in judged for execution in run]
     if is_validation(folder):
@@ -80,8 +82,8 @@ def read_executions(folder: Path) -> list[Execution]:
     return executions
 
 
-def _executions(run: Path) -> list[Execution]:
-    journal = read_journal(run)
+def executions_in(journal: Journal) -> list[Execution]:
+    """Judge the drills of one run."""
     return [
         Execution(entry, tuple(f for f in drill.findings if f.check != REGRESSION_CHECK))
         for drill, entry in drill_entries(judge(journal), journal)
@@ -90,7 +92,7 @@ def _executions(run: Path) -> list[Execution]:
 
 def _if_readable(run: Path) -> list[Execution]:
     try:
-        return _executions(run)
+        return executions_in(read_journal(run))
     except JournalError:  # the run was killed before its first event
         return []
 

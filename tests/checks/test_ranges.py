@@ -12,7 +12,7 @@ from raftfleet.checks.missing_evidence import HINT_CONTROLLER
 from raftfleet.checks.series import Series, SeriesRun
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Role
-from raftfleet.report.comparison import differences
+from raftfleet.report.comparison import by_drill, differences, executions_in
 from raftfleet.report.series import spread
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story, with_changes
@@ -91,7 +91,8 @@ def test_after_a_planned_loss_of_quorum_the_recovery_counts_against_a_limit(
 def test_compare_does_not_take_an_observation_gap_for_a_change() -> None:
     journal, elected = failed_over(limited("outage", 20))
     stalled = with_stall(journal, elected - 4, elected + 4)
-    texts = [difference.text for difference in differences(judge(journal), judge(stalled))]
+    sides = by_drill(executions_in(journal), executions_in(stalled))
+    texts = [difference.text for difference in differences(*sides)]
     assert texts == ["verdict inconclusive, was pass"]
 
 
