@@ -14,13 +14,13 @@ from raftfleet.drills.declaration import parse_declaration
 from raftfleet.inventory import load_inventory
 from raftfleet.journal.values import NodeIdentity
 from raftfleet.serve.serve_yml import read_settings
+from raftfleet.session.accepted_failures import parse_acceptances
 from raftfleet.session.audit import parse_accepted_findings
 from raftfleet.session.playbooks import check_syntax
 from raftfleet.session.shipped_drills import drills
 from raftfleet.systems import Node, system_named
 from raftfleet.systems.described.reader import read_description
 from raftfleet.systems.robustmq.server_keys import checked, server_keys
-from raftfleet.validate.objectives import parse_acceptances
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -117,9 +117,9 @@ def commented(path: Path) -> Iterator[Example]:
             yield Example(f"{path.relative_to(REPOSITORY)}: {block.splitlines()[0]}", block)
 
 
-# The TLS example is tested in tests/serve/test_tls.py, and docs/guides/write-a-description.md in
+# The examples for `serve` are tested in tests/serve/, and docs/guides/write-a-description.md in
 # tests/e2e/test_any_system.py.
-ELSEWHERE = re.compile(r"tls_server_config:")
+ELSEWHERE = re.compile(r"tls_server_config:|time_zone:")
 EXAMPLES = [
     example
     for path in [REPOSITORY / "README.md", *sorted((REPOSITORY / "docs").rglob("*.md"))]

@@ -52,18 +52,17 @@ _SECTIONS = {
     "Stored runs": {
         "report": ("report", "Show a stored run as text, JSON, Markdown or JUnit XML."),
         "runs": ("runs", "List stored runs, or delete old runs."),
+        "history": ("history", "Show how timings changed over all runs, and why."),
         "compare": ("compare", "Show regressions and improvements between two runs."),
         "export": ("export", "Export the metrics of a finished run."),
         "import": ("import_", "Convert a recording of a real cluster into a run directory."),
     },
-    "Control a cluster": {
+    "Control, set up and troubleshoot": {
         "status": ("status", "Show the role, term and leader that each node reports."),
         "heal": ("heal", "Undo the faults that a killed run left on the cluster."),
         "up": ("up", "Deploy any changes and start every node that is down."),
         "down": ("down", "Stop every node gracefully."),
         "play": ("play", "Run a playbook, as ansible-playbook would."),
-    },
-    "Set up and troubleshoot": {
         "ping": ("ping", "Check each host's connectivity, latency, clock and privileges."),
         "inventory": (
             "inventory",

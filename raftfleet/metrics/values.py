@@ -82,6 +82,14 @@ class MetricValues(Record):
                 metric_values._put(metric.name, sample.labels, float(sample.value))
         return metric_values
 
+    @classmethod
+    def merged(cls, parts: Iterable[MetricValues]) -> Self:
+        """Return the result of adding all ``parts`` in order."""
+        metric_values = cls()
+        for part in parts:
+            metric_values.add(part)
+        return metric_values
+
     def add(self, later: MetricValues) -> None:
         """Merge in newer metrics. Counters and histograms are summed, and gauges replaced."""
         for name, series in later.values.items():

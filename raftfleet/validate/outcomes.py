@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import datetime as dt
 import enum
 from collections import Counter
 from typing import TYPE_CHECKING, TypeAlias
@@ -13,8 +12,11 @@ from raftfleet.analysis.scope import MessagingScope
 from raftfleet.checks import Severity, Verdict
 from raftfleet.checks.recommendations import Recommendation
 from raftfleet.errors import ExitCode
+from raftfleet.history.samples import Sample
+from raftfleet.history.state import State
 from raftfleet.journal import phrases
 from raftfleet.journal.audit import Audit
+from raftfleet.journal.events.drills import Acceptance
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -47,19 +49,6 @@ class Outcome(enum.StrEnum):
     NOT_RUN = "not run"
 
 
-class Acceptance(msgspec.Struct, frozen=True, kw_only=True):
-    """An entry of `accepted_failures`: a known failure that does not fail `raftfleet validate`.
-
-    It is valid up to and including the day ``expires``. It covers the violations of ``check`` in
-    ``drill``, or those of all checks if ``check`` is empty.
-    """
-
-    drill: str
-    reason: str
-    expires: dt.date
-    check: str = ""
-
-
 class Problem(msgspec.Struct, frozen=True):
     """A violation, a gap in the evidence or a warning that a check reported in a drill.
 
@@ -86,6 +75,8 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
         handover: Whether each failover ended before the old leader had exited.
         expected_failover: The longest failover that the cluster's election timeouts predict.
         outage: The longest write outage, without the time in which the drill left no quorum.
+        exit: The longest exit latency after a request to shut down.
+        exits: The same for each node, slowest node first.
         latency: The p99 write latency that counts against `max_latency`, if that limit is set.
         data_loss: The longest period whose acknowledged writes were lost.
         data_loss_writes: The most acknowledged writes that one client lost.
@@ -100,6 +91,8 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
         assistance: raftfleet's repairs that a real incident would not get, as a sentence, or "".
         caveats: The (label, text) of each result line that reports a problem with an endpoint, a
             messaging client, `kubectl`, a health probe or the write rate.
+        samples: The timings that `--baseline` compares. Results of 1.1.0 have none.
+        state: The versions and settings of the cluster, which `--baseline` also compares.
     """
 
     outcome: Outcome
@@ -112,6 +105,8 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     handover: bool = False
     expected_failover: float | None = None
     outage: Bounds | None = None
+    exit: Bounds | None = None
+    exits: dict[str, Bounds] = {}
     latency: Bounds | None = None
     data_loss: Bounds | None = None
     data_loss_writes: Bounds | None = None
@@ -124,6 +119,8 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     assistance: str = ""
     caveats: tuple[tuple[str, str], ...] = ()
     recommendations: tuple[Recommendation, ...] = ()
+    samples: tuple[Sample, ...] = ()
+    state: State = {}
 
     @property
     def refused(self) -> bool:
@@ -180,7 +177,7 @@ class DrillResult(msgspec.Struct, frozen=True, kw_only=True):
 class Objective(msgspec.Struct, frozen=True, kw_only=True):
     """A limit that the user set for a cluster, such as `max_failover`, and whether the drills met it.
 
-    ``name`` is ``failover``, ``outage``, ``latency`` or ``data_loss``. ``limit`` is in seconds,
+    ``name`` is a key of `limits:`, such as ``failover`` or ``exit``. ``limit`` is in seconds,
     except that it is a number of writes for the name ``data_loss_writes``.
     ``status`` is ``met``, ``missed`` or ``unknown``. ``worst`` is the worst measured value, and ``drill``
     names the drill that measured it.
@@ -214,8 +211,8 @@ class ClusterResult(msgspec.Struct, frozen=True, kw_only=True):
 class Change(msgspec.Struct, frozen=True):
     """A difference between this result of `raftfleet validate` and an earlier one (`--baseline`).
 
-    ``kind`` is ``regressed``, ``improved`` or ``not compared``. ``drill`` is empty if the
-    difference concerns the whole cluster.
+    ``kind`` is ``regressed``, ``improved``, ``not compared``, or ``changed`` for a version or a
+    setting. ``drill`` is empty if the difference concerns the whole cluster.
     """
 
     kind: str

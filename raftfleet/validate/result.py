@@ -10,6 +10,7 @@ from raftfleet.analysis.scope import combined_scope
 from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.checks.recommendations import distinct
 from raftfleet.errors import ExitCode, JournalError
+from raftfleet.history.extract import entries_of
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import RunEnded, RunError
 from raftfleet.journal.run_folder import REPORT
@@ -43,7 +44,7 @@ if TYPE_CHECKING:
 __all__ = ["Attempts", "attempt_result", "is_pending", "result_of"]
 
 _MAX_ATTEMPTS: Final = 2
-_IN_TABLE: Final = frozenset({"failover", "expected", "recovery"})
+_IN_TABLE: Final = frozenset({"failover", "expected", "exits", "recovery"})
 """The result lines that are not minor, but for which a validation's table has a column."""
 
 
@@ -105,6 +106,7 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         *(client.total_lost for client in clients),
     ]
     data_loss = _worst([*map(_data_loss, drills), *(_bounds(c.data_loss) for c in clients)])
+    entries = entries_of(judgement, journal)
     return AttemptResult(
         outcome=outcome,
         run=attempt.run,
@@ -119,6 +121,12 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
             [_bounds(d.longest.get(key)) for d in drills for key in ("outage", "topic outage")]
             + [_bounds(client.counted) for client in clients]
         ),
+        exit=_worst([_bounds(drill.longest.get("exit")) for drill in drills]),
+        exits={
+            node: bounds
+            for node, took in summary.exit_latencies.items()
+            if (bounds := _bounds(took))
+        },
         latency=_worst([_bounds(drill.longest.get("latency")) for drill in drills]),
         time_to_redundancy=_worst([_bounds(d.longest.get("time_to_redundancy")) for d in drills]),
         time_to_detection=_worst([_bounds(d.longest.get("time_to_detection")) for d in drills]),
@@ -135,6 +143,8 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
             if not (row.minor or row.about in _IN_TABLE or row.verdict is Verdict.PASS)
         ),
         recommendations=judgement.recommendations,
+        samples=tuple(sample for entry in entries for sample in entry.run.samples),
+        state=entries[0].state if entries else {},
     )
 
 

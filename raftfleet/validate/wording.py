@@ -9,9 +9,10 @@ from raftfleet.analysis.scope import MessagingScope, Scope, combined_scope
 from raftfleet.checks import Severity, Verdict
 from raftfleet.checks.data_loss_limit import LOST_WRITES
 from raftfleet.checks.finding import count_of
+from raftfleet.journal.history_events import REGRESSION_CHECK
 from raftfleet.journal.values import Interval
 from raftfleet.report.scope_text import scope_text
-from raftfleet.report.text import duration_range
+from raftfleet.report.text import duration_range, precise_range
 from raftfleet.report.verdict_lines import HANDOVER
 
 from .outcomes import Outcome, tally
@@ -45,6 +46,7 @@ __all__ = [
     "objective_text",
     "opt_in_lines",
     "recommendations",
+    "regressions",
     "remarks",
     "scope",
 ]
@@ -52,6 +54,7 @@ __all__ = [
 _LIMIT_NAMES: Final = {
     "failover": "failover",
     "outage": "outage (RTO)",
+    "exit": "exit latency",
     "latency": "p99 latency",
     "data_loss": "data loss (RPO)",
     "data_loss_writes": "data loss",
@@ -78,19 +81,22 @@ def measured(bounds: Bounds | None, digits: int = 1) -> str:
 
     ``bounds`` is the (minimum, maximum) in seconds. A maximum of None means that it is unknown.
     """
-    if bounds is None:
-        return "-"
-    return duration_range(Interval(bounds[0], math.inf if bounds[1] is None else bounds[1]), digits)
+    return "-" if bounds is None else duration_range(_interval(bounds), digits)
 
 
-def figures(attempt: AttemptResult | None) -> tuple[str, str, str]:
-    """Return the slowest failover, the longest outage and the number of lost writes of a run."""
+def _interval(bounds: Bounds) -> Interval:
+    return Interval(bounds[0], math.inf if bounds[1] is None else bounds[1])
+
+
+def figures(attempt: AttemptResult | None) -> tuple[str, str, str, str]:
+    """Return a run's slowest failover, longest outage, number of lost writes and slowest exit."""
     if attempt is None:
-        return "", "", ""
+        return "", "", "", ""
     verified = attempt.data_loss is not None and attempt.data_loss[1] is not None
     lost = str(attempt.lost_writes) if attempt.lost_writes or verified else "-"
     failover = HANDOVER if attempt.handover else measured(attempt.failover)
-    return failover, measured(attempt.outage), lost
+    exit_ = precise_range(_interval(attempt.exit)) if attempt.exit else "-"
+    return failover, measured(attempt.outage), lost, exit_
 
 
 def headline(result: Result) -> str:
@@ -124,6 +130,8 @@ def objective_text(objective: Objective) -> str:
     if objective.worst == (0, None):
         return f"{text}: {objective.status} in {objective.drill}"
     worst = measured(objective.worst, 3 if objective.name == "latency" else 1)
+    if objective.name == "exit":
+        worst = precise_range(_interval(objective.worst))
     if objective.name == LOST_WRITES:
         worst = f"{objective.worst[0]:.0f} lost"
     return f"{text}: {objective.status}, {worst} in {objective.drill}"
@@ -147,6 +155,7 @@ def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:
             messages = _first_per_check(drill, severity)
             yield from ((f"also {label}", text) for text in messages if text != drill.reason)
     yield from drill.final.caveats if drill.final else ()
+    yield from (("regression", text) for text in regressions(drill))
     for entry in drill.accepted:
         yield "accepted", f"until {entry.expires}: {entry.reason}"
     if drill.note:
@@ -155,11 +164,20 @@ def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:
         yield from (("warning", message) for message in _first_per_check(drill, Severity.WARNING))
 
 
+def regressions(drill: DrillResult) -> list[str]:
+    """Describe the drill's open regressions, unless they are already reported as its failure."""
+    return [
+        problem.message
+        for problem in (drill.final.problems if drill.final else ())
+        if problem.check == REGRESSION_CHECK and problem.severity is Severity.WARNING
+    ]
+
+
 def _first_per_check(drill: DrillResult, severity: Severity) -> list[str]:
     """Return each check's first message of this severity in the drill's final attempt."""
     messages: dict[str, str] = {}
     for problem in drill.final.problems if drill.final else ():
-        if problem.severity is severity:
+        if problem.severity is severity and problem.message not in regressions(drill):
             messages.setdefault(problem.check, problem.message)
     return list(messages.values())
 

@@ -59,7 +59,7 @@ def test_the_plan_shows_drills_reasons_and_duration_and_runs_nothing(project: Pr
 
 def test_the_summary_fits_into_80_columns(mixed: Project) -> None:
     assert [line for line in mixed.text.splitlines() if len(line) > 80] == []
-    assert re.search(r"crash +failed +\d\.\d-\d\.\d s +.* 1\n", mixed.text)
+    assert re.search(r"crash +failed +\d\.\d-\d\.\d s +.* 1 +-\n", mixed.text)
 
 
 def test_a_failed_drill_shows_one_violation_of_every_check() -> None:
@@ -166,8 +166,18 @@ def test_the_baseline_shows_what_regressed_and_what_improved(
         ("regressed", "east", "isolate-leader", "not"),
         ("improved", "west", "crash", "passed,"),
         ("improved", "west", "crash", "lost"),
+        ("changed", "east", "", "nothing"),
     ]
     assert "regressed: east a-remove: failed, was passed" in project.text
+
+
+def test_a_baseline_of_1_1_0_is_compared_and_junit_shows_the_regression(project: Project) -> None:
+    project.validate("--json", "before.json")
+    before = project.folder / "before.json"
+    before.write_text(re.sub(r'"(samples|state)":', r'"unknown_\1":', before.read_text()))
+    project.workers.elections = {"east crash": 50}
+    project.validate("--baseline", "before.json", "--junit", "junit.xml")
+    assert "regressed: east crash: failover" in (project.folder / "junit.xml").read_text()
 
 
 def test_a_baseline_with_other_clusters_is_not_a_regression(project: Project) -> None:
