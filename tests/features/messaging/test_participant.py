@@ -46,3 +46,31 @@ def test_a_client_that_cannot_connect(*, optional: bool) -> None:
     assert len(recorder.journal().of(ev.MessagingOmitted)) == optional
     messaging.close()
     assert [event.reason for event in recorder.journal().of(ev.MessagingRemoved)] == [""]
+
+
+def test_a_rejected_login_is_not_retried() -> None:
+    logins = []
+
+    class RejectedClient(RoutingClient):
+        def open(self) -> None:
+            logins.append(self)
+            raise ConnectionError("ACCESS_REFUSED")
+
+        def close(self) -> None:
+            pass
+
+    cluster: Any = SimpleNamespace(
+        recorder=Recorder(None, SystemClock()),
+        clock=SystemClock(),
+        settings=SimpleNamespace(wait_timeout=3),
+        simulated=list,
+    )
+    control: Any = SimpleNamespace(
+        cluster=cluster,
+        waits=SimpleNamespace(raise_if_interrupted=lambda: None, agreement=lambda _: None),
+        writes=SimpleNamespace(traffic=None, has_quorum=lambda: True),
+    )
+    selection = Selection((workload_of(Broker(), RejectedClient),))
+    drill = Declaration(id="d", expects=("writes-survive",))
+    assert "ACCESS_REFUSED" in DrillMessaging(selection, control, drill, threading.Event()).begin()
+    assert len(logins) == 1

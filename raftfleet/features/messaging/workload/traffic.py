@@ -12,6 +12,7 @@ from msgspec import structs
 from raftfleet.clock import Deadline
 from raftfleet.features.messaging import events as ev
 from raftfleet.workload.connection import ClientError
+from raftfleet.workload.connection_hints import is_rejection
 
 from .drain import Drain
 from .layout import describe, rate_of
@@ -112,7 +113,9 @@ class MessagingTraffic:
     def _start(self, timeout: float) -> str:
         """Create the partitions and subscriptions, and start the producers. Return the problem."""
         nodes = cycle(self._healthy_nodes() or self._nodes)
-        if problem := self._until(lambda: self._set_up(next(nodes)), timeout, _RETRY_INTERVAL):
+        if problem := self._until(
+            lambda: self._set_up(next(nodes)), timeout, _RETRY_INTERVAL, is_rejection
+        ):
             return f"the topics or queues could not be created: {problem}"
         for consumer in self._consumers:
             consumer.start()
@@ -172,15 +175,20 @@ class MessagingTraffic:
         return ""
 
     def _until(
-        self, problem_now: Callable[[], str], timeout: float, interval: float = _CHECK_INTERVAL
+        self,
+        problem_now: Callable[[], str],
+        timeout: float,
+        interval: float = _CHECK_INTERVAL,
+        is_final: Callable[[str], bool] = lambda _: False,
     ) -> str:
         """Poll the function ``problem_now`` every ``interval`` seconds until it returns "".
 
-        Returns its last result, which is an error message if the wait timed out or was stopped.
+        Returns its last result, which is an error message if the wait timed out or was stopped, or if
+        that message ``is_final``.
         """
         deadline, wakeup = Deadline.after(timeout, self._clock), threading.Condition()
         while problem := problem_now():
-            if deadline.passed or self._stop.is_set() or self._context.bug:
+            if deadline.passed or self._stop.is_set() or self._context.bug or is_final(problem):
                 break
             with wakeup:
                 self._clock.wait(wakeup, min(interval, deadline.left))
