@@ -127,7 +127,8 @@ def test_helper_processes_run_in_the_container_and_exit_when_the_connection_clos
         question = ProgramQuery(("/bin/sh",), text, f"echo {MARK}", user)
         assert access.ask(question, timeout=TIMEOUT).text == f"n1 {name}\n"
     shells = "podman top etcd comm | grep -cx sh"
-    assert on(containers, "n1", shells).endswith("2")
+    # Each user has the program, and the shell that checked who can change the program.
+    assert on(containers, "n1", shells).endswith("4")
     access.close()
     on(containers, "n1", f"timeout 20 sh -c 'while {shells}; do sleep 0.1; done'")
 
