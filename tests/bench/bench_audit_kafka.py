@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from tests.audit.helpers import stored_audits
-from tests.e2e.kafka import client_config, kafka_fleet
+from tests.products.kafka.cluster import client_config, kafka_fleet
 
 if TYPE_CHECKING:
     from raftfleet.journal.audit import Audit

@@ -22,8 +22,8 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import ExitCode
 from tests.e2e.conftest import shipped_fleet
-from tests.e2e.rabbitmq import rabbitmq_fleet
-from tests.e2e.test_patroni import patroni_fleet
+from tests.products.patroni.test_drills import patroni_fleet
+from tests.products.rabbitmq.cluster import rabbitmq_fleet
 
 from .busy_loops import busy_loops
 from .released import RAFTFLEET, RELEASE, versions

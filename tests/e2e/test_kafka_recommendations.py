@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from tests.products.kafka.cluster import client_config, client_options, delete_topic, kafka_fleet
+
 from .conftest import only_in_soak
-from .kafka import client_config, client_options, delete_topic, kafka_fleet
 from .test_recommendations import Drill, apply_recommendation
 
 if TYPE_CHECKING:

@@ -16,9 +16,9 @@ from confluent_kafka.admin import (
 )
 
 from tests.audit.helpers import stored_audits
+from tests.products.kafka.cluster import client_config, kafka_fleet
 
 from .conftest import only_in_soak
-from .kafka import client_config, kafka_fleet
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -6,8 +6,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.products.kafka.cluster import kafka_fleet
+
 from .conftest import only_in_soak
-from .kafka import kafka_fleet
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from raftfleet.errors import ExitCode
+from tests.products.nats.test_drills import asked
 from tests.requirements import need
 
 from .conftest import only_in_soak, shipped_fleet
-from .test_nats import asked
 
 if TYPE_CHECKING:
     from pathlib import Path

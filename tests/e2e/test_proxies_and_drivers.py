@@ -26,13 +26,13 @@ from redis.retry import Retry
 
 from raftfleet import sandbox
 from raftfleet.testing.running_cluster import free_ports
+from tests.products.patroni.test_drills import patroni_fleet
+from tests.products.redis.test_drills import COMMANDS
 from tests.requirements import need
 from tests.systems.drivers.servers import eventually
 
 from .conftest import REPOSITORY, only_in_soak, shipped_fleet
 from .test_existing_cluster import on
-from .test_patroni import patroni_fleet
-from .test_redis import COMMANDS
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping

@@ -16,15 +16,15 @@ import requests
 import yaml
 
 from raftfleet import sandbox
+from tests.products.patroni.test_drills import patroni_fleet
+from tests.products.rabbitmq.cluster import rabbitmq_fleet
+from tests.products.vault.cluster import vault_hosts
 from tests.published.releases import go_installed
 from tests.requirements import need
 
 from .conftest import REPOSITORY, SOAK, only_in_soak, shipped_fleet
 from .daemon import until
-from .rabbitmq import rabbitmq_fleet
 from .test_existing_cluster import on
-from .test_patroni import patroni_fleet
-from .vault import vault_hosts
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

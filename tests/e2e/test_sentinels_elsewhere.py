@@ -11,8 +11,8 @@ import pytest
 import yaml
 
 from raftfleet import sandbox
-from tests.e2e.audit_proofs.sql import check_sound
 from tests.e2e.conftest import REPOSITORY, Fleet, only_in_soak, sandbox_hosts
+from tests.products.sql import check_sound
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

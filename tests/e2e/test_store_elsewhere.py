@@ -14,7 +14,7 @@ from raftfleet.journal import read_journal
 from raftfleet.journal.events import ClusterDescribed
 from tests.e2e.conftest import Fleet, only_in_soak
 from tests.e2e.daemon import until
-from tests.e2e.test_patroni import patroni_fleet
+from tests.products.patroni.test_drills import patroni_fleet
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

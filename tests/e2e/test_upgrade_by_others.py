@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.products.patroni.test_drills import patroni_fleet
 from tests.published.releases import go_program, wheels
 from tests.requirements import need
 from tests.systems.etcd.versions import SOURCES
 
 from .conftest import only_in_soak
 from .test_existing_cluster import existing_etcd, on
-from .test_patroni import patroni_fleet
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -11,11 +11,11 @@ from raftfleet import sandbox
 from raftfleet.systems import Ack, Refused
 from raftfleet.systems.client import Target
 from raftfleet.systems.drivers.vault import VaultClient
+from tests.products.vault.cluster import cli
+from tests.products.vault.test_drills import credentials, vault  # noqa: F401 - a fixture
 from tests.systems.drivers.servers import eventually
 
 from .conftest import only_in_soak
-from .test_vault import credentials, vault  # noqa: F401 - a fixture
-from .vault import cli
 
 if TYPE_CHECKING:
     from .conftest import Fleet

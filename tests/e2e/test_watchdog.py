@@ -6,10 +6,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.products.patroni.test_drills import patroni_fleet
+
 from .conftest import only_in_soak
 from .test_drills import events
 from .test_existing_cluster import on
-from .test_patroni import patroni_fleet
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.e2e.rabbitmq import rabbitmq_prefix
+from tests.products.rabbitmq.cluster import rabbitmq_prefix
 
 from .defect import Defect
 

@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.e2e.conftest import only_in_soak
+from tests.products.etcd.test_layouts import start_etcd
 from tests.requirements import need
 
 from .hosts import empty_hosts
-from .test_etcd_by_hand import start_etcd
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

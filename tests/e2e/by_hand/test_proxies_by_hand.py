@@ -9,10 +9,10 @@ import pytest
 import yaml
 
 from tests.e2e.conftest import only_in_soak
+from tests.products.etcd.test_layouts import start_etcd
 from tests.requirements import need
 
 from .hosts import Hosts, empty_hosts
-from .test_etcd_by_hand import start_etcd
 
 pytestmark = [pytest.mark.hosts, only_in_soak]
 

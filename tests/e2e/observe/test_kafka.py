@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.e2e.conftest import only_in_soak
-from tests.e2e.kafka import TIMEOUTS, Application, client_config, kafka_fleet
+from tests.products.kafka.cluster import TIMEOUTS, Application, client_config, kafka_fleet
 
 from .independent_client import check_outage
 from .workstation import Workstation

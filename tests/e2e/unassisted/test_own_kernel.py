@@ -10,8 +10,8 @@ import pytest
 import yaml
 
 from raftfleet import sandbox
-from tests.e2e.by_hand.test_etcd_by_hand import SETTINGS
 from tests.e2e.conftest import only_in_soak, sandbox_hosts
+from tests.products.etcd.test_layouts import SETTINGS
 from tests.requirements import need
 
 from . import virtual_machine

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.e2e.conftest import only_in_soak
-from tests.e2e.test_patroni import patroni_fleet
+from tests.products.patroni.test_drills import patroni_fleet
 
 from .helpers import passes
 

@@ -1,0 +1,183 @@
+"""Real etcd 3.4 and 3.6 clusters are deployed and drilled, and modified data is detected."""
+
+from __future__ import annotations
+
+import http.client
+import json
+import os
+import shlex
+from base64 import b64encode
+from typing import TYPE_CHECKING
+
+import pytest
+import requests
+import yaml
+
+from raftfleet import sandbox
+from raftfleet.journal import read_journal
+from raftfleet.journal.events import OperationSkipped, StoreDigested
+from tests.e2e.conftest import FAULT_DRILLS, only_in_soak, sandbox_fleet
+from tests.e2e.operations import maintain, switch_over
+from tests.systems.etcd.versions import program
+
+from .audit_proofs.audited_hosts import assert_fit_for_production
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from tests.e2e.conftest import Fleet
+
+pytestmark = pytest.mark.hosts
+
+WRITTEN, CHANGED = "written by others", "changed by others"
+
+
+@pytest.fixture(scope="module", params=[pytest.param("3.4", marks=only_in_soak), "3.6"])
+def etcd(
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[Fleet]:
+    """A three-node etcd cluster. Version 3.4 is preinstalled, and version 3.6 is uploaded."""
+    version: str = request.param
+    path = program(version)
+    folder = tmp_path_factory.mktemp("etcd")
+    with sandbox_fleet(folder, f"etcd-{version[-1]}-{os.getpid()}") as made:
+        hosts = yaml.safe_load(made.inventory.read_text())
+        hosts["all"]["vars"] |= {
+            "raft_system": "etcd",
+            "etcd_binary": "" if version == "3.4" else str(path),
+            "etcd_heartbeat_interval": 20,
+            "etcd_election_timeout": 200,
+        }
+        made.inventory.write_text(yaml.safe_dump(hosts))
+        made.up()
+        yield made
+
+
+def test_the_audit_finds_nothing_critical(etcd: Fleet) -> None:
+    assert_fit_for_production(etcd)
+
+
+def test_drills_pass(etcd: Fleet) -> None:
+    output = etcd.run(
+        "drill", "a-remove", "crash", "fast-restart", "-i", etcd.inventory, "-e", "victim=leader"
+    )
+    assert output.code == 0, output.text
+    stopped, killed, _ = etcd.summary()["failovers"]
+    assert (stopped["cause"], killed["cause"]) == ("stop", "kill")
+    assert stopped["seconds_after_exit"][0] == 0, "it hands over before it exits"
+    for drill in etcd.summary()["drills"]:
+        assert drill["watches"]["events"], drill
+        assert drill["watches"]["resumed"], drill
+
+
+def test_a_switchover_moves_the_leadership(etcd: Fleet) -> None:
+    switch_over(etcd)
+
+
+@only_in_soak
+def test_validate_runs_both_planned_operations_but_does_not_compact(etcd: Fleet) -> None:
+    drills = ("--drill", "switchover", "--drill", "maintenance")
+    output = etcd.run("validate", "-i", etcd.inventory, *drills)
+    assert output.code == 0, output.text
+    assert "2 passed" in output.unwrapped
+    (run, *_) = sorted(etcd.runs.rglob("*maintenance*/journal.jsonl"), reverse=True)
+    assert [event.name for event in read_journal(run.parent).of(OperationSkipped)] == ["compact"]
+
+
+DURING_A_FAULT = """
+- hosts: raft
+  gather_facts: false
+  drill: {id: during, expects: [maintenance-completes], watch: 0}
+  tasks:
+    - raft_kill: {node: follower}
+    - raft_maintenance: {node: leader}
+"""
+
+
+@only_in_soak
+def test_only_a_fixed_release_is_defragmented_during_a_fault(etcd: Fleet) -> None:
+    output = etcd.run("drill", etcd.write("during.yml", DURING_A_FAULT), "-i", etcd.inventory)
+    assert output.code == 0, output.text
+    warning = "as a precaution, because etcd 3.4"
+    warned = any(warning in finding["message"] for finding in etcd.summary()["findings"])
+    assert warned is ("etcd 3.4" in output.text)
+
+
+@only_in_soak
+def test_a_member_with_a_nearly_full_disk_is_not_defragmented(etcd: Fleet) -> None:
+    on_n1 = ("sandbox", "ssh", "--name", etcd.name, "n1")
+    fill = "fallocate -l $(($(df -k --output=avail /opt | tail -1) - 40000))K /opt/filler"
+    assert etcd.run(*on_n1, fill).code == 0
+    try:
+        for words in (("--plan",), ()):
+            output = etcd.run("validate", "--drill", "maintenance", "-i", etcd.inventory, *words)
+            assert output.code == 0, output.text
+            assert "skipped on n1 as a precaution" in output.unwrapped
+    finally:
+        etcd.run(*on_n1, "rm /opt/filler")
+
+
+def test_maintenance_compacts_once_and_then_runs_node_by_node(etcd: Fleet) -> None:
+    def oldest_revision_is_kept() -> bool:
+        address = sandbox.load(etcd.name).host("n1").address
+        request = {"key": "aw==", "revision": 1}
+        return requests.post(f"http://{address}:2379/v3/kv/range", json=request, timeout=10).ok
+
+    assert oldest_revision_is_kept()
+    assert maintain(etcd) == ["compact", *["defragment"] * 3, *["snapshot"] * 3]
+    assert not oldest_revision_is_kept()
+
+
+@only_in_soak
+@pytest.mark.parametrize("drill", FAULT_DRILLS)
+def test_drills_with_faults_pass(etcd: Fleet, drill: str) -> None:
+    output = etcd.run("drill", *shlex.split(drill), "-i", etcd.inventory)
+    assert output.code == 0, output.text
+
+
+def test_without_a_quorum_nothing_is_acknowledged(etcd: Fleet) -> None:
+    output = etcd.run("drill", "quorum-loss", "-i", etcd.inventory, "-e", "tries=1")
+    assert output.code == 0, output.text
+
+
+@only_in_soak
+@pytest.mark.parametrize(
+    ("setting", "reason"),
+    [
+        ("compare_data_max_size=1kB", "exceed compare_data_max_size (1 kB)"),
+        ("compare_data=false", "compare_data is false"),
+    ],
+)
+def test_hashing_is_planned_and_can_be_limited_or_switched_off(
+    etcd: Fleet, setting: str, reason: str
+) -> None:
+    drill = ("drill", "b-rejoin", "-i", etcd.inventory, "-e", setting)
+    plan = etcd.run(*drill, "--plan")
+    assert setting.partition("=")[0] in plan.text
+    output = etcd.run(*drill)
+    assert output.code == 0, output.text
+    assert reason in " ".join(output.text.partition("verdict: PASS")[2].split())
+    assert not read_journal(etcd.runs / "latest").of(StoreDigested)
+
+
+def test_data_modified_while_a_node_was_down_is_detected(etcd: Fleet) -> None:
+    """The modified key was not written by raftfleet, and all Raft indexes are equal."""
+    hosts = sandbox.load(etcd.name)
+    client = http.client.HTTPConnection(hosts.host("n1").address, 2379, timeout=10)
+    pair = {
+        name: b64encode(text.encode()).decode() for name, text in (("key", "k"), ("value", WRITTEN))
+    }
+    client.request("POST", "/v3/kv/put", json.dumps(pair))
+    assert client.getresponse().status == 200
+    client.close()
+    assert etcd.run("down", "-i", etcd.inventory, "-l", "n3").code == 0
+    change = f"sed -i 's/{WRITTEN}/{CHANGED}/' /opt/etcd/data/etcd/member/snap/db"
+    task = f"- hosts: n3\n  gather_facts: false\n  tasks: [{{command: {json.dumps(change)}}}]\n"
+    assert etcd.run("play", etcd.write("change.yml", task), "-i", etcd.inventory).code == 0
+    etcd.up()
+    output = etcd.run("drill", "b-rejoin", "-i", etcd.inventory)
+    assert output.code == 3, output.text
+    (violation,) = [
+        finding for finding in etcd.summary()["findings"] if finding["severity"] == "violation"
+    ]
+    assert (violation["check"], violation["node"]) == ("stores-equal", "n3")

@@ -1,0 +1,199 @@
+"""Galera's audit rules, each with the weakness and with a near miss."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from raftfleet.systems.facts.galera import certificates, sst_problems
+from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.audit.given_facts import GivenNode
+from tests.audit.helpers import check_rule
+
+QUORUM = {"pc.ignore_sb": False, "pc.ignore_quorum": False, "pc.recovery": True}
+HELP = """\
+wsrep-cluster-address                                        {address}
+wsrep-new-cluster                                            FALSE
+wsrep-on                                                     TRUE
+wsrep-sst-donor                                              {donor}
+exit 0
+"""
+
+
+def node(address: str = "gcomm://a,b", donor: str = "", **given: Any) -> GivenNode:
+    """Return a node for which `mariadbd --help --verbose` prints these values."""
+    usual = {"parsed": HELP.format(address=address, donor=donor), "manager_bootstraps": "0"}
+    return GivenNode("galera", **usual | given)
+
+
+@pytest.mark.parametrize(("rule", "table"), [("unreplicated-tables", "a"), ("memory-tables", "b")])
+def test_rows_that_only_one_node_has_are_critical_and_block_restarts(rule: str, table: str) -> None:
+    finding = check_rule("galera", rule, {}, engine_tables=[["a", "MyISAM"], ["b", "MEMORY"]])
+    assert finding
+    assert (finding.items, finding.critical, finding.blocks_restarts) == ((table,), True, True)
+
+
+def test_an_engine_that_wsrep_mode_replicates_is_not_reported() -> None:
+    server = "wsrep_on\tON\nwsrep_mode\tREPLICATE_ARIA\n"
+    tables = node(server=server, engine_tables="table=shop.a=Aria\ntable=shop.b=MyISAM\n")
+    assert [name for name, _ in tables["engine_tables"]] == ["shop.b"]
+
+
+@pytest.mark.parametrize(
+    ("weights", "total", "affected"),
+    [((2, 1, 1), 4, ("n1",)), ((2, 2, 1), 5, None), ((2, 1, 1), 5, None)],
+)
+def test_a_node_with_half_of_the_weight(
+    weights: tuple[int, ...], total: int, affected: tuple[str] | None
+) -> None:
+    nodes = [{"weight": weight} for weight in weights]
+    finding = check_rule("galera", "weight-on-one-node", *nodes, total_weight=total)
+    assert (finding and finding.nodes) == affected
+
+
+@pytest.mark.parametrize(
+    ("sites", "arbitrators", "affected"),
+    [("aab", 0, ("n1", "n2")), ("abc", 0, None), ("aaa", 0, None), ("aabb", 1, None)],
+)
+def test_a_segment_with_half_of_the_weight(
+    sites: str, arbitrators: int, affected: tuple[str, ...] | None
+) -> None:
+    nodes = [{"site": site, "weight": 1} for site in sites]
+    total = len(sites) + arbitrators
+    finding = check_rule("galera", "weight-in-one-zone", *nodes, total_weight=total)
+    assert (finding and finding.nodes) == affected
+
+
+@pytest.mark.parametrize(
+    ("given", "bootstraps"),
+    [
+        ({}, False),
+        ({"address": "gcomm://"}, True),
+        ({"address": "gcomm://?pc.wait_prim=no"}, True),
+        ({"next_environment": {"MYSQLD_OPTS": "--wsrep-new-cluster"}}, True),
+        ({"manager_bootstraps": "1"}, True),
+        # galera_new_cluster passes the option to one start only.
+        ({"arguments": ["mariadbd", "--wsrep-new-cluster"], "next_arguments": ["mariadbd"]}, False),
+    ],
+)
+def test_whether_the_next_start_bootstraps(given: dict[str, Any], bootstraps: bool) -> None:
+    assert bool(node(**given)["bootstrap_setting"]) is bootstraps
+
+
+@pytest.mark.parametrize(
+    ("parsed", "error"),
+    [
+        ("wsrep-on  TRUE\nwsrep-provider-options  gcache.size=1G; socket.ssl=on\nexit 0", ""),
+        ("wsrep-on  TRUE\nwsrep-provider-options  gcache.szie=1G\nexit 0", "gcache.szie"),
+        ("error: Found option without preceding group\nexit 1", "without preceding group"),
+    ],
+)
+def test_errors_in_the_option_files(parsed: str, error: str) -> None:
+    server = "wsrep_on\tON\nwsrep_provider_options\tgcache.size = 128M; pc.weight = 1\n"
+    reported = node(parsed=parsed, server=server)["config_error"]
+    assert reported.endswith(error) if error else not reported
+
+
+def test_seed_hosts_are_read_without_ports_and_options() -> None:
+    address = "gcomm://db1:4567, [fd00::2]:4567,10.0.0.3?pc.wait_prim=no"
+    assert node(address)["seed_hosts"] == ["db1", "fd00::2", "10.0.0.3"]
+
+
+def test_a_trailing_comma_allows_other_donors() -> None:
+    assert node(donor="db1")["only_donor"] == "db1"
+    assert not node(donor="db1,")["only_donor"]
+
+
+@pytest.mark.parametrize(
+    ("rule", "weak", "fix"),
+    [
+        ("bootstrap-left-on", {"bootstrap_setting": "it is gcomm://"}, {"bootstrap_setting": ""}),
+        (
+            "incomplete-cluster-address",
+            {"bootstrap_setting": "", "seeds": [1, 2]},
+            {"seeds": [2, 2]},
+        ),
+        ("node-not-synced", {"node_state": "Donor/Desynced"}, {"node_state": "Synced"}),
+        (
+            "quorum-ignored",
+            {"quorum_options": QUORUM | {"pc.ignore_sb": True}},
+            {"quorum_options": QUORUM},
+        ),
+        (
+            "no-automatic-recovery",
+            {"quorum_options": QUORUM | {"pc.recovery": False}},
+            {"quorum_options": QUORUM},
+        ),
+        ("commits-not-synced", {"galera_flush_log": 2}, {"galera_flush_log": 3}),
+        ("sst-unusable", {"sst_problems": ["socat is not installed"]}, {"sst_problems": []}),
+        ("single-sst-donor", {"only_donor": "db1"}, {"only_donor": ""}),
+        (
+            "small-gcache",
+            {"gcache": {"size": 100, "seconds": 1000, "written": 200}},
+            {"gcache": {"size": 100, "seconds": 10, "written": 50}},
+        ),
+    ],
+)
+def test_a_weakness_is_reported_until_it_is_fixed(
+    rule: str, weak: dict[str, Any], fix: dict[str, Any]
+) -> None:
+    finding = check_rule("galera", rule, weak | fix, weak, weak | fix)
+    assert finding
+    assert (finding.nodes, finding.critical) == (("n2",), False)
+
+
+# The digest and the hash of the password `password`.
+LOGIN = "user=sst\ndigest=5baa61e4c9b93f3f0682250b6cf8331b7ee68fd8"
+ACCOUNT = {"access": 320, "authentication_string": "*2470C0C06DEE42FD1618BB99005ADCA2EC9D1E19"}
+SOCKET = ACCOUNT | {"auth_or": [{}, {"plugin": "unix_socket"}]}
+
+
+@pytest.mark.parametrize(
+    ("login", "account", "problem"),
+    [
+        (LOGIN, ACCOUNT, ""),
+        (LOGIN, SOCKET, ""),
+        ("user=mysql", SOCKET, ""),
+        ("user=sst", SOCKET, "rejected"),
+        (LOGIN.replace("5baa", "0000"), ACCOUNT, "rejected"),
+        ("user=sst", {}, "rejected"),
+        (LOGIN, ACCOUNT | {"account_locked": True}, "rejected"),
+        (LOGIN, ACCOUNT | {"access": 64}, "PROCESS"),
+    ],
+)
+def test_the_sst_login_is_compared_with_its_account(
+    login: str, account: dict[str, Any], problem: str
+) -> None:
+    problems = sst_problems(login, account, {}, "mysql")
+    assert [text.split()[-1] for text in problems] == problem.split()
+
+
+@pytest.mark.parametrize("account", [{"plugin": "pam"}, {"access": 0, "default_role": "backup"}])
+def test_an_sst_account_that_only_a_login_can_test_is_unchecked(account: dict[str, Any]) -> None:
+    with pytest.raises(UnknownFactError, match="wsrep_sst_auth"):
+        sst_problems(LOGIN, ACCOUNT | account, {}, "mysql")
+
+
+def test_the_served_certificate_is_listed_separately_once_its_file_is_renewed() -> None:
+    def sources(expires: int) -> list[str]:
+        on_disk, server = (
+            [{"source": "/a.pem", "expires": expires}],
+            {"port": "1", "ssl_cert": "/a.pem"},
+        )
+        return [
+            entry["source"] for entry in certificates(on_disk, "Jan  2 00:00:00 1970 GMT", server)
+        ]
+
+    assert sources(86400) == ["/a.pem, port 1"]
+    assert sources(99999) == ["/a.pem", "port 1"]
+
+
+@pytest.mark.parametrize(
+    ("setting", "safe"), [("wsrep_cluster_name", False), ("sync_binlog", True)]
+)
+def test_a_restart_is_advised_only_if_the_node_would_rejoin(setting: str, safe: bool) -> None:
+    facts = {"running_settings": {setting: 1}, "next_settings": {setting: 2}, "settings_source": ""}
+    finding = check_rule("galera", "pending-changes", facts)
+    assert finding
+    assert (finding.fix_restarts, finding.blocks_restarts) == (safe, not safe)

@@ -1,0 +1,155 @@
+"""The audit rules for every product, on synthetic facts."""
+
+from __future__ import annotations
+
+import datetime as dt
+from base64 import b64encode
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.serialization import Encoding
+
+from raftfleet.audit.certificates import describe_certificates
+from raftfleet.audit.host import read_certificates, read_host
+from raftfleet.cluster.hosts.host_shell import Reply
+from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
+from tests.audit.given_facts import GivenNode
+from tests.audit.helpers import NOW, check_rule
+
+DISK = {"path": "/data/db", "mount": "/data", "type": "ext4", "place": "host"}
+DISK |= {"mounted_at_boot": "yes"}
+USAGE = {"size": 100, "free": 10, "inodes": 100, "free_inodes": 10}
+PATH = {"path": "/data/db", "exists": True, "readable": True, "writable": True}
+HEALTHY: dict[str, Any] = {
+    "deployed": False,
+    "running": True,
+    "supervisor": "systemd",
+    "service": "db.service",
+    "user": "db",
+    "starts_at_boot": True,
+    "boot_unit": "db.service",
+    "boot_state": "disabled",
+    "restarts": True,
+    "restart_policy": "Restart=no",
+    "start_errors": [],
+    "needs_reload": False,
+    "replaced_binary": "",
+    "missing_configuration": [],
+    "temporary_files": [],
+    "open_files": {"used": 80, "limit": 100},
+    "clock_offset": {"min": 0, "max": 0.5},
+    "disks": [{**DISK, **USAGE}],
+    "data_mounts": [DISK],
+    "data_paths": [PATH],
+    "needed_files": [PATH],
+}
+
+
+def disk(**changes: Any) -> dict[str, Any]:
+    return {"disks": [{**DISK, **USAGE, **changes}]}
+
+
+@pytest.mark.parametrize(
+    ("rule", "weakness", "can_be_critical"),
+    [
+        ("not-started-at-boot", {"starts_at_boot": False}, True),
+        ("not-restarted-after-crash", {"restarts": False}, False),
+        ("data-lost-at-reboot", disk(type="tmpfs"), True),
+        ("data-lost-at-reboot", disk(place="tmp"), True),
+        ("file-lost-at-reboot", {"temporary_files": ["/tmp/db.yml"]}, False),
+        ("data-not-mounted-at-boot", {"data_mounts": [{**DISK, "mounted_at_boot": "no"}]}, True),
+        ("data-mount-not-awaited", disk(mounted_at_boot="unordered"), False),
+        ("data-in-container", disk(place="container"), False),
+        ("unit-cannot-start", {"start_errors": ["db.service is masked"]}, True),
+        ("unit-changed", {"needs_reload": True}, False),
+        ("binary-replaced", {"replaced_binary": "/usr/bin/db"}, False),
+        ("missing-configuration", {"missing_configuration": ["/etc/db.yml"]}, True),
+        ("missing-file", {"needed_files": [{**PATH, "readable": False}]}, True),
+        ("data-not-writable", {"data_paths": [{**PATH, "writable": False}]}, True),
+        ("open-files", {"open_files": {"used": 81, "limit": 100}}, False),
+        ("disk-space", disk(free=9), False),
+        ("disk-inodes", disk(free_inodes=9), False),
+    ],
+)
+def test_a_weakness_is_critical_only_if_it_costs_the_quorum(
+    rule: str, weakness: dict[str, Any], can_be_critical: bool
+) -> None:
+    weak = HEALTHY | weakness
+    assert check_rule("etcd", rule, HEALTHY, HEALTHY, HEALTHY) is None
+    single = check_rule("etcd", rule, HEALTHY, HEALTHY, weak)
+    assert single
+    assert (single.nodes, single.critical) == (("n3",), False)
+    majority = check_rule("etcd", rule, HEALTHY, weak, weak)
+    assert majority
+    assert majority.critical == can_be_critical
+
+
+def test_clocks_differ_only_beyond_the_uncertainty_of_the_measurement() -> None:
+    slow_response = HEALTHY | {"clock_offset": {"min": 1.4, "max": 9}}
+    assert check_rule("etcd", "clocks-differ", HEALTHY, slow_response) is None
+    ahead = HEALTHY | {"clock_offset": {"min": 3, "max": 3.5}}
+    finding = check_rule("etcd", "clocks-differ", HEALTHY, ahead)
+    assert finding
+    assert finding.evidence[0].text == "the clock of n2 is at least 2.5 s ahead of n1"
+
+
+def pem(subject: str, issuer: str, days: int = 90, *, ca: bool = True) -> bytes:
+    key, now = Ed25519PrivateKey.generate(), dt.datetime.fromtimestamp(NOW, dt.UTC)
+    names = [x509.Name.from_rfc4514_string(f"CN={name}") for name in (issuer, subject)]
+    builder = x509.CertificateBuilder(*names, key.public_key(), 1, now, now + dt.timedelta(days))
+    builder = builder.add_extension(x509.BasicConstraints(ca, None), critical=True)
+    return builder.sign(key, None).public_bytes(Encoding.PEM)
+
+
+def test_only_the_chain_of_a_node_counts_in_a_system_bundle() -> None:
+    chain = pem("n1", "middle", ca=False) + pem("middle", "root")
+    unrelated = b"".join(pem(f"other{number}", f"other{number}", 1) for number in range(9))
+    roots = unrelated + pem("root", "root") + pem("root", "root", 1)
+    sources = {"crt": chain, "port 1": chain, "roots": roots, "clients": pem("team", "team")}
+    described = describe_certificates(sources | {"public": unrelated})
+    assert [(entry["subject"], entry["source"]) for entry in described] == [
+        ("CN=n1", "crt, port 1"),
+        ("CN=middle", "crt, port 1"),
+        ("CN=root", "roots"),
+        ("CN=team", "clients"),
+    ]
+    assert {entry["expires"] for entry in described} == {NOW + 90 * 86400}
+
+
+def host_that_prints(*lines: str) -> Any:
+    outcome: Any = SimpleNamespace(out="\n".join(lines), began=0.0, ended=0.0)
+    return SimpleNamespace(supervisor=None, ask=lambda *_, **__: Reply.of(outcome))
+
+
+def test_an_unreadable_certificate_does_not_hide_another() -> None:
+    shell = host_that_prints("failed denied", f"pem {b64encode(pem('n1', 'ca', 2)).decode()}")
+    with pytest.raises(UnknownFactError, match="cannot read /private") as raised:
+        read_certificates(shell, ["/private", "/public"], 1)
+    assert raised.value.unknown.needs == ROOT
+    assert [entry["source"] for entry in raised.value.partial or ()] == ["/public"]
+
+
+def test_a_hidden_process_is_not_a_node_that_is_down() -> None:
+    def running(*lines: str, responds: bool = False) -> Any:
+        return read_host(host_that_prints(*lines), [], 1, responds=responds)["running"]
+
+    assert running() is False
+    assert running("running yes") is True
+    assert running("running hidden", responds=True) is True
+    assert running("running hidden").unknown.needs == ROOT
+
+
+def test_only_files_that_matter_at_the_next_start_are_selected() -> None:
+    node = GivenNode(
+        "etcd",
+        arguments=["etcd", "--config-file=/etc/gone.yml"],
+        missing_files=["/etc/gone.yml", "/etc/optional.yml"],
+        required_files=["/dev/shm/key", "/tmpl/key", "/var/tmp/key"],
+        disks=[DISK, {**DISK, "path": "/data/wal"}, {**DISK, "mount": "/run", "type": "tmpfs"}],
+    )
+    assert node["missing_configuration"] == ["/etc/gone.yml"]
+    assert node["temporary_files"] == ["/dev/shm/key"]
+    assert node["data_mounts"] == [DISK]

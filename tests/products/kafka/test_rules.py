@@ -1,0 +1,168 @@
+"""Kafka's audit rules, on the responses of a simulated broker."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+
+from raftfleet.audit import load_rules
+from raftfleet.playbook.templating import Scope, TemplatingError
+from raftfleet.systems import system_named
+from raftfleet.systems.kafka.audit import read_topics
+from raftfleet.systems.kafka.encoding import array, pack, string
+from tests.audit.helpers import check_rule
+
+RULES = load_rules(system_named("kafka", ()))
+TOPIC_FACTS = [name for name, fact in RULES.facts.items() if fact.once and not fact.source]
+
+
+def fact(name: str, **facts: Any) -> Any:
+    return Scope((facts,)).evaluate(RULES.facts[name].value, of_file=True)
+
+
+def topic_facts(
+    replicas: tuple[int, ...] = (1, 2, 3),
+    min_in_sync: int | None = 2,
+    *,
+    behind: int = 0,
+    racks: str = "abc",
+    unclean: str = "false",
+    topics: int = 1,
+    names: list[str] = TOPIC_FACTS,
+) -> dict[str, Any]:
+    """Read equal topics of five partitions. ACLs hide their settings if ``min_in_sync`` is None."""
+    listed = [string(f"t{number}") for number in range(topics)]
+    ids = [pack("i", node) for node in replicas]
+    placement = array(ids) + array(ids[: len(ids) - behind]) + array([])
+    partitions = array(pack("hiii", 0, number, 1, 0) + placement for number in range(5))
+    brokers = array(
+        pack("i", node) + string("host") + pack("i", 9092) + string(rack)
+        for node, rack in enumerate(racks, 1)
+    )
+    values = {"min.insync.replicas": str(min_in_sync), "unclean.leader.election.enable": unclean}
+    entries = [string(k) + string(v) + pack("?b?i", 0, 1, 0, 0) for k, v in values.items()]
+    header = pack("h", 0 if min_in_sync else 29) + string("") + pack("b", 2)
+    responses = [
+        brokers
+        + string("id")
+        + pack("i", 1)
+        + array(b"\0\0" + t + b"\0" + partitions for t in listed),
+        array(header + topic + array(entries if min_in_sync else []) for topic in listed),
+    ]
+    summary = read_topics(lambda _: bytes(8) + responses.pop(0), {})
+    return {name: fact(name, all_topics=summary) for name in names}
+
+
+def findings(facts: dict[str, Any]) -> dict[str, bool]:
+    """Return whether each finding about topics is critical."""
+    rules = [name for name, rule in RULES.rules.items() if RULES.direct(rule.for_each) & {*facts}]
+    results = [check_rule("kafka", rule, {}, {}, {}, **facts) for rule in rules]
+    return {finding.rule: finding.critical for finding in results if finding}
+
+
+@pytest.mark.parametrize(
+    ("topic", "expected"),
+    [
+        ({}, {}),
+        ({"replicas": (1, 2), "min_in_sync": 1}, {}),
+        ({"replicas": (1,)}, {"topic-not-replicated": True}),
+        ({"replicas": (1, 2)}, {"topic-needs-all-replicas": True}),
+        ({"racks": "aab"}, {"topic-in-one-zone": True}),
+        ({"behind": 1}, {"under-replicated-partitions": True}),
+        ({"behind": 1, "replicas": (1, 2, 3, 4)}, {"under-replicated-partitions": False}),
+        ({"unclean": "true"}, {"unclean-leader-election": False}),
+        ({"min_in_sync": 1}, {"topic-acknowledged-by-one-replica": False}),
+    ],
+)
+def test_topic_rules(topic: dict[str, Any], expected: dict[str, bool]) -> None:
+    assert findings(topic_facts(**topic)) == expected
+
+
+def test_hidden_settings_are_unknown_but_do_not_hide_a_single_replica() -> None:
+    with pytest.raises(TemplatingError, match="ACLs can hide"):
+        topic_facts((1, 2), None, names=["topics_without_spare"])
+    facts = topic_facts((1,), None, names=["unreplicated_topics"])
+    assert findings(facts) == {"topic-not-replicated": True}
+
+
+def test_5000_partitions_give_one_finding_from_two_requests() -> None:
+    facts = topic_facts((1, 2), topics=1000)
+    finding = check_rule("kafka", "topic-needs-all-replicas", {}, {}, {}, **facts)
+    assert finding
+    assert (len(finding.items), len(finding.evidence)) == (1000, 5)
+    assert len(json.dumps(facts)) < 200_000
+    assert len(json.dumps(topic_facts(topics=50))) < 1000
+
+
+@pytest.mark.parametrize(
+    ("default", "items"), [("3", None), ("2", ("default.replication.factor",))]
+)
+def test_defaults_for_new_topics(default: str, items: tuple[str] | None) -> None:
+    settings = {
+        "default.replication.factor": default,
+        "min.insync.replicas": "2",
+        "offsets.topic.replication.factor": "3",
+        "transaction.state.log.replication.factor": "3",
+        "transaction.state.log.min.isr": "2",
+    }
+    broker = {"broker": True, "shared_settings": settings}
+    finding = check_rule("kafka", "fragile-topic-defaults", broker, {"broker": False})
+    assert (finding and finding.items) == items
+    assert not finding or "set `default.replication.factor=3`, and restart" in finding.fix
+
+
+def test_a_controller_needs_no_rack() -> None:
+    nodes = [(True, "a"), (True, None), (False, None)]
+    finding = check_rule(
+        "kafka", "broker-without-rack", *({"broker": b, "zone": z} for b, z in nodes)
+    )
+    assert finding
+    assert finding.nodes == ("n2",)
+
+
+def test_tls_ports_and_keystores_come_from_the_properties() -> None:
+    text = (
+        "# listeners=SSL://:1\nlisteners = APP\\://:9094,\\\n  CONTROLLER://:9093\n"
+        "listener.security.protocol.map: APP:SASL_SSL,CONTROLLER:PLAINTEXT\n"
+        "ssl.keystore.location=/k.jks\nssl.truststore.location=/old.pem\nssl.truststore.type=PEM\n"
+    )
+    facts: dict[str, Any] = {
+        "text": text + "process.roles=broker\nlog.dirs=/a/, /b\nmetadata.log.dir=${env:DIR}\n",
+        "supervisor": "systemd",
+        "next_arguments": ["--override", "ssl.truststore.location=/ca.pem"],
+    }
+    names = ("properties", "incomparable_settings", "tls_listeners", "tls_ports", "keystores")
+    for name in (*names, "formatted_directories"):
+        facts[name] = fact(name, **facts)
+    assert facts["tls_ports"] == [9094]
+    assert fact("required_files", **facts) == [
+        "/k.jks",
+        "/ca.pem",
+        "/a/meta.properties",
+        "/b/meta.properties",
+    ]
+    assert fact("certificate_files", **facts) == ["/ca.pem"]
+
+
+def test_the_version_comes_from_the_name_of_the_jar() -> None:
+    listed = ["/k/bin/../libs/kafka-clients-3.9.1.jar", "/k/bin/../libs/kafka_2.13-3.9.1.jar"]
+    assert fact("version", class_path=listed, listed_jars=None) == "3.9.1"
+    assert fact("version", class_path=["/k/*"], listed_jars=["kafka_2.13-4.1.0.jar"]) == "4.1.0"
+    with pytest.raises(TemplatingError, match="no jar that names the release"):
+        fact("version", class_path=["/k/*"], listed_jars=["kafka_2.13-7.4.0-ccs.jar"])
+
+
+@pytest.mark.parametrize(("errors", "critical"), [(["bad", "bad"], True), (["bad", ""], False)])
+def test_the_loss_of_all_brokers_is_critical_despite_a_quorum(
+    errors: list[str], *, critical: bool
+) -> None:
+    controller = {"config_error": "", "serves_clients": False}
+    brokers = [{"config_error": error, "serves_clients": True} for error in errors]
+    finding = check_rule(
+        "kafka", "invalid-configuration", controller, *brokers, voters=["n1"], quorum=1
+    )
+    assert finding
+    assert finding.critical == critical
+    assert "serves_clients" in RULES.needed

@@ -1,0 +1,97 @@
+"""RabbitMQ's audit rules on synthetic facts, each with the near miss that must not fire."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from tests.audit.helpers import check_rule
+
+GB = 10**9
+BROKER: dict[str, Any] = {
+    "alarms": [],
+    "drained": False,
+    "memory_used": GB,
+    "memory_limit": 7 * GB,
+    "memory_total": 10 * GB,
+    "disk_free": 3 * GB,
+    "disk_limit": 2 * GB,
+    "open_files": 50000,
+    "disabled_flags": [],
+    "new_queue_members": 3,
+    "cookie_path": "/var/lib/rabbitmq/.erlang.cookie",
+    "start_problem": "",
+}
+MEMBERS = [f"rabbit@n{number}" for number in range(1, 6)]
+
+
+@pytest.mark.parametrize(
+    ("rule", "weakness", "critical"),
+    [
+        ("resource-alarm", {"alarms": ["disk"]}, True),
+        ("near-resource-alarm", {"memory_used": 6 * GB}, False),
+        ("near-resource-alarm", {"disk_free": 2.5 * GB}, False),
+        ("disk-free-limit", {"disk_limit": 50_000_000}, False),
+        ("memory-watermark", {"memory_limit": 9 * GB}, False),
+        ("open-files-limit", {"open_files": 1024}, False),
+        ("erlang-cookie", {"start_problem": "cannot be read"}, True),
+        ("maintenance-mode", {"drained": True}, False),
+        ("feature-flags-disabled", {"disabled_flags": ["rabbitmq_4.1.0"]}, False),
+        ("new-queues-not-replicated", {"new_queue_members": 1}, False),
+    ],
+)
+def test_a_weakness_of_two_nodes(rule: str, weakness: dict[str, Any], critical: bool) -> None:
+    healthy, weak = {"broker": BROKER}, {"broker": BROKER | weakness}
+    assert check_rule("rabbitmq", rule, healthy, healthy, healthy) is None
+    finding = check_rule("rabbitmq", rule, healthy, weak, weak)
+    assert finding
+    assert (finding.nodes, finding.critical) == (("n2", "n3"), critical)
+
+
+@pytest.mark.parametrize(
+    ("rule", "items"),
+    [("classic-queues", ("tasks",)), ("too-few-queue-members", ("shop/payments",))],
+)
+def test_fragile_queues_are_named_with_their_virtual_host(rule: str, items: tuple[str]) -> None:
+    place = {"members": MEMBERS[:1], "online": MEMBERS[:1]}
+    fragile = [
+        {"name": "tasks", "vhost": "/", "kind": "classic queue", **place},
+        {"name": "payments", "vhost": "shop", "kind": "quorum queue", **place},
+    ]
+    nodes = [{"erlang_node": name} for name in MEMBERS]
+    finding = check_rule("rabbitmq", rule, *nodes, queues={"fragile": fragile})
+    assert finding
+    assert (finding.items, finding.nodes, finding.critical) == (items, ("n1",), True)
+    assert f" queue {items[0]} " in finding.evidence[0].text
+
+
+def test_only_a_queue_with_its_majority_in_one_zone_is_named() -> None:
+    zones = zip(MEMBERS, "aabbc", strict=True)
+    nodes = [{"erlang_node": name, "declared_zone": zone, "zone": None} for name, zone in zones]
+    placements = [
+        {"name": "close", "vhost": "/", "count": 1, "members": MEMBERS[:3]},
+        {"name": "spread", "vhost": "/", "count": 1, "members": MEMBERS[::2]},
+    ]
+    rule = "queue-majority-in-one-zone"
+    finding = check_rule("rabbitmq", rule, *nodes, queues={"placements": placements})
+    assert finding
+    assert finding.items == ("close",)
+
+
+@pytest.mark.parametrize(
+    ("rule", "weakness", "shortage"),
+    [
+        ("disk-free-limit", {"disk_limit": 1, "disk_free": 4 * GB}, {"disk_free": 3 * GB}),
+        ("disk-free-limit", {"disk_limit": 1, "disk_free": 4 * GB}, {"disk_free": None}),
+        ("memory-watermark", {"memory_limit": 9 * GB}, {"memory_used": 5 * GB}),
+    ],
+)
+def test_a_limit_is_advised_only_if_every_node_has_room_for_it(
+    rule: str, weakness: dict[str, Any], shortage: dict[str, Any]
+) -> None:
+    roomy, short = {"broker": BROKER | weakness}, {"broker": BROKER | weakness | shortage}
+    for last_node in (roomy, short):
+        finding = check_rule("rabbitmq", rule, roomy, roomy, last_node)
+        assert finding
+        assert ("`rabbitmqctl set_" in finding.fix) == (last_node is roomy)

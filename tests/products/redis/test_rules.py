@@ -1,0 +1,380 @@
+"""The audit rules of Redis and its Sentinels, on responses in the servers' own formats."""
+
+from __future__ import annotations
+
+from hashlib import sha256
+from typing import Any
+
+import pytest
+
+from tests.audit.given_facts import GivenNode, finding_on
+
+FILE = "/etc/redis/redis.conf"
+CONFIG = 'appendonly yes\nrequirepass "made up"\nmasterauth "made up"\n'
+HASH = sha256(b"made up").hexdigest()
+DEFAULT_USER = f"user default on #{HASH} ~* &* +@all"
+LIVE = {
+    "appendonly": "yes",
+    "requirepass": "made up",
+    "masterauth": "made up",
+    "masteruser": "",
+    "save": "3600 1 300 100 60 10000",
+    "dir": "/var/lib/redis",
+    "maxmemory": "0",
+    "repl-backlog-size": "1048576",
+    "min-slaves-to-write": "0",
+    "min-replicas-to-write": "0",
+    "tls-port": "0",
+    "tls-cert-file": "",
+}
+INFO = {
+    "config_file": FILE,
+    "aof_enabled": 1,
+    "used_memory": 900,
+    "used_memory_rss": 1000,
+    "total_system_memory": 10000,
+    "maxmemory": 0,
+    "maxmemory_policy": "noeviction",
+    "rdb_last_bgsave_status": "ok",
+}
+CLIENTS = "$9\r\nid=3 flags=N user=shop\nid=4 name=sentinel-1-cmd flags=N user=sentinel\n\r\n"
+DOCUMENTED = "user sentinel on -@all +multi +slaveof +exec +config|rewrite +client|kill"
+PONG = "+PONG\r\n"
+
+
+def array(*words: str) -> str:
+    return f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
+
+
+def view(quorum: int = 2, others: str = "sentinel sentinel", replicas: str = "slave slave") -> str:
+    """Return a Sentinel's response, given the flags of the other Sentinels and of n2 and n3."""
+    master = f"name m ip 10.0.0.1 flags master down-after-milliseconds 5000 quorum {quorum}"
+    entries = [master, *(f"name s runid s flags {flags} x 0" for flags in others.split())]
+    entries += [
+        f"name r ip 10.0.0.{n} port 1 runid old flags {f} x 0"
+        for n, f in enumerate(replicas.split(), 2)
+    ]
+    return "".join(array(*entry.split()) for entry in entries) + PONG
+
+
+def server(number: int = 1, text: str = CONFIG, **given: Any) -> GivenNode:
+    """Return a server under Debian's unit. The first is the master."""
+    role = {"role": "master"} if number == 1 else {"role": "slave", "master_link_status": "up"}
+    info = INFO | role | {"run_id": f"n{number}"} | given.pop("info", {})
+    live = LIVE | given.pop("live", {})
+    usual = {
+        "info": "".join(f"{name}:{value}\r\n" for name, value in info.items()) + PONG,
+        "live": array(*(word for pair in live.items() for word in pair)) + PONG,
+        "reported_save": array("save", live["save"]),
+        "users": array(DEFAULT_USER, *given.pop("users", ())) + PONG,
+        "clients": CLIENTS + PONG,
+        "sentinel_words": view(),
+        "sentinel_version": "redis_version:7.0.15",
+        "unknown_directives": array() + PONG,
+        "has_sentinel": "1",
+        "modules": "",
+        "files": {FILE: text},
+        "arguments": ["redis-server", FILE, "--supervised", "systemd"],
+        "leader": number == 1,
+        "state": {"no_failover": None, "cannot_lead": None},
+        "machine": f"n{number}",
+        "declared_zone": "",
+        "cluster_size": 3,
+        "address": f"10.0.0.{number}",
+        "version": "7.0.15",
+        "service": "redis-server.service",
+        "restarts": True,
+        "restart_delay": 0.1,
+        "restart_policy": "Restart=always",
+        "redis_down_after": 5,
+        "redis_min_replicas": 0,
+        "redis_sentinel_name": "m",
+    }
+    return GivenNode("redis", **usual | given)
+
+
+def severity(rule: str, *nodes: GivenNode, **shared: Any) -> str:
+    finding = finding_on(rule, *nodes, **shared)
+    return "none" if finding is None else "critical" if finding.critical else "warning"
+
+
+@pytest.mark.parametrize(
+    ("given", "expected"),
+    [
+        ({}, "critical"),
+        ({"reported_save": "-ERR unknown command 'CONFIG'"}, "critical"),
+        ({"restarts": False}, "warning"),
+        ({"restart_delay": 30}, "warning"),
+        ({"number": 2}, "warning"),
+        ({"number": 2, "info": {"aof_enabled": 0, "slave_priority": 0}}, "none"),
+        ({"info": {}}, "none"),
+        ({"live": {"save": "60 1"}}, "none"),
+    ],
+)
+def test_a_server_without_persistence(given: dict[str, Any], expected: str) -> None:
+    usual: dict[str, Any] = {"text": 'save ""', "info": {"aof_enabled": 0}, "live": {"save": ""}}
+    assert severity("restart-empties-cluster", server(**usual | given)) == expected
+
+
+@pytest.mark.parametrize(
+    ("objectives", "expected"),
+    [({}, "warning"), ({"data_loss": 3600}, "warning"), ({"data_loss": 300}, "critical")],
+)
+def test_snapshots_are_compared_with_the_objective(objectives: Any, expected: str) -> None:
+    node = server(info={"aof_enabled": 0})
+    assert severity("restart-rolls-back-cluster", node, objectives=objectives) == expected
+    assert severity("restart-rolls-back-cluster", server(), objectives=objectives) == "none"
+
+
+def test_appendonly_differs_from_the_file() -> None:
+    rule = "appendonly-not-saved"
+    assert severity(rule, server()) == "none"
+    assert severity(rule, server(info={"aof_enabled": 0})) == "critical"
+    assert severity(rule, server(text="", live={"save": ""})) == "critical"
+    assert severity(rule, server(text="")) == "warning"
+
+
+@pytest.mark.parametrize(
+    ("lines", "live", "expected"),
+    [
+        ("", {}, ()),
+        (
+            "maxmemory 1GB\nrepl-backlog-size 2k",
+            {"maxmemory": "1073741824"},
+            ("repl-backlog-size",),
+        ),
+        ("Min-Slaves-To-Write 1", {"min-slaves-to-write": "1", "min-replicas-to-write": "1"}, ()),
+        ('save 1 1\nsave ""\nsave 900 1\nsave 60 5', {"save": "900 1 60 5"}, ()),
+        ('save ""', {}, ("save",)),
+        ("replicaof 10.0.0.2 6379", {"replicaof": ""}, ("replicaof",)),
+        ("", {"maxmemory": "5", "masterauth": "other"}, ("masterauth", "maxmemory")),
+    ],
+)
+def test_settings_that_were_not_saved(lines: str, live: Any, expected: tuple[str, ...]) -> None:
+    finding = finding_on("pending-changes", server(text=CONFIG + lines, live=live))
+    assert (finding.items if finding else ()) == expected
+    assert "made up" not in str(finding)
+
+
+def test_later_lines_override_an_included_file_and_options_override_both() -> None:
+    files = {FILE: "timeout 1\ninclude /a\nmaxmemory 2", "/a": "maxmemory 3\ntimeout 4\nport 5"}
+    config = server(files=files, arguments=["redis-server", FILE, "--port", "6"])["next_config"]
+    assert config == {"timeout": "4", "maxmemory": "2", "port": "6"}
+
+
+def test_a_misspelled_directive_or_value() -> None:
+    live = {"supervised": "systemd"}
+    valid = "# apendonly\nrename-command KEYS ''\nuser a on\nsearch.timeout 5\n"
+    assert server(text=CONFIG + valid, live=live)["config_error"] == ""
+    assert server(text="apendonly yes\nappendonly true", live=live)["config_error"] == (
+        "unknown directive apendonly; appendonly must be yes or no"
+    )
+
+
+def test_tls_files_are_needed_only_with_tls() -> None:
+    text = "tls-cert-file /a.crt\ntls-key-file /a.key\nloadmodule /m.so x\naclfile /users\n"
+    assert server(text=text)["required_files"] == ["/users", "/m.so"]
+    node = server(text=f"{text}tls-port 6380")
+    assert node["required_files"] == ["/a.crt", "/a.key", "/users", "/m.so"]
+    assert node["certificate_files"] == ["/a.crt"]
+
+
+@pytest.mark.parametrize(
+    ("live", "expected"),
+    [
+        ({}, ""),
+        ({"masterauth": ""}, "is not set"),
+        ({"masterauth": "old"}, "is not a password"),
+        ({"masteruser": "gone"}, "does not exist"),
+        ({"masteruser": "reader"}, "PSYNC"),
+        ({"masteruser": "replica"}, ""),
+    ],
+)
+def test_the_login_for_replication(live: dict[str, str], expected: str) -> None:
+    users = [f"user reader on #{HASH} -@all +get", f"user replica on #{HASH} -@all +psync"]
+    finding = finding_on("replication-login", server(live=live, users=users))
+    assert expected in finding.evidence[0].text if expected else finding is None
+
+
+@pytest.mark.parametrize(
+    ("users", "expected"),
+    [
+        (["user shop on #aa ~* +@all", "user idle on #bb"], "none"),
+        (["user shop on #aa ~* +@all"], "warning"),
+        (["user shop on #aa ~* +@read", "user idle on #bb"], "warning"),
+        (["user shop on #cc ~* +@all", "user idle on #bb"], "critical"),
+        (["user shop off #aa ~* +@all", "user idle on #bb"], "critical"),
+    ],
+)
+def test_users_of_the_master_on_a_replica(users: list[str], expected: str) -> None:
+    master = server(users=["user shop on #aa ~* +@all", "user idle on #bb"])
+    shared = {
+        name: master[name] for name in ("master_users", "master_passwords", "master_permissions")
+    }
+    assert severity("acl-users-differ", master, server(2, users=users, **shared)) == expected
+
+
+def test_users_that_exist_only_in_memory() -> None:
+    rule, users = "acl-users-not-saved", ["user shop on #aa"]
+    assert severity(rule, server(users=users)) == "critical"
+    assert severity(rule, server(users=["user idle on #aa"])) == "warning"
+    assert severity(rule, server(text="user shop on >a", users=users)) == "none"
+    assert severity(rule, server(text="aclfile /a", users=users, acl_file_users="shop")) == "none"
+
+
+@pytest.mark.parametrize(
+    ("response", "zones", "hosts", "expected"),
+    [
+        (view(), "", "111", "none"),
+        (view(), "abc", "111", "none"),
+        (view(quorum=3), "", "111", "critical"),
+        (view(quorum=3), "", "000", "warning"),
+        (view(others="sentinel"), "", "110", "critical"),
+        (view(others="sentinel sentinel s_down,sentinel"), "", "111", "critical"),
+        (view(), "aab", "111", "critical"),
+        (view(), "abb", "111", "warning"),
+    ],
+)
+def test_the_quorum_of_sentinels(response: str, zones: str, hosts: str, expected: str) -> None:
+    nodes = [
+        server(
+            n + 1, sentinel_words=response, declared_zone=zones[n : n + 1], has_sentinel=hosts[n]
+        )
+        for n in range(3)
+    ]
+    assert severity("sentinel-quorum", *nodes) == expected
+
+
+def test_replicas_that_would_not_be_promoted() -> None:
+    rule, never = "replica-not-promotable", {"slave_priority": 0}
+    hidden = server(2, sentinel_words=view(replicas="s_down,slave slave"))
+    assert severity(rule, server(), server(2), server(3, info=never)) == "none"
+    assert severity(rule, server(), hidden, server(3)) == "warning"
+    assert severity(rule, server(), hidden, server(3, info=never)) == "critical"
+
+
+@pytest.mark.parametrize(
+    ("rule", "given", "expected"),
+    [
+        ("maxmemory", {"info": {"maxmemory": 950}}, "warning"),
+        ("maxmemory", {"number": 2, "info": {"maxmemory": 800}}, "critical"),
+        ("host-memory", {"info": {"used_memory_rss": 6000}}, "warning"),
+        ("persistence-fails", {"info": {"rdb_last_bgsave_status": "err"}}, "warning"),
+        ("replication-down", {"number": 2, "info": {"master_link_status": "down"}}, "warning"),
+        ("failover-unavailable", {"state": {"no_failover": "no Sentinel answers"}}, "critical"),
+        (
+            "sentinel-monitors-loopback",
+            {"sentinel_words": view().replace("10.", "127.")},
+            "warning",
+        ),
+    ],
+)
+def test_a_single_weakness(rule: str, given: dict[str, Any], expected: str) -> None:
+    assert severity(rule, server(**given)) == expected
+    assert severity(rule, server(given.get("number", 1))) == "none"
+
+
+@pytest.mark.parametrize(
+    ("given", "expected"),
+    [
+        ({"text": 'rename-command CONFIG ""'}, ("CONFIG",)),
+        ({"text": 'rename-command KEYS ""'}, ()),
+        ({"text": "rename-command CONFIG c", "sentinel_unit": "unit=a\nrenamed="}, ("CONFIG",)),
+        ({"text": "rename-command CONFIG c", "sentinel_unit": "unit=a\nrenamed=config"}, ()),
+        ({"users": ["user sentinel on -@all +multi +exec +config|rewrite +client"]}, ("SLAVEOF",)),
+        ({"users": ["user sentinel on -@all +multi +exec +config +client|kill +slaveof"]}, ()),
+        ({"users": ["user sentinel on +@all -@dangerous"]}, ("SLAVEOF", "CONFIG", "CLIENT")),
+        ({"users": ["user sentinel on +@all -config +config|get"]}, ("CONFIG",)),
+        ({"users": [DOCUMENTED], "sentinel_version": "valkey_version:9.0.0"}, ("FAILOVER",)),
+        ({"users": [f"{DOCUMENTED} +failover"], "sentinel_version": "valkey_version:9.0.0"}, ()),
+        ({"users": [DOCUMENTED], "sentinel_version": "valkey_version:9.0.1"}, ()),
+        ({"users": ["user sentinel on +@all"]}, ()),
+    ],
+)
+def test_commands_of_a_promotion(given: dict[str, Any], expected: tuple[str, ...]) -> None:
+    usual: dict[str, Any] = {"sentinel_unit": "unit=a", "coordinators": []}
+    finding = finding_on("promotion-command-unavailable", server(**usual | given))
+    assert (finding.items if finding else ()) == expected
+
+
+def test_a_failover_does_not_need_the_sentinel_of_the_master() -> None:
+    master = server(state={"no_failover": "no Sentinel answers"})
+    assert severity("failover-unavailable", master, server(2), server(3)) == "none"
+
+
+def test_a_full_cache_is_normal() -> None:
+    node = server(info={"maxmemory": 900, "maxmemory_policy": "allkeys-lru"})
+    assert severity("maxmemory", node) == "none"
+
+
+def test_the_unit_of_a_sentinel_beside_a_server() -> None:
+    unit = "unit=s.service\nUnitFileState=enabled\nWantedBy=a.target\nRequiredBy=\nRestart=always\n"
+    rule = "sentinel-does-not-return"
+    assert severity(rule, server(sentinel_unit=unit, coordinators=[])) == "none"
+    for weak in (unit.replace("a.target", ""), unit.replace("always", "no")):
+        assert severity(rule, server(sentinel_unit=weak, coordinators=[])) == "warning"
+        assert severity(rule, server(sentinel_unit=weak, coordinators=["store"])) == "none"
+
+
+@pytest.mark.parametrize(("owner", "expected"), [("redis", "warning"), ("other", "none")])
+def test_the_file_of_a_sentinel_beside_a_server(owner: str, expected: str) -> None:
+    unit, paths = f"unit=s\nfile=/s.conf\nowner={owner}", [{"path": "/s.conf", "writable": False}]
+    given: dict[str, Any] = {"sentinel_paths": paths} if owner == "redis" else {}
+    node = server(sentinel_unit=unit, coordinators=[], user="redis", **given)
+    assert severity("sentinel-configuration-not-writable", node) == expected
+
+
+def test_the_file_of_a_separate_sentinel_was_replaced() -> None:
+    def sentinel(master: str) -> GivenNode:
+        settings = "ip 10.0.0.2 port 6379 quorum 2 down-after-milliseconds 5000"
+        settings += " failover-timeout 180000 parallel-syncs 1"
+        text = f"sentinel monitor m {master} 6379 2\nsentinel down-after-milliseconds m 5000"
+        response = array(*settings.split()) + PONG
+        return GivenNode(
+            "redis-sentinel", monitored=response, files={"/s.conf": text}, redis_sentinel_name="m"
+        )
+
+    assert finding_on("pending-changes", sentinel("10.0.0.2")) is None
+    assert finding_on("pending-changes", sentinel("10.0.0.1")).items == ("master",)
+
+
+@pytest.mark.parametrize(("version", "megabytes"), [("7.2.7", 1), ("8.0.0", 10), ("10.0.0", 10)])
+def test_the_defaults_and_names_of_valkey_are_no_changes(version: str, megabytes: int) -> None:
+    text = CONFIG + "primaryuser repl\nprimaryauth newer\n"
+    live = {"masteruser": "repl", "masterauth": "newer", "repl-backlog-size": str(megabytes << 20)}
+    node = server(text=text, live=live, info={"valkey_version": version})
+    assert finding_on("pending-changes", node) is None
+
+
+def test_a_hidden_setting_is_requested_by_its_name() -> None:
+    response, live = array("hidden", "4") + PONG, {"supervised": "systemd"}
+    node = server(text="hidden 4\nhiden 4", live=live, unknown_directives=response)
+    assert node["config_error"] == "unknown directive hiden"
+
+
+def test_a_pending_change_is_never_applied_by_a_restart() -> None:
+    finding = finding_on("pending-changes", server(live={"appendonly": "no"}))
+    assert (finding.fix_restarts, finding.blocks_restarts) == (False, True)
+    assert finding.fix.startswith("keep the server running")
+
+
+@pytest.mark.parametrize("weakness", [{}, {"info": {"aof_enabled": 0}}, {"text": "appendonly no"}])
+def test_automatic_restarts_need_an_append_only_file_on_every_server(weakness: Any) -> None:
+    master = server(restarts=False, restart_policy="Restart=no")
+    finding = finding_on("not-restarted-after-crash", master, server(2), server(3, **weakness))
+    assert ("Restart=on-failure" in finding.fix) == (not weakness)
+
+
+@pytest.mark.parametrize(("state", "expected"), [("online", "none"), ("wait_bgsave", "critical")])
+def test_a_master_with_the_only_copy(state: str, expected: str) -> None:
+    info = {"aof_enabled": 0, "slave0": f"ip=10.0.0.2,port=6379,state={state},offset=1,lag=0"}
+    assert severity("only-copy-in-memory", server(info=info, live={"save": ""})) == expected
+    assert severity("only-copy-in-memory", server(info=info)) == "none"
+
+
+def test_the_next_start_would_not_find_the_data() -> None:
+    rule, live = "data-path-changed", {"dbfilename": "orders.rdb"}
+    assert severity(rule, server(text="dir /other", next_directory="/other")) == "critical"
+    assert severity(rule, server(text="dir /link", next_directory="/var/lib/redis")) == "none"
+    assert severity(rule, server(2, live=live, info={"aof_enabled": 0})) == "warning"
+    assert severity(rule, server(live=live)) == "none"

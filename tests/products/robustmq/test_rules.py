@@ -1,0 +1,120 @@
+"""RobustMQ's audit rules, on the settings that a real broker reported."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from raftfleet.systems.described.config_formats import dotted_keys
+from raftfleet.systems.robustmq.server_keys import server_keys
+from tests.audit.given_facts import GivenNode, finding_on
+
+RECORDED = json.loads((Path(__file__).parents[1] / "simulator/recorded/admin.json").read_text())
+RUNNING = dotted_keys(
+    next(json.loads(call["body"])["data"] for call in RECORDED if call["name"] == "config-get-n1")
+)
+SERVER = """\
+cluster_name = "robustmq-cluster"
+broker_id = 1
+roles = ["meta", "broker", "engine"]
+http_port = 58080
+meta_addrs = { 1 = "10.77.0.11:1228", 2 = "10.77.0.12:1228", 3 = "10.77.0.13:1228" }
+data_path = "./data/meta"
+[admin]
+password = "madeup"
+[storage_runtime]
+data_path = ["./data/engine"]
+[runtime]
+"""
+
+
+def broker(old: str = "", new: str = "", **given: Any) -> GivenNode:
+    """Return a node in whose server.toml ``old`` was replaced after it started."""
+    usual = {
+        "files": {"config/server.toml": SERVER.replace(old, new)},
+        "folder": "/srv",
+        "running_config": RUNNING,
+        "simulated": False,
+        "ports": {"http": 58080, "mqtt-tls": 1885},
+        "state": {"last_applied": 31, "voters": [["1", "2", "3"]]},
+    }
+    return GivenNode("robustmq", **usual | given)
+
+
+def test_pending_changes() -> None:
+    assert finding_on("pending-changes", broker()) is None
+    assert finding_on("pending-changes", broker("0.13", "0.14")).items == ("meta_addrs.3",)
+    more = broker("[runtime]", "[runtime]\ndefault_topic_replica_num = 2")
+    assert finding_on("pending-changes", more).items == ("runtime.default_topic_replica_num",)
+    assert finding_on("pending-changes", broker("[runtime]", "")) is None
+    overridden = broker("58080", "1", environment={"ROBUST_MQ_SERVER_HTTP_PORT": "58080"})
+    assert finding_on("pending-changes", overridden) is None
+
+
+def test_settings_hold_no_secrets() -> None:
+    assert "password" not in str([broker()["running_settings"], broker()["next_settings"]])
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "error"),
+    [
+        ("broker_id = 1", "broker_id = 7", "broker_id 7 is not in meta_addrs"),
+        ('["./data/engine"]', "[]", "needs storage_runtime.data_path"),
+        ('"./data/meta"', "./data/meta", "not valid TOML"),
+    ],
+)
+def test_settings_that_the_broker_rejects(old: str, new: str, error: str) -> None:
+    assert broker()["config_error"] == ""
+    assert error in broker(old, new)["config_error"]
+
+
+def test_only_the_role_broker_needs_a_certificate() -> None:
+    files = ["logger.toml", "certs/cert.pem", "certs/key.pem"]
+    assert broker()["required_files"] == [f"/srv/./config/{name}" for name in files]
+    assert broker()["certificate_files"] == ["/srv/./config/certs/cert.pem"]
+    assert broker()["tls_ports"] == [1885]
+    assert broker('"broker", ', "")["certificate_files"] == []
+
+
+def test_only_unsupported_keys_are_unknown() -> None:
+    assert finding_on("unknown-setting", broker("http_port", "http_prot")).items == ("http_prot",)
+    supported = dict.fromkeys(server_keys().keys() - {"meta_addrs"}, 1)
+    assert broker(config=supported)["unknown_keys"] == []
+
+
+def test_another_data_path() -> None:
+    assert finding_on("data-path-changed", broker("./data/meta", "/srv/data/meta/")) is None
+    assert finding_on("data-path-changed", broker("./data/meta", "./meta")).refuses == ("restart",)
+
+
+def test_topic_replicas() -> None:
+    assert finding_on("unreplicated-topics", broker(), broker())
+    replicated = broker(running_config=RUNNING | {"runtime.default_topic_replica_num": 2})
+    assert finding_on("unreplicated-topics", replicated, replicated) is None
+
+
+@pytest.mark.parametrize(
+    ("reserved", "found"),
+    [("", True), ("80,58081", True), ("58080", False), ("80,58000-58100", False)],
+)
+def test_ephemeral_ports(reserved: str, *, found: bool) -> None:
+    finding = finding_on("ephemeral-port", broker(ephemeral_ports=f"32768\t60999\n{reserved}\n"))
+    assert (finding and finding.items) == (("http",) if found else None)
+
+
+def test_membership() -> None:
+    assert finding_on("membership-differs", broker(), broker()) is None
+    assert finding_on("membership-differs", broker(), broker(state={"voters": [["2"]]}))
+    assert finding_on("voter-not-in-inventory", broker(), broker()) is None
+    extra = finding_on("voter-not-in-inventory", broker(), broker(), voters=["n1", "n2", "3"])
+    assert extra.items == ("3",)
+
+
+def test_a_replica_is_incomplete_only_if_it_has_caught_up() -> None:
+    complete = broker(tenant_count=1301)
+    assert finding_on("incomplete-replica", complete, broker(tenant_count=18)).nodes == ("n2",)
+    behind = broker(tenant_count=18, state={"last_applied": 20, "voters": [["1", "2", "3"]]})
+    assert finding_on("incomplete-replica", complete, behind) is None

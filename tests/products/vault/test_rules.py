@@ -1,0 +1,139 @@
+"""Vault's audit rules, on configuration files and API responses."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+
+from tests.audit.given_facts import GivenNode, finding_on
+
+CONFIG = """\
+api_addr = "https://10.0.0.1:8200" # it's "the" address {
+listener "tcp" {
+  address       = "127.0.0.1:8100"
+  tls_disable   = true
+  tls_cert_file = "/unused.crt"
+}
+listener "tcp" {
+  address       = "0.0.0.0:8200"
+  tls_cert_file = "/a.crt"
+  tls_key_file  = "/a.key"
+  // tls_client_ca_file = "/old.crt"
+}
+/* seal "transit" { */
+storage "raft" {
+  node_id = "a"
+  retry_join { leader_ca_cert_file = "/ca.crt" }
+}
+"""
+JSON = {
+    "listener": [{"tcp": {"tls_cert_file": "/a.crt", "tls_key_file": "/a.key"}}],
+    "storage": {"raft": {"node_id": "a", "retry_join": [{"leader_ca_cert_file": "/ca.crt"}]}},
+}
+AUTO_UNSEAL = {"type": "transit", "recovery_seal": True}
+
+
+def node(text: str = CONFIG, files: str = "", **given: Any) -> GivenNode:
+    """Return a node with a Shamir seal, and with an audit device for each word of ``files``."""
+    seal = {"type": "shamir", "sealed": False, "t": 3, "recovery_seal": False}
+    devices = {f"{path}/": {"options": {"file_path": path}} for path in files.split()}
+    usual = {
+        "files": {"/vault.hcl": text},
+        "seal": json.dumps(seal | given.pop("seal", {})),
+        "node_ids": json.dumps({"data": {"config": {"servers": [{"node_id": "a"}]}}}),
+        "audit_table": json.dumps({"data": devices}),
+        "unwritable_audit_files": "",
+        "ports": {"api": 8200},
+        "address": "10.0.0.1",
+        "user": "vault",
+        "leader": False,
+        "vault_unsealed_externally": False,
+    }
+    return GivenNode("vault", **usual | given)
+
+
+@pytest.mark.parametrize("text", [CONFIG, json.dumps(JSON)])
+def test_a_valid_configuration(text: str) -> None:
+    facts = node(text)
+    assert facts["required_files"] == ["/a.crt", "/ca.crt", "/a.key"]
+    assert facts["tls_ports"] == [8200]
+    assert facts["config_error"] == ""
+    assert facts["shared_settings"]["seal"] == "Shamir"
+
+
+@pytest.mark.parametrize(
+    ("rule", "old", "new"),
+    [
+        ("invalid-configuration", '"/ca.crt" }', '"/ca.crt"'),
+        ("invalid-configuration", '"/a.key"', '"/a.key'),
+        ("invalid-configuration", "storage", "storge"),
+        ("seal-changed", '/* seal "transit" { */', 'seal "transit" {}'),
+        ("node-id-changed", '"a"', '"b"'),
+        ("api-address-loopback", "10.0.0.1", "127.0.0.1"),
+    ],
+)
+def test_an_edited_configuration(rule: str, old: str, new: str) -> None:
+    assert finding_on(rule, node(CONFIG.replace(old, new)))
+    assert finding_on(rule, node()) is None
+
+
+def test_auto_unseal_from_a_stanza_or_the_environment() -> None:
+    stanza = CONFIG + 'seal "transit" { %s }'
+    environment = {"VAULT_SEAL_TYPE": "transit"}
+    assert finding_on("seal-changed", node(stanza % "", seal=AUTO_UNSEAL)) is None
+    assert finding_on("seal-changed", node(seal=AUTO_UNSEAL, environment=environment)) is None
+    assert finding_on("seal-changed", node(stanza % 'disabled = "true"', seal=AUTO_UNSEAL))
+
+
+def test_unseal_keys() -> None:
+    assert "3 unseal keys" in finding_on("manual-unseal", node()).evidence[0].text
+    assert finding_on("manual-unseal", node(seal=AUTO_UNSEAL)) is None
+    assert finding_on("manual-unseal", node(vault_unsealed_externally=True)) is None
+
+
+def test_a_sealed_node_is_critical_without_a_spare_voter() -> None:
+    sealed, unsealed = node(seal={"sealed": True}), node()
+    assert finding_on("node-sealed", sealed, *[unsealed] * 2).critical
+    assert not finding_on("node-sealed", sealed, *[unsealed] * 4).critical
+
+
+def test_unhealthy_servers() -> None:
+    def finding(tolerance: int, *, healthy: bool) -> Any:
+        servers = {"old": {"id": "old", "healthy": healthy}}
+        state = {"failure_tolerance": tolerance, "voters": ["old"], "servers": servers}
+        return finding_on("autopilot-unhealthy", node(autopilot=json.dumps({"data": state})))
+
+    assert finding(0, healthy=False).critical
+    assert not finding(1, healthy=False).critical
+    assert finding(1, healthy=True) is None
+
+
+def test_audit_files_on_standbys() -> None:
+    def finding(files: str, *unwritable: str) -> Any:
+        standbys = [node(files=files, unwritable_audit_files=paths) for paths in unwritable]
+        return finding_on("audit-file-not-writable", node(files=files, leader=True), *standbys)
+
+    assert finding("/a", "/a", "/a").critical
+    assert not finding("/a", "/a", "").critical
+    assert not finding("/a stdout", "/a", "/a").critical
+    assert finding("/a", "", "") is None
+
+
+@pytest.mark.parametrize(("files", "fires"), [("", False), ("/a", True), ("/a stdout", False)])
+def test_a_single_audit_device(files: str, *, fires: bool) -> None:
+    assert bool(finding_on("single-audit-device", node(files=files))) == fires
+
+
+@pytest.mark.parametrize(
+    ("version", "line", "fires"),
+    [
+        ("1.20.0", "# disable_mlock = true", True),
+        ("2.0.1+ent", "", True),
+        ("1.19.5", "", False),
+        ("1.20.0", "disable_mlock = false", False),
+    ],
+)
+def test_recent_versions_require_disable_mlock(version: str, line: str, *, fires: bool) -> None:
+    assert bool(finding_on("mlock-not-configured", node(CONFIG + line, version=version))) == fires
