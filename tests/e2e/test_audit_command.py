@@ -12,7 +12,7 @@ from raftfleet import sandbox
 from tests.audit.helpers import findings_of, stored_audits
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.e2e.conftest import REPOSITORY
-from tests.products.etcd.test_layouts import start_etcd
+from tests.products.etcd.cluster import start_etcd
 from tests.requirements import need
 
 if TYPE_CHECKING:

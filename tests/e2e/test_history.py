@@ -11,10 +11,10 @@ import pytest
 
 from raftfleet.testing.running_cluster import free_ports
 from tests.metrics.servers import prometheus, running, tool, until
+from tests.products.etcd.cluster import start_etcd
 from tests.requirements import need
 
 from .by_hand.hosts import empty_hosts
-from .by_hand.test_etcd_by_hand import start_etcd
 from .conftest import REPOSITORY, only_in_soak
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.errors import ExitCode
-from tests.products.etcd.test_layouts import start_etcd
+from tests.products.etcd.cluster import start_etcd
 from tests.requirements import need
 
 from .hosts import empty_hosts

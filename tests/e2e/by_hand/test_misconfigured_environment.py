@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.e2e.conftest import only_in_soak
-from tests.products.etcd.test_layouts import start_etcd
+from tests.products.etcd.cluster import start_etcd
 from tests.requirements import need
 
 from .hosts import empty_hosts

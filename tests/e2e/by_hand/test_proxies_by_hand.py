@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from tests.e2e.conftest import only_in_soak
-from tests.products.etcd.test_layouts import start_etcd
+from tests.products.etcd.cluster import start_etcd
 from tests.requirements import need
 
 from .hosts import Hosts, empty_hosts

@@ -14,7 +14,7 @@ from raftfleet import sandbox
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.e2e.conftest import only_in_soak
 from tests.e2e.test_drills import new_run, run_names, until_event
-from tests.products.etcd.test_layouts import start_etcd
+from tests.products.etcd.cluster import start_etcd
 from tests.requirements import need
 
 from .helpers import fails, passes

@@ -11,7 +11,7 @@ import yaml
 
 from raftfleet import sandbox
 from tests.e2e.conftest import only_in_soak, sandbox_hosts
-from tests.products.etcd.test_layouts import SETTINGS
+from tests.products.etcd.cluster import SETTINGS
 from tests.requirements import need
 
 from . import virtual_machine

@@ -11,7 +11,7 @@ from tests.audit.helpers import findings_of
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.e2e.conftest import only_in_soak
 from tests.products.audited_hosts import assert_passes, audit
-from tests.products.etcd.test_layouts import TLS, start_etcd
+from tests.products.etcd.cluster import TLS, start_etcd
 from tests.products.no_mark import assert_audits_leave_no_mark
 from tests.products.quoted import quoted
 from tests.requirements import need

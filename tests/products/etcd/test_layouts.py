@@ -11,6 +11,7 @@ from tests.audit.helpers import findings_of
 from tests.e2e.by_hand.hosts import empty_hosts, only
 from tests.e2e.conftest import only_in_soak
 from tests.products.audited_hosts import audit
+from tests.products.etcd.cluster import CLIENT_CERTIFICATES, TLS, start_etcd
 from tests.requirements import need
 
 if TYPE_CHECKING:
@@ -21,29 +22,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.hosts
 
-SETTINGS = """\
-ETCD_NAME={host}
-ETCD_LISTEN_CLIENT_URLS={scheme}://{address}:{port},{scheme}://127.0.0.1:{port}
-ETCD_ADVERTISE_CLIENT_URLS={scheme}://{address}:{port}
-ETCD_LISTEN_PEER_URLS=http://{address}:2380
-ETCD_INITIAL_ADVERTISE_PEER_URLS=http://{address}:2380
-ETCD_INITIAL_CLUSTER={members}
-"""
-TLS = "ETCD_CERT_FILE=/etc/etcd/server.crt\nETCD_KEY_FILE=/etc/etcd/server.key\n"
-CLIENT_CERTIFICATES = "ETCD_TRUSTED_CA_FILE=/etc/etcd/ca.crt\nETCD_CLIENT_CERT_AUTH=true\n"
 SECURE_CLIENT = "etcdctl --endpoints https://127.0.0.1:12379 --cacert /etc/etcd/ca.crt"
-
-
-def start_etcd(hosts: Hosts, tls: str = "", port: int = 2379, *, options: str = "") -> None:
-    members = ",".join(f"{host}=http://{address}:2380" for host, address in hosts.addresses.items())
-    common = {"members": members, "port": port, "scheme": "https" if tls else "http"}
-    for host, address in hosts.addresses.items():
-        settings = SETTINGS.format(host=host, address=address, **common)
-        hosts.put(host, "/etc/default/etcd", settings + tls + options)
-        hosts.on(host, "install -d -o etcd -g etcd /var/lib/etcd; systemctl enable -q etcd")
-        hosts.on(host, "systemctl start --no-block etcd")
-    for host in hosts:
-        hosts.until(host, "systemctl is-active etcd")
 
 
 def check_crash(hosts: Hosts, etcdctl: str) -> None:

@@ -15,7 +15,7 @@ from tests.products.audited_hosts import (
     assert_passes,
     audit,
 )
-from tests.products.etcd.test_layouts import start_etcd
+from tests.products.etcd.cluster import start_etcd
 from tests.requirements import need
 
 if TYPE_CHECKING:
