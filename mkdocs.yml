@@ -109,6 +109,7 @@ nav:
       - reference/audit-rules.md
       - reference/audit-keys.md
       - reference/metrics.md
+      - reference/tested-versions.md
       - reference/settings.md
       - reference/output.md
       - reference/clients.md

@@ -19,7 +19,7 @@ import raftfleet
 from raftfleet.cli import main
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
 
 def workers(count: int) -> ProcessPoolExecutor:
@@ -34,16 +34,18 @@ def run(
     output: Path,
     *,
     timeout: float,
+    prepare: Callable[[], None] | None = None,
 ) -> int:
     """Run raftfleet in a fork, write its output to the file ``output``, and return its exit code.
 
-    The command is killed when it times out, or when the caller removes ``output``.
+    The command is killed when it times out, or when the caller removes ``output``. ``prepare`` is
+    called first in the fork, and can patch raftfleet.
     """
     _import_raftfleet()
     output.touch()
     child = os.fork()
     if child == 0:
-        _become(words, folder, environment, output)
+        _become(words, folder, environment, output, prepare)
     deadline = time.monotonic() + timeout
     while time.monotonic() < deadline and output.exists():
         ended, status = os.waitpid(child, os.WNOHANG)
@@ -65,7 +67,11 @@ def _import_raftfleet() -> None:
 
 
 def _become(
-    words: Sequence[str], folder: Path, environment: Mapping[str, str], output: Path
+    words: Sequence[str],
+    folder: Path,
+    environment: Mapping[str, str],
+    output: Path,
+    prepare: Callable[[], None] | None,
 ) -> NoReturn:
     code = 250
     try:
@@ -77,6 +83,8 @@ def _become(
         os.environ.clear()
         os.environ.update(environment)
         sys.argv = ["raftfleet", *words]
+        if prepare:
+            prepare()
         main()
         code = 0
     except SystemExit as exit_:

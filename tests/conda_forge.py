@@ -7,8 +7,7 @@ import shutil
 import subprocess
 from typing import TYPE_CHECKING
 
-import pytest
-
+from tests.requirements import unavailable
 from tests.systems.etcd.versions import cache_folder
 
 if TYPE_CHECKING:
@@ -28,11 +27,11 @@ def from_conda_forge(name: str, *packages: str, program: str, cache: Path | None
         if binary.exists():
             return binary
         if shutil.which("micromamba") is None:
-            pytest.skip(f"install micromamba, which downloads {name} from conda-forge")
+            unavailable(f"install micromamba, which downloads {name} from conda-forge")
         shutil.rmtree(prefix, ignore_errors=True)  # the remains of an interrupted installation
         options = ["--yes", "--prefix", str(prefix), "--override-channels", "-c", "conda-forge"]
         command = ["micromamba", "create", *options, *packages]
         result = subprocess.run(command, check=False, capture_output=True, text=True)
     if result.returncode != 0:
-        pytest.skip(f"micromamba could not install {name}: {result.stderr.strip()[-300:]}")
+        unavailable(f"micromamba could not install {name}: {result.stderr.strip()[-300:]}")
     return binary

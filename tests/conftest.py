@@ -11,16 +11,14 @@ from typing import TYPE_CHECKING
 import pytest
 from hypothesis.internal.conjecture import providers
 
-from raftfleet import redaction, secret_syntax
-from raftfleet.inventory.vault import VAULT
-from raftfleet.transport import passwords
+from tests.process_state import forget_secrets
 from tests.requirements import need, need_hosts, table
 
 if TYPE_CHECKING:
     from collections.abc import Generator
     from pathlib import Path
 
-pytest_plugins = ["raftfleet.testing.fixtures"]
+pytest_plugins = ["raftfleet.testing.fixtures", "tests.products.plugin"]
 
 _RT_SIGACTION = {"x86_64": 13, "aarch64": 134}
 _GLIBC_SIGNALS = (32, 33)
@@ -122,9 +120,4 @@ def _reset_glibc_signals() -> None:
 
 @pytest.fixture(autouse=True)
 def _forget_passwords() -> None:
-    """Reset the process-wide vault passwords, masked values and failed login attempts."""
-    VAULT.clear()
-    for values in ("_concealed", "_masked", "_registered", "_readable"):
-        getattr(redaction, values).clear()
-    secret_syntax._declared.clear()
-    passwords._histories.clear()
+    forget_secrets()

@@ -5,11 +5,14 @@ from __future__ import annotations
 import os
 import shutil
 from pathlib import Path
+from typing import NoReturn
 
 import pytest
 
 from raftfleet.errors import SandboxError
 from raftfleet.sandbox.tools import require_machine
+
+STRICT = "RAFTFLEET_TEST_STRICT"
 
 
 def table(name: str) -> list[list[str]]:
@@ -19,6 +22,13 @@ def table(name: str) -> list[list[str]]:
 
 
 PACKAGES = {program: packages for _, program, *packages in table("packages.txt")}
+
+
+def unavailable(reason: str) -> NoReturn:
+    """Skip the test because a requirement is missing. In CI and in the release check, fail it."""
+    if os.environ.get(STRICT):
+        pytest.fail(f"{STRICT} is set, and a requirement is missing: {reason}", pytrace=False)
+    pytest.skip(reason)
 
 
 def need(*programs: str) -> None:
@@ -32,15 +42,15 @@ def need(*programs: str) -> None:
         for package in packages
     ]
     if missing:
-        pytest.skip(f"run: apt-get install --no-install-recommends {' '.join(missing)}")
+        unavailable(f"run: apt-get install --no-install-recommends {' '.join(missing)}")
 
 
 def need_hosts() -> None:
     """Skip the test unless sandbox hosts can be created."""
     if os.geteuid() != 0:
-        pytest.skip("sandbox hosts need root")
+        unavailable("sandbox hosts need root")
     need("ip", "nft", "ssh", "sshd", "setpriv")
     try:
         require_machine()
     except SandboxError as error:
-        pytest.skip(str(error))
+        unavailable(str(error))

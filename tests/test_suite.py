@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.requirements import PACKAGES, need, table
+from tests.requirements import PACKAGES, STRICT, need, table
 
 REPOSITORY = Path(__file__).parents[1]
 
@@ -20,10 +20,10 @@ def test_the_package_tiers_are_in_the_order_that_the_install_script_expects() ->
     assert tiers == sorted(tiers, key=["demo", "test", "all", "soak"].index)
 
 
-def test_a_missing_program_skips_with_the_install_command(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize(("strict", "outcome"), [("", pytest.skip), ("1", pytest.fail)])
+def test_a_missing_program_skips_or_fails_with_the_install_command(monkeypatch, strict, outcome):
+    monkeypatch.setenv(STRICT, strict)
     monkeypatch.setitem(PACKAGES, "no-such-program", ["its-package"])
     monkeypatch.setitem(PACKAGES, "sh", ["dash"])
-    with pytest.raises(
-        pytest.skip.Exception, match=r"install --no-install-recommends its-package$"
-    ):
+    with pytest.raises(outcome.Exception, match=r"install --no-install-recommends its-package$"):
         need("sh", "no-such-program")

@@ -9,7 +9,7 @@ import msgspec
 
 from raftfleet.checks.recommendations import from_configuration
 from raftfleet.cluster.inspection.tunable_settings import tunable_settings
-from raftfleet.journal.audit import ClusterFacts, Facts, Unknown
+from raftfleet.journal.audit import ClusterFacts, Facts
 from raftfleet.journal.masking import masked_value
 from raftfleet.journal.values import Role
 from raftfleet.record import Record
@@ -166,7 +166,7 @@ def _facts(outcomes: Mapping[str, Any]) -> Facts:
     values = msgspec.json.decode(msgspec.json.encode(known, enc_hook=_as_builtin))
     return Facts(
         masked_value(values),
-        {name: Unknown(masked_value(why.reason), why.needs) for name, why in unknown.items()},
+        {name: masked_value(why) for name, why in unknown.items()},
     )
 
 

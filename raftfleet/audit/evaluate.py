@@ -6,7 +6,7 @@ import datetime as dt
 from itertools import zip_longest
 from typing import TYPE_CHECKING, Any, Final
 
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.marked import MarkedStr
@@ -18,6 +18,7 @@ from raftfleet.systems.facts.unknown import UnknownFactError
 from . import keys
 from .advice import with_safe_restarts
 from .derived import with_derived
+from .expressions import value_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -81,7 +82,7 @@ class _Check:
     def unchecked(self) -> list[Unchecked]:
         """The nodes on which the rule could not be evaluated, by reason."""
         return [
-            Unchecked(rule=self._rule.name, nodes=(*nodes,), reason=why.reason, needs=why.needs)
+            Unchecked(rule=self._rule.name, nodes=(*nodes,), **asdict(why))
             for why, nodes in self._unknown.items()
         ]
 
@@ -132,23 +133,23 @@ class _Check:
         """Raise for an unknown fact. A fact that is known only in part keeps the rule from passing."""
         why = facts.unknown.get(name, _NOT_COLLECTED)
         if name not in facts.values:
-            raise UnknownFactError(why.reason, why.needs)
+            raise UnknownFactError.because(why)
         if name in facts.unknown:
-            self._skip(node, UnknownFactError(why.reason, why.needs))
+            self._skip(node, UnknownFactError.because(why))
 
     def _match(self, node: str) -> _Match | None:
         rule = self._rule
-        if rule.applies and not _value(self._scope(node, rule.applies), rule.applies):
+        if rule.applies and not value_of(self._scope(node, rule.applies), rule.applies):
             return None
         self.applies = True
         scope = self._scope(node, *rule.conditions)
         if not rule.for_each:
-            return _Match(node, scope, []) if _value(scope, rule.when) else None
-        items = list(_value(scope, rule.for_each) or ())
+            return _Match(node, scope, []) if value_of(scope, rule.when) else None
+        items = list(value_of(scope, rule.for_each) or ())
         if items and rule.when:  # one template for all items, because there can be thousands
             test = rule.when.removeprefix("{{").removesuffix("}}")
             loop = f"{{% for item in _items %}}{{{{ 'y' if ({test}) else 'n' }}}}{{% endfor %}}"
-            flags = _value(scope.over({"_items": items}), MarkedStr(loop, mark_of(rule.when)))
+            flags = value_of(scope.over({"_items": items}), MarkedStr(loop, mark_of(rule.when)))
             items = [item for item, flag in zip(items, flags, strict=True) if flag == "y"]
         return _Match(node, scope, items) if items else None
 
@@ -197,7 +198,7 @@ class _Check:
             return None
         try:
             scope = self._scope(match.node, template)
-            return _value(scope.over({"items": match.items, **more}), template)
+            return value_of(scope.over({"items": match.items, **more}), template)
         except (UnknownFactError, TemplatingError) as error:
             self._skip(match.node, error)
             return if_unknown
@@ -227,10 +228,6 @@ class _Check:
         for item in match.items[:_DESCRIBED_ITEMS] or [None]:
             text = self._optional(match, self._rule.evidence, {"item": item})
             yield match.node, _text(text or self._rule.about)
-
-
-def _value(scope: Scope, template: str) -> Any:
-    return scope.evaluate(template, of_file=True)
 
 
 def _text(value: object) -> str:

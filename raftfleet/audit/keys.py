@@ -26,10 +26,10 @@ FACT: Final = {
     "as_node": "`true` to run `command` as the user of the node's process, in its working directory. That needs root, or sudo for that user.",
     "binary": 'An expression for the path of the server binary, which `command` then runs as `"$binary"`. It implies `as_node`. The fact is unknown unless that file is a compiled program with the product\'s name and, if the node is running, its executable.',
     "runs": "An expression for a list of the other programs, plugins and code directories that `command` loads, apart from the system's standard tools. The fact is unknown if another user than root and the executing user can change one of them, or `binary`.",
-    "function": "A function in `raftfleet/systems/facts/`, as `MODULE.NAME`. It computes `answer` from other facts.",
+    "function": "A function in `raftfleet/systems/facts/`, as `MODULE.NAME`. It computes `answer` from the facts after which its parameters are named. Any expression can also call it, as `Module.NAME(...)`. These functions serve the built-in rules, and can change in any release.",
     "paths": "An expression for a list of paths. `answer` describes each with `path`, `exists`, `directory`, `readable`, `writable`, `executable`, `size` and `changed`. The permissions are those of the node's user, and `changed` is true if the file is newer than the node's process.",
     "certificates": "An expression for a list of PEM files and TLS ports. A port is a number, or `{port, starttls}` with a protocol of `openssl s_client` other than `mysql`. `answer` describes each certificate with `source`, `subject`, `expires` (Unix time) and `date`.",
-    "value": "An expression for the fact. After `ask`, `http` or `command`, it can use `answer`, `json`, `fields` and `status`. The default is `answer`. If the expression fails or is undefined, the fact is unknown.",
+    "value": "An expression for the fact. After `ask`, `http` or `command`, it can use `answer`, `json`, `fields` and `status`. The default is `answer`. If the expression fails or is undefined, the fact is unknown. `undef('REASON')` states why.",
     "secret": "`true` if the value can hold a password. Other facts can use it, but rules cannot, so it is never stored.",
     "needs": "The privilege that the fact requires. It is shown if the fact cannot be read.",
 }

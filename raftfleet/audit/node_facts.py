@@ -28,6 +28,7 @@ from raftfleet.systems.queries import ProgramQuery, Response
 from raftfleet.systems.reported_settings import unreadable_in
 
 from . import host, keys
+from .expressions import internal_error, value_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -43,6 +44,7 @@ __all__ = ["NodeFacts"]
 _REQUEST_TIMEOUT: Final = 10.0
 _STATUS_TIMEOUT: Final = 5.0
 _DENIED: Final = (401, 403)
+_SUCCEEDED: Final = (0, 200)
 _SUDO_DENIED: Final = re.compile(r"cannot become (\S+): ")
 _SHOWN: Final = 160
 
@@ -101,7 +103,7 @@ class NodeFacts:
         """Return a fact. Raises `UnknownFactError` if it cannot be read."""
         value = self.outcome(name)
         if isinstance(value, UnknownFactError):
-            raise UnknownFactError(value.unknown.reason, value.unknown.needs)
+            raise UnknownFactError.because(value.unknown)
         return value
 
     def outcome(self, name: str) -> Any:
@@ -135,6 +137,8 @@ class NodeFacts:
             if denied := _SUDO_DENIED.search(text):
                 needs = f"sudo for the user {denied[1]}"
             unknown = UnknownFactError(text.removeprefix(f"{self.node.name}: "), needs)
+        except Exception as error:  # noqa: BLE001 - the other facts are still read
+            unknown = internal_error(error)
         return dict.fromkeys(names, unknown)
 
     def _seconds(self, most: float = _REQUEST_TIMEOUT) -> float:
@@ -176,7 +180,7 @@ class NodeFacts:
             | {"trigger": d.trigger.value, "triggered_by": d.trigger.phrase}
             for d in self._rules.defects
             if (remedy := d.remedy(version))
-            and (not d.when or _value(self._scope(names_in(d.when)), d.when))
+            and (not d.when or value_of(self._scope(names_in(d.when)), d.when))
         ]
         return {"known_defects": defects}
 
@@ -266,11 +270,11 @@ class NodeFacts:
         return Scope(({name: self.get(name) for name in used},))
 
     def _read(self, fact: Fact) -> Any:
-        if fact.applies and not _value(self._scope(names_in(fact.applies)), fact.applies):
+        if fact.applies and not value_of(self._scope(names_in(fact.applies)), fact.applies):
             return None
         scope = self._scope(fact.uses)
         if not fact.source:
-            return _value(scope, fact.value)
+            return value_of(scope, fact.value)
         if not fact.value:
             return self._request(fact, scope)["answer"]
         try:
@@ -279,11 +283,20 @@ class NodeFacts:
             error.partial = None  # `value` expects the whole answer
             raise
         try:
-            return _value(scope.over(response), fact.value)
+            return value_of(scope.over(response), fact.value)
         except TemplatingError as error:
-            excerpt = " ".join(str(response["answer"]).split())[:_SHOWN]
-            reason = f"unexpected response for `{fact.name}` ({error.message}): {excerpt}"
-            raise UnknownFactError(reason, fact.needs) from None
+            problem = error.message
+        except UnknownFactError as error:
+            if not error.unknown.internal:
+                raise UnknownFactError(
+                    str(error), error.unknown.needs or fact.needs, error.partial
+                ) from None
+            if response.get("status", 0) in _SUCCEEDED:
+                raise
+            problem = f"status {response['status']}"  # `value` need not parse an error message
+        excerpt = " ".join(str(response["answer"]).split())[:_SHOWN]
+        reason = f"unexpected response for `{fact.name}` ({problem}): {excerpt}"
+        raise UnknownFactError(reason, fact.needs)
 
     def _request(self, fact: Fact, scope: Scope) -> Mapping[str, Any]:
         """Send a fact's request, and return the variables that describe the response."""
@@ -291,10 +304,10 @@ class NodeFacts:
             self.get("state")  # a node that hangs would use up the time of every request
             return self._query(fact, scope)
         if fact.function:
-            return {"answer": self._call(fact, fact.function)}
+            return {"answer": fact.function(**{name: self.get(name) for name in fact.parameters})}
         if fact.source == "command":
             return ResponseVariables(self._run(fact, scope), exact=False)
-        request = _value(scope, fact.request)
+        request = value_of(scope, fact.request)
         if not isinstance(request, list):
             raise UnknownFactError(f"`{fact.source}` of the fact `{fact.name}` is not a list")
         wanted = [entry for entry in request if entry]
@@ -315,26 +328,17 @@ class NodeFacts:
             raise UnknownFactError(reason, partial=[e for e in described if e not in private])
         return described
 
-    def _call(self, fact: Fact, function: Callable[..., Any]) -> Any:
-        arguments = {name: self.get(name) for name in fact.parameters}
-        try:
-            return function(**arguments)
-        except (AttributeError, LookupError, TypeError, ValueError) as error:
-            # The message is omitted, because it can quote a password.
-            reason = f"unexpected input for `{fact.name}` ({type(error).__name__})"
-            raise UnknownFactError(reason) from None
-
     def _run(self, fact: Fact, scope: Scope) -> Response:
-        binary = _value(scope, fact.binary) if fact.binary else ""
+        binary = value_of(scope, fact.binary) if fact.binary else ""
         if fact.binary and not binary:
             raise UnknownFactError("the node's binary is unknown")
-        runs = _value(scope, fact.runs) if fact.runs else []
+        runs = value_of(scope, fact.runs) if fact.runs else []
         if not isinstance(runs, list):
             raise UnknownFactError(f"`runs` of the fact `{fact.name}` is not a list")
         discovery = self._system.discovery
         return host.run_command(
             self._shell,
-            _script_text(fact.script, scope) if fact.script else str(_value(scope, fact.request)),
+            _script_text(fact.script, scope) if fact.script else str(value_of(scope, fact.request)),
             as_node=fact.as_node,
             timeout=self._seconds(),
             binary=str(binary),
@@ -359,7 +363,7 @@ class NodeFacts:
             patterns = () if way.kind == "http" else way.denied
             is_denied = any(re.search(pattern, response.text) for pattern in patterns)
         else:
-            path = str(_value(scope, fact.request))
+            path = str(value_of(scope, fact.request))
             answer = self._access.request(fact.port, "GET", path, timeout=timeout)
             response = Response(answer.body.decode(errors="replace"), answer.status, 0.0, 0.0)
             variables, is_denied = ResponseVariables(response, exact=True), False
@@ -372,11 +376,7 @@ class NodeFacts:
 def _script_text(script: Script, scope: Scope) -> str:
     assignments = []
     for name, expression in script.variables.items():
-        value = _value(scope, expression)
+        value = value_of(scope, expression)
         lines = value if isinstance(value, list) else [] if value is None else [value]
         assignments.append(f"{name}=" + quote("\n".join(map(str, lines))))
     return "\n".join([*assignments, script.text])
-
-
-def _value(scope: Scope, template: str) -> Any:
-    return scope.evaluate(template, of_file=True)

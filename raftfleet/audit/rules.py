@@ -23,6 +23,7 @@ from raftfleet.systems.described.section import Section
 
 from . import keys
 from .defects import Defect, load_defects
+from .expressions import MODULES
 from .facts import Fact, check_cycles, names_in_all, parse_fact
 
 if TYPE_CHECKING:
@@ -153,7 +154,7 @@ def load_rules(system: System, folders: Iterable[Path] = ()) -> RuleSet:
     }
     description = system.description if isinstance(system, Described) else None
     variables = frozenset(description.variables if description else ())
-    supplied = {*variables, *keys.NODE_FACTS, *keys.CLUSTER_FACTS}
+    supplied = {*MODULES, *variables, *keys.NODE_FACTS, *keys.CLUSTER_FACTS}
     declared = {name for top in files.values() for name in top.names("facts")}
     for_facts = {*declared, *supplied, *keys.PROCESS_FACTS}
     for_rules = {*declared, *supplied, *keys.DERIVED_FACTS, "nodes"}

@@ -63,8 +63,9 @@ def command(
     With HOST, the clusters on those hosts are discovered as by `raftfleet init`, and no inventory is
     needed. Otherwise every cluster of the inventory is audited, or the one that --cluster selects.
 
-    The exit code is 3 if there is a critical finding that has not been accepted. Otherwise it is 4
-    if a node could not be reached, and 0 if all were audited.
+    The exit code is 3 if there is a critical finding that has not been accepted. Otherwise it is 250
+    if an error in raftfleet kept a rule from being checked, 4 if a node could not be reached, and 0
+    if all were audited.
     """
     from raftfleet.report import Terminal
     from raftfleet.report.audit import audit_json, audit_junit, audit_markdown, show_audit
@@ -94,6 +95,8 @@ def command(
     _write(audits, files, {"json": audit_json, "junit": audit_junit, "markdown": audit_markdown})
     if any(audit.fails for audit in audits):
         return ExitCode.DRILL_FAILED
+    if any(audit.internal_errors for audit in audits):
+        return ExitCode.DEFECT
     return ExitCode.UNREACHABLE if any(audit.facts.errors for audit in audits) else ExitCode.PASSED
 
 

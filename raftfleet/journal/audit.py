@@ -25,10 +25,14 @@ _SHORT_FIX: Final = 200
 
 
 class Unknown(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The reason why a fact could not be read. ``needs`` names the missing privilege, if any."""
+    """The reason why a fact could not be read. ``needs`` names the missing privilege, if any.
+
+    ``internal`` is true if the reason is an error in raftfleet.
+    """
 
     reason: str
     needs: str = ""
+    internal: bool = False
 
 
 class Facts(msgspec.Struct, frozen=True):
@@ -172,12 +176,13 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Unchecked(msgspec.Struct, frozen=True, kw_only=True):
-    """A rule that could not be evaluated on ``nodes``. ``needs`` names the missing privilege."""
+    """A rule that could not be evaluated on ``nodes``. `Unknown` describes the other fields."""
 
     rule: str
     nodes: tuple[str, ...]
     reason: str
     needs: str = ""
+    internal: bool = False
 
     @property
     def explanation(self) -> str:
@@ -201,6 +206,16 @@ class Audit(msgspec.Struct, frozen=True, kw_only=True):
     def fails(self) -> bool:
         """Whether there is a critical finding that has not been accepted."""
         return any(finding.fails for finding in self.findings)
+
+    @property
+    def internal_errors(self) -> tuple[str, ...]:
+        """The errors in raftfleet that kept rules from being checked."""
+        return (*dict.fromkeys(entry.reason for entry in self.unchecked if entry.internal),)
+
+    @property
+    def errors(self) -> tuple[str, ...]:
+        """The reasons why the audit is incomplete: unreachable nodes, and internal errors."""
+        return (*self.facts.errors, *self.internal_errors)
 
     @property
     def tally(self) -> str:

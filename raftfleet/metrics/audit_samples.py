@@ -31,7 +31,7 @@ def _samples(audit: Audit, stale_after: float) -> Iterator[Sample]:
     if stale_after:
         due = facts.collected + stale_after
         yield Sample("raftfleet_audit_due_timestamp_seconds", (cluster,), due)
-    yield Sample("raftfleet_audit_errors", (cluster,), len(facts.errors))
+    yield Sample("raftfleet_audit_errors", (cluster,), len(audit.errors))
     counts = Counter(passed=len(audit.passed), unchecked=len({u.rule for u in audit.unchecked}))
     for finding in audit.findings:
         result = "accepted" if finding.accepted else finding.severity

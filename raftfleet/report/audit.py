@@ -115,7 +115,7 @@ def show_audit(terminal: Terminal, audit: Audit, *, verbose: bool = False) -> No
     terminal.line(f"cluster {facts.cluster}: {facts.product}, {nodes}", "bold")
     for finding in audit.findings:
         show_finding(terminal, finding)
-    for error in facts.errors:
+    for error in audit.errors:
         _show_row(terminal, "error", error, 0, "red")
     for line in unchecked_lines(audit):
         _show_row(terminal, "unchecked", line, 0, "yellow")
@@ -129,7 +129,7 @@ def markdown_lines(audit: Audit) -> Iterator[str]:
     for finding in audit.findings:
         yield f"- **{_label(finding)}** {escaped(_title(finding))}"
         yield from (f"  - {label}: {escaped(text)}" for label, text in finding.details)
-    yield from (f"- **error** {escaped(error)}" for error in audit.facts.errors)
+    yield from (f"- **error** {escaped(error)}" for error in audit.errors)
     yield from (f"- **not checked** {escaped(line)}" for line in unchecked_lines(audit))
 
 
@@ -148,9 +148,10 @@ def audit_cases(audit: Audit) -> list[Case]:
     A warning passes with its text as output. Accepted findings and unchecked rules are skipped.
     """
     where, cases = f"raftfleet.audit.{audit.facts.cluster}", {}
-    for entry in audit.unchecked:
+    for entry in sorted(audit.unchecked, key=lambda entry: entry.internal):
         message = f"not checked: {entry.explanation}"
-        cases[entry.rule] = Case(entry.rule, where, 0.0, "skipped", message, message)
+        kind = "error" if entry.internal else "skipped"
+        cases[entry.rule] = Case(entry.rule, where, 0.0, kind, message, message)
     for finding in audit.findings:
         kind = "skipped" if finding.accepted else "failure" if finding.critical else ""
         message = f"{_label(finding)}: {_title(finding)}: {finding.observations[0]}"

@@ -216,8 +216,8 @@ def _cluster_result(
     drills = tuple(_drill_result(drill, plan, today, evaluate) for drill in plan.drills)
     outcomes = {drill.outcome for drill in drills}
     problem = problem or _unusable_clients(drills)
-    if plan.audit and plan.audit.facts.errors:
-        problem = problem or f"the audit is incomplete: {plan.audit.facts.errors[0]}"
+    if plan.audit and plan.audit.errors:
+        problem = problem or f"the audit is incomplete: {plan.audit.errors[0]}"
     failed = any(drill.outcome is Outcome.FAILED and not drill.accepted for drill in drills)
     if failed or (plan.audit and plan.audit.fails):
         verdict = Verdict.FAIL

@@ -142,7 +142,7 @@ class Runner:
             plan.name: plan
             for plan in validation.clusters
             if plan.problem
-            or (plan.audit and (plan.audit.fails or plan.audit.facts.errors))
+            or (plan.audit and (plan.audit.fails or plan.audit.errors))
             or any(is_pending(drill, evaluate) for drill in plan.drills)
         }
         if missing := unfinished.keys() - {cluster.name for cluster in clusters}:

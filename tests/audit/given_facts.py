@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from raftfleet.audit.expressions import value_of
 from raftfleet.playbook.templating import Scope
 from raftfleet.playbook.templating.check_syntax import names_in
 from raftfleet.systems.described.config_formats import options_in, parse_config
@@ -55,7 +56,7 @@ class GivenNode:
     def _evaluate(self, template: str, response: Any) -> Any:
         known = self.rules.facts.keys() | self.given.keys()
         facts = {name: self[name] for name in names_in(template) & known}
-        return Scope((facts,)).over(response).evaluate(template, of_file=True)
+        return value_of(Scope((facts,)).over(response), template)
 
 
 def finding_on(rule: str, *nodes: GivenNode, **shared: Any) -> Any:

@@ -23,10 +23,10 @@ import yaml
 from raftfleet.errors import ExitCode, SandboxError
 from raftfleet.sandbox.tools import require_systemd
 from tests import commands
-from tests.requirements import need, need_hosts
+from tests.requirements import need, need_hosts, unavailable
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Callable, Iterator, Sequence
     from concurrent.futures import ProcessPoolExecutor
 
 REPOSITORY = Path(__file__).parents[2]
@@ -106,17 +106,19 @@ class Fleet:
         )
         return [sys.executable, *program, *map(str, words)]
 
-    def run(self, *words: str | Path, timeout: float = 180) -> Output:
+    def run(
+        self, *words: str | Path, timeout: float = 180, prepare: Callable[[], None] | None = None
+    ) -> Output:
         """Run a raftfleet command in this fleet's working directory.
 
         Two clusters can saturate a small machine for seconds, and a drill is then rightly
         inconclusive. Such a drill is repeated once, with a warning. No other outcome is repeated.
         """
-        output = self._run_once(words, timeout)
+        output = self._run_once(words, timeout, prepare)
         is_single_drill = words[0] == "drill" and not {"--repeat", "--runs"} & {*words}
         if is_single_drill and output.code == ExitCode.INCONCLUSIVE and self._only_unobserved():
             warnings.warn(f"repeated after an observation gap:\n{output.text[-900:]}", stacklevel=2)
-            output = self._run_once(words, timeout)
+            output = self._run_once(words, timeout, prepare)
         return output
 
     def _only_unobserved(self) -> bool:
@@ -127,7 +129,9 @@ class Fleet:
         gaps = [finding["message"] for finding in findings if finding["severity"] == "gap"]
         return bool(gaps) and all(map(_OBSERVATION_GAP.search, gaps))
 
-    def _run_once(self, words: Sequence[str | Path], timeout: float) -> Output:
+    def _run_once(
+        self, words: Sequence[str | Path], timeout: float, prepare: Callable[[], None] | None
+    ) -> Output:
         # An interrupted test removes the file, which ends the command before its hosts are removed.
         with ExitStack() as at_exit, tempfile.NamedTemporaryFile() as output:
             command = _workers().submit(
@@ -137,6 +141,7 @@ class Fleet:
                 self.environment,
                 Path(output.name),
                 timeout=timeout,
+                prepare=prepare,
             )
             at_exit.callback(wait, [command])
             return Output(command.result(), output.read().decode())
@@ -180,7 +185,7 @@ def sandbox_hosts(
         try:
             require_systemd()
         except SandboxError as missing:
-            pytest.skip(str(missing))
+            unavailable(str(missing))
         options = (*options, "--init", "systemd")
     made = Fleet(name, folder, folder / "hosts.yml")
     output = made.run("sandbox", "up", "--name", name, *options)

@@ -1,0 +1,19 @@
+"""The tests of the products, one directory each. docs/contributing.md describes its files."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+DIRECTORY = Path(__file__).parent
+GENERAL = "general"
+"""The directory for the rules of all products. Its releases are supervisors."""
+PRODUCTS = sorted(path.parent.name for path in DIRECTORY.glob("*/__init__.py"))
+FOR_EVERY_RELEASE = ("test_contract.py", "test_weaknesses.py")
+LIVE_FILES = (
+    *FOR_EVERY_RELEASE,
+    "test_fixes.py",
+    "test_proofs.py",
+    "test_drills.py",
+    "test_layouts.py",
+)
+"""The files whose tests run the product, in the order in which they run."""

@@ -16,10 +16,14 @@ from .description import ANSWER
 if TYPE_CHECKING:
     from raftfleet.systems.queries import Response
 
-__all__ = ["ResponseVariables"]
+__all__ = ["NotJsonError", "ResponseVariables"]
 
 _FIELD: Final = re.compile(r"^[ \t]*([^:=\t\r\n]+?) *[:=\t][ \t]*(.*?)[ \t\r]*$", re.MULTILINE)
 _SHOWN: Final = 60
+
+
+class NotJsonError(TemplatingError):
+    """An expression uses `json`, but the response is not JSON."""
 
 
 class ResponseVariables(Mapping[str, Any]):
@@ -57,7 +61,7 @@ class ResponseVariables(Mapping[str, Any]):
             return msgspec.json.decode(self._text)
         except (msgspec.MsgspecError, RecursionError):
             shown = self._text[:_SHOWN]
-            raise TemplatingError(f"the response is not JSON: {shown!r}", None) from None
+            raise NotJsonError(f"the response is not JSON: {shown!r}", None) from None
 
     @cached_property
     def _fields(self) -> dict[str, str]:

@@ -1,4 +1,6 @@
-"""Functions that compute audit facts, with one module per product.
+"""The parsing and arithmetic of audit facts and rules, with one module per product.
 
-An audit file names one as `function: MODULE.NAME`. Its parameters are named after the facts that it needs.
+An expression in an audit file calls the functions in a module's `__all__` as `Module.name(...)`.
+`function: module.name` calls one with the facts after which its parameters are named. A function
+raises `UnknownFactError` for a response that it cannot use. Any other exception is an internal error.
 """

@@ -18,6 +18,18 @@ class UnknownFactError(Exception):
         partial: The entries of a list that could be read. A rule can report them, but cannot pass.
     """
 
-    def __init__(self, reason: str, needs: str = "", partial: list[Any] | None = None) -> None:
+    def __init__(
+        self,
+        reason: str,
+        needs: str = "",
+        partial: list[Any] | None = None,
+        *,
+        internal: bool = False,
+    ) -> None:
         super().__init__(reason)
-        self.unknown, self.partial = Unknown(reason, needs), partial
+        self.unknown, self.partial = Unknown(reason, needs, internal), partial
+
+    @classmethod
+    def because(cls, unknown: Unknown) -> UnknownFactError:
+        """Return the error for something that depends on an unknown fact."""
+        return cls(unknown.reason, unknown.needs, internal=unknown.internal)

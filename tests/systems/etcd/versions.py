@@ -14,7 +14,7 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-import pytest
+from tests.requirements import unavailable
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -28,7 +28,7 @@ def program(version: str) -> Path:
     if version != "3.6":
         installed = shutil.which("etcd")
         if installed is None:
-            pytest.skip("etcd is not installed: apt-get install etcd-server")
+            unavailable("etcd is not installed: apt-get install etcd-server")
         return Path(installed)
     return built(cache_folder())
 
@@ -52,7 +52,7 @@ def built(
     if target.exists():
         return target
     if shutil.which("go") is None:
-        pytest.skip("etcd 3.6 is built with Go, which is not installed")
+        unavailable("etcd 3.6 is built with Go, which is not installed")
     cache.mkdir(parents=True, exist_ok=True)
     with (cache / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)

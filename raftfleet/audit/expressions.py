@@ -1,0 +1,102 @@
+"""Evaluates the expressions of audit files, which can call the functions in `systems/facts/`."""
+
+from __future__ import annotations
+
+import pkgutil
+import traceback
+from functools import cache, partial
+from importlib import import_module
+from pathlib import Path
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any, Final
+
+from raftfleet.errors import RaftfleetError
+from raftfleet.inventory import mark_of
+from raftfleet.playbook.templating import TemplatingError
+from raftfleet.playbook.templating.check_syntax import names_in
+from raftfleet.playbook.templating.undefined import deferred
+from raftfleet.shipped import shipped
+from raftfleet.systems import facts
+from raftfleet.systems.described.responses import NotJsonError
+from raftfleet.systems.facts.unknown import UnknownFactError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from raftfleet.playbook.templating import Scope
+
+__all__ = ["MODULES", "internal_error", "value_of"]
+
+MODULES: Final = {
+    module.name.title().replace("_", ""): f"{facts.__name__}.{module.name}"
+    for module in pkgutil.iter_modules(facts.__path__)
+    if module.name != "unknown"
+}
+"""The modules by their names in expressions. These are capitalised, so that no fact can hide one."""
+
+
+class _DeclaredUnknownError(TemplatingError):
+    """An expression has called `undef`."""
+
+
+class _FunctionError(RaftfleetError):
+    """Carries a function's exception through Jinja, which would reduce it to a message."""
+
+    def __init__(self, error: UnknownFactError) -> None:
+        super().__init__(str(error))
+        self.error = error
+
+
+def value_of(scope: Scope, template: str) -> Any:
+    """Evaluate an expression or template of an audit file.
+
+    Raises `TemplatingError` for `undef`, for a response that is not JSON, and for a mistake in a
+    user's file. Raises `UnknownFactError` if a function does, or for an internal error.
+    """
+    functions = {name: _functions(name) for name in names_in(template) & {*MODULES, "undef"}}
+    try:
+        return (scope.over(functions) if functions else scope).evaluate(template, of_file=True)
+    except _FunctionError as failure:
+        raise failure.error from None
+    except (_DeclaredUnknownError, NotJsonError):
+        raise
+    except TemplatingError as error:
+        mark = mark_of(template)
+        if mark and Path(mark.file).resolve().is_relative_to(shipped("config", "audit").resolve()):
+            raise _internal(error.message, mark.file, mark.line) from None
+        raise
+
+
+def internal_error(error: Exception) -> UnknownFactError:
+    """Describe an unexpected exception. Its message is omitted, because it can quote a password."""
+    package = str(Path(__file__).parents[1])
+    frames = traceback.extract_tb(error.__traceback__)
+    frame = [frame for frame in frames if frame.filename.startswith(package)][-1]
+    return _internal(type(error).__name__, frame.filename, frame.lineno)
+
+
+def _internal(problem: str, file: str, line: int | None) -> UnknownFactError:
+    place = "/".join(Path(file).parts[-2:])
+    reason = f"internal error in raftfleet, please report it: {problem} ({place}:{line})"
+    return UnknownFactError(reason, internal=True)
+
+
+@cache
+def _functions(name: str) -> object:
+    if name == "undef":
+        return _undef
+    module = import_module(MODULES[name])
+    return SimpleNamespace(**{n: partial(_call, getattr(module, n)) for n in module.__all__})
+
+
+def _undef(hint: str = "the fact is undefined") -> object:
+    return deferred(_DeclaredUnknownError(hint, None, undefined=True))
+
+
+def _call(function: Callable[..., Any], /, *arguments: Any, **options: Any) -> Any:
+    try:
+        return function(*arguments, **options)
+    except UnknownFactError as error:
+        raise _FunctionError(error) from None
+    except Exception as error:  # noqa: BLE001 - the other rules are still checked
+        raise _FunctionError(internal_error(error)) from None

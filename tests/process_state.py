@@ -1,0 +1,16 @@
+"""Resets the state that raftfleet keeps for a whole process."""
+
+from __future__ import annotations
+
+from raftfleet import redaction, secret_syntax
+from raftfleet.inventory.vault import VAULT
+from raftfleet.transport import passwords
+
+
+def forget_secrets() -> None:
+    """Reset the vault passwords, masked values and failed login attempts."""
+    VAULT.clear()
+    for values in ("_concealed", "_masked", "_registered", "_readable"):
+        getattr(redaction, values).clear()
+    secret_syntax._declared.clear()
+    passwords._histories.clear()

@@ -1,0 +1,124 @@
+"""The base class for the cluster of a product. Each `PRODUCT/cluster.py` derives `Cluster` from it."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from importlib import import_module
+from typing import TYPE_CHECKING, Any, ClassVar
+
+from tests.audit.helpers import stored_audits
+from tests.products import recorder, replay
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection
+    from pathlib import Path
+
+    from raftfleet.journal.audit import Audit
+    from tests.e2e.by_hand.hosts import Hosts
+    from tests.e2e.conftest import Fleet, Output
+
+
+def cluster_class(product: str) -> type[ProductCluster]:
+    return import_module(f"tests.products.{product}.cluster").Cluster
+
+
+class ProductCluster(ABC):
+    """A cluster that is set up as the product's documentation describes, without raftfleet's roles.
+
+    The fixture `cluster` calls `install`, creates `hosts`, and calls `start`, `write_user_data` and
+    `init`. Hosts are named n1, n2 and n3, and raftfleet names nodes after their addresses.
+    """
+
+    SYSTEM: ClassVar[str]
+    RELEASES: ClassVar[Collection[str]]
+    """The names of the tested releases. The first is the default, on which all tests run."""
+    HOST_OPTIONS: ClassVar[tuple[str, ...]] = ()
+    """Options for `raftfleet sandbox up`."""
+    DRILL_OPTIONS: ClassVar[tuple[str, ...]] = ()
+    """Options for every drill, such as `--cluster`."""
+    WARNINGS: ClassVar[Collection[str]] = ("known-defects",)
+    """The warnings that the healthy cluster is allowed to have."""
+    LEADER_GROUP: ClassVar[str] = ""
+    """The Raft group that `leader` describes, if the product has several."""
+
+    hosts: Hosts
+
+    def __init__(self, release: str) -> None:
+        assert release in self.RELEASES
+        self.release = release
+
+    @abstractmethod
+    def install(self) -> None:
+        """Obtain the release. Hosts see /var/cache/raftfleet-tests as it is after this call."""
+
+    @abstractmethod
+    def start(self) -> None:
+        """Configure and start the nodes, wait until they are healthy, and store any credentials."""
+
+    @abstractmethod
+    def versions(self) -> dict[str, str]:
+        """Return the versions that the running programs report, by their names in the manual."""
+
+    @abstractmethod
+    def leader(self) -> str | None:
+        """Return the host that the product's own client reports as leader, or None if it has none."""
+
+    @abstractmethod
+    def write_user_data(self) -> None:
+        """Create an application's objects and data, apart from the place where drills write."""
+
+    @abstractmethod
+    def check_user_data(self) -> None:
+        """Assert with the product's own client that this data is intact, and that a write succeeds."""
+
+    @abstractmethod
+    def snapshot(self) -> object:
+        """Return the state that no audit is allowed to change: data, positions and error counters."""
+
+    def close(self) -> None:  # noqa: B027 - optional
+        """Stop any clients, before the hosts are removed. It is also called if `start` has failed."""
+
+    @property
+    def fleet(self) -> Fleet:
+        return self.hosts.fleet
+
+    @property
+    def recordings(self) -> Path:
+        """The recordings of the current test, which are kept only if it passes."""
+        return self.fleet.folder / "recordings"
+
+    def on_each(self, action: Callable[[str], Any]) -> list[Any]:
+        """Call ``action`` for all hosts in parallel."""
+        with ThreadPoolExecutor() as pool:
+            return list(pool.map(action, self.hosts))
+
+    def init(self) -> None:
+        output = self.hosts.init()
+        assert output.code == 0, output.text
+
+    def drill(self, *words: str, victim: str = "leader") -> Output:
+        return self.hosts.drill(*words, *self.DRILL_OPTIONS, victim=victim)
+
+    def audit(self, name: str = "", *options: str) -> Audit:
+        """Return the audit of `SYSTEM`. See `audits`."""
+        return self.audits(name, *options)[self.SYSTEM]
+
+    def audits(self, name: str = "", *options: str) -> dict[str, Audit]:
+        """Run `raftfleet audit`, and return the audits by system. With a ``name``, it is recorded."""
+        path, answers = self.fleet.folder / "audit.json", self.recordings / f"{name}.json.gz"
+        path.unlink(missing_ok=True)
+        prepare = partial(recorder.install, answers, self.SYSTEM) if name else None
+        words = ("audit", "-i", self.fleet.inventory, "--json", path, *options)
+        output = self.fleet.run(*words, prepare=prepare)
+        print(output.text)  # noqa: T201 - shown if the test fails
+        audits = stored_audits(path)
+        assert [error for audit in audits.values() for error in audit.internal_errors] == []
+        for replayed in replay.accept(answers) if name else ():
+            assert _outcome(replayed.audit) == _outcome(audits[replayed.audit.facts.system])
+        return audits
+
+
+def _outcome(audit: Audit) -> object:
+    return audit.passed, sorted((f.rule, f.critical, f.nodes) for f in audit.findings)

@@ -1,0 +1,79 @@
+"""The fixture `cluster`, which consecutive live tests of a product share."""
+
+from __future__ import annotations
+
+import shutil
+from contextlib import ExitStack
+
+import pytest
+
+from tests.e2e.by_hand.hosts import empty_hosts
+from tests.products import DIRECTORY
+from tests.products.cluster import ProductCluster, cluster_class
+from tests.products.plugin import shares_cluster
+
+_FAILED = pytest.StashKey[bool]()
+
+
+class _Shared(ExitStack):
+    """Holds the one running cluster of this process."""
+
+    cluster: ProductCluster | None = None
+
+    def remove(self) -> None:
+        self.cluster = None
+        self.close()
+
+
+_shared = _Shared()
+
+
+@pytest.fixture
+def cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory):
+    """A healthy cluster of the directory's product, with user data and the inventory from `init`."""
+    product, release = request.path.parent.name, request.config.option.release
+    if _shared.cluster is None:
+        request.config.add_cleanup(_shared.remove)  # after an interruption
+        kind = cluster_class(product)
+        made = kind(next(iter(kind.RELEASES)) if release in {None, "default"} else release)
+        made.install()
+        hosts = empty_hosts(tmp_path_factory.mktemp(product), product, *kind.HOST_OPTIONS)
+        made.hosts = _shared.enter_context(hosts)
+        _shared.callback(made.close)
+        made.start()
+        made.write_user_data()
+        made.init()
+        _shared.cluster = made
+    running = _shared.cluster
+    yield running
+    if running.recordings.exists():
+        if request.config.option.record and not request.node.stash.get(_FAILED, True):
+            target = DIRECTORY / product / "recordings" / running.release
+            shutil.copytree(running.recordings, target, dirs_exist_ok=True)
+        shutil.rmtree(running.recordings)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item):
+    report = yield
+    if report.failed or report.when == "call":
+        item.stash[_FAILED] = report.failed
+    return report
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None):
+    """Remove the cluster unless the next test can use it."""
+    is_sound = False
+    try:
+        yield
+        has_run = _FAILED in item.stash
+        is_sound = not (
+            has_run and (item.stash[_FAILED] or item.get_closest_marker("spoils_cluster"))
+        )
+    finally:
+        is_needed = (
+            nextitem and shares_cluster(nextitem) and nextitem.path.parent == item.path.parent
+        )
+        if not (is_sound and is_needed and _shared.cluster):
+            _shared.remove()

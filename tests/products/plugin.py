@@ -1,0 +1,71 @@
+"""A pytest plugin that selects, orders and distributes the live tests of the products."""
+
+from __future__ import annotations
+
+import os
+
+import pytest
+from xdist.scheduler import LoadFileScheduling
+
+from tests.products import DIRECTORY, FOR_EVERY_RELEASE, GENERAL, LIVE_FILES
+from tests.requirements import STRICT
+
+pytest.register_assert_rewrite("tests.products.contract", "tests.products.cluster")
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    group = parser.getgroup("products")
+    group.addoption(
+        "--release",
+        help="run all live tests of a product on this entry of its RELEASES, or on `default`",
+    )
+    group.addoption("--record", action="store_true", help="store the named audits as recordings")
+
+
+def is_live(item: pytest.Item) -> bool:
+    return item.path.parent.parent == DIRECTORY and item.path.name in LIVE_FILES
+
+
+def shares_cluster(item: pytest.Item) -> bool:
+    return is_live(item) and "cluster" in item.fixturenames
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]):
+    for item in filter(is_live, items):
+        item.add_marker("hosts")
+        is_contract = item.path.name == FOR_EVERY_RELEASE[0] and item.path.parent.name != GENERAL
+        if not (config.option.release or is_contract or item.get_closest_marker("in_ci")):
+            item.add_marker(pytest.mark.skip("make release-check runs it, or --release default"))
+    yield
+    items.sort(key=_position)
+
+
+def _position(item: pytest.Item) -> tuple[object, ...]:
+    """Start with the products, and keep the tests of each shared cluster together."""
+    if not is_live(item):
+        return (1,)
+    spoils = item.get_closest_marker("spoils_cluster") is not None
+    return 0, item.path.parent, not shares_cluster(item), spoils, LIVE_FILES.index(item.path.name)
+
+
+class _ByProductOrFile(LoadFileScheduling):
+    def _split_scope(self, nodeid: str) -> str:
+        file = super()._split_scope(nodeid)
+        directory, _, name = file.rpartition("/")
+        return directory if file.startswith("tests/products/") and name in LIVE_FILES else file
+
+
+def pytest_xdist_make_scheduler(config: pytest.Config, log):
+    """Give all live tests of a product to one worker, which sets up its cluster once."""
+    return _ByProductOrFile(config, log) if config.option.dist == "loadfile" else None
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item):
+    """In CI, fail a contract that skips itself for any reason."""
+    report = yield
+    is_due = is_live(item) and not item.get_closest_marker("skip")
+    if report.skipped and is_due and item.path.name == LIVE_FILES[0] and os.environ.get(STRICT):
+        report.outcome, report.longrepr = "failed", f"the contract was skipped: {report.longrepr}"
+    return report

@@ -1,0 +1,240 @@
+"""Records the requests of an audit to hosts and nodes, with their raw responses."""
+
+from __future__ import annotations
+
+import gzip
+import hashlib
+import re
+import threading
+import time
+from dataclasses import asdict, replace
+from importlib import import_module
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+
+from raftfleet.audit.node_facts import NodeFacts
+from raftfleet.cluster.hosts.host_shell import Reply
+from raftfleet.cluster.related.topology import Topology
+from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
+from raftfleet.journal.values import NodeIdentity
+from raftfleet.systems.protocol import AccessError, Answer, UnsentError
+from raftfleet.systems.queries import Response
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+ERRORS = {
+    kind.__name__: kind
+    for kind in (UnsentError, AccessError, UnreachableError, TaskError, RaftfleetError)
+}
+_COMMENT = re.compile(r"^\s*(#|-- |%+ ).*", re.MULTILINE)
+reading = threading.local()
+"""`reading.fact` is the fact that the thread is reading."""
+
+
+class Exchange(msgspec.Struct, omit_defaults=True):
+    """The digest of a request, with its response or the class and message of its error."""
+
+    fact: str
+    request: str
+    response: Any = None
+    error: tuple[str, str] | None = None
+
+
+class RecordedNode(msgspec.Struct):
+    identity: NodeIdentity
+    home: str
+    variables: dict[str, Any]
+    access_variables: dict[str, Any]
+    supervisor: dict[str, Any] | None
+    exchanges: list[Exchange] = []
+
+
+class RecordedCluster(msgspec.Struct):
+    """The input of one audit. ``facts`` are those that a replay is expected to derive from it."""
+
+    name: str
+    system: str
+    now: int
+    topology: Topology
+    objectives: dict[str, float]
+    nodes: list[RecordedNode]
+    facts: dict[str, Any] = {}
+
+
+def load(path: Path) -> list[RecordedCluster]:
+    return msgspec.json.decode(gzip.decompress(path.read_bytes()), type=list[RecordedCluster])
+
+
+def save(path: Path, clusters: list[RecordedCluster]) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(gzip.compress(msgspec.json.encode(clusters, enc_hook=_builtin), mtime=0))
+
+
+def _builtin(value: object) -> object:
+    return next(kind(value) for kind in (dict, list, str) if kind is str or isinstance(value, kind))
+
+
+def _normalized(value: Any) -> Any:
+    """Remove comments and layout from the texts of a request, so that editing them outdates nothing."""
+    if isinstance(value, dict):
+        return {key: _normalized(item) for key, item in sorted(value.items()) if item}
+    if isinstance(value, list | tuple):
+        return [*map(_normalized, value)]
+    return _COMMENT.sub("", value).split() if isinstance(value, str) else value
+
+
+class Connection:
+    """Replaces a node's `Access`, and with `shell` its `HostShell`. Subclasses define `answer`."""
+
+    def __init__(self, node, supervisor, access=None, shell=None):
+        self.node, self._access, self._shell = node, access, shell
+        self.shell = SimpleNamespace(node=node, supervisor=supervisor, ask=self._run_script)
+
+    @property
+    def over_loopback(self):
+        return self._call("over loopback", bool, lambda: self._access.over_loopback)
+
+    def answer(self, digest, kind, send):
+        raise NotImplementedError
+
+    def _call(self, request, kind, send):
+        digest = hashlib.sha256(repr(_normalized(request)).encode()).hexdigest()[:16]
+        return self.answer(digest, kind, send)
+
+    def _run_script(self, script, *words, timeout, **variables):
+        def send():
+            reply = self._shell.ask(script, *words, timeout=timeout, **variables)
+            epoch = time.time() - time.monotonic()
+            return reply.text, reply.sent + epoch, reply.received + epoch
+
+        request = (script, words, variables | {"seconds": 0, "guard": ""})
+        text, sent, received = self._call(request, tuple, send)
+        return Reply.of(SimpleNamespace(out=text, began=sent, ended=received))
+
+    def ask(self, question, *, timeout):
+        return self._call(
+            asdict(question), Response, lambda: self._access.ask(question, timeout=timeout)
+        )
+
+    def latest(self, questions, *, timeout):
+        return self._call(
+            [*map(asdict, questions)],
+            Response,
+            lambda: self._access.latest(questions, timeout=timeout),
+        )
+
+    def request(self, *target, timeout, **options):
+        def send():
+            answer = self._access.request(*target, timeout=timeout, **options)
+            return replace(answer, headers=dict(answer.headers))
+
+        return self._call((target, options), Answer, send)
+
+    def exchange(self, port, message, **options):
+        return self._call(
+            (port, message), bytes, lambda: self._access.exchange(port, message, **options)
+        )
+
+
+class _Recorder(Connection):
+    def __init__(self, cluster, node):
+        shell, access = cluster.process(node.name).shell, cluster.access(node.name)
+        super().__init__(access.node, shell.supervisor, access, shell)
+        supervisor = shell.supervisor and {
+            "kind": f"{type(shell.supervisor).__module__}:{type(shell.supervisor).__name__}",
+            "variables": dict(shell.supervisor.variables),
+            "externally_managed": shell.supervisor.externally_managed,
+        }
+        self.recorded = RecordedNode(
+            node.identity,
+            str(node.home),
+            dict(node.variables),
+            dict(access.node.variables),
+            supervisor,
+        )
+
+    def answer(self, digest, _kind, send):
+        exchange = Exchange(reading.fact, digest)
+        self.recorded.exchanges.append(exchange)
+        try:
+            exchange.response = send()
+        except (AccessError, RaftfleetError) as error:
+            name = next(name for name, kind in ERRORS.items() if isinstance(error, kind))
+            exchange.error = name, getattr(error, "message", str(error))
+            raise
+        return exchange.response
+
+
+class TracedFacts(NodeFacts):
+    """Notes which fact is being read, and keeps every outcome in the cluster's `outcomes`."""
+
+    def __init__(self, cluster, *others):
+        super().__init__(cluster, *others)
+        cluster.outcomes.append(self._values)
+
+    def outcome(self, name):
+        outer, reading.fact = getattr(reading, "fact", ""), name
+        try:
+            return super().outcome(name)
+        finally:
+            reading.fact = outer
+
+
+def cluster_of(system, nodes, connections: list[Connection], now: int):
+    """Return the part of a `Cluster` that an audit uses."""
+    by_name = {connection.node.name: connection for connection in connections}
+    clock = SimpleNamespace(wall=lambda: now, monotonic=time.monotonic)
+    return SimpleNamespace(
+        system=system,
+        nodes=nodes,
+        names=(*by_name,),
+        clock=clock,
+        process=by_name.get,
+        access=by_name.get,
+        outcomes=[],
+    )
+
+
+def patches() -> list[tuple[object, str, object]]:
+    """Return what recording and replay replace in raftfleet. Both time responses in Unix time."""
+    return [
+        (import_module("raftfleet.audit.collect"), "NodeFacts", TracedFacts),
+        (
+            import_module("raftfleet.audit.host"),
+            "SystemClock",
+            lambda: SimpleNamespace(wall=float, monotonic=float),
+        ),
+    ]
+
+
+def install(path: Path, product: str) -> None:
+    """Make this process record the audits of a product's systems in ``path``."""
+    session, recorded, lock = import_module("raftfleet.session.audit"), [], threading.Lock()
+    collect = session.collect
+
+    def collect_and_record(target, rules):
+        real, now = target.cluster, round(time.time())
+        recorders = [_Recorder(real, node) for node in real.nodes]
+        cluster = cluster_of(real.system, real.nodes, recorders, now)
+        facts = collect(msgspec.structs.replace(target, cluster=cluster), rules)
+        if facts.system.startswith(product):
+            nodes = [recorder.recorded for recorder in recorders]
+            with lock:
+                recorded.append(
+                    RecordedCluster(
+                        target.name,
+                        facts.system,
+                        now,
+                        target.topology,
+                        dict(target.objectives),
+                        nodes,
+                    )
+                )
+                save(path, sorted(recorded, key=lambda entry: entry.system))
+        return facts
+
+    for patch in [*patches(), (session, "collect", collect_and_record)]:
+        setattr(*patch)

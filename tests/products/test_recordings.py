@@ -1,0 +1,71 @@
+"""The recordings give the expected facts and findings, and cover every fact and rule."""
+
+from __future__ import annotations
+
+from functools import cache
+
+import pytest
+
+from raftfleet.inventory import load_yaml
+from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.products import DIRECTORY, GENERAL, PRODUCTS, recorder
+from tests.products.cluster import cluster_class
+from tests.products.marks import marks_in
+from tests.products.replay import Replay, differences, recordings_of, replay
+
+AUDIT_FILES = sorted((DIRECTORY.parents[1] / "config/audit").glob("*.yml"))
+RECORDINGS = [path for product in PRODUCTS for path in recordings_of(product)]
+
+
+@cache
+def replays_of(path) -> list[Replay]:
+    return [*map(replay, recorder.load(path))]
+
+
+@pytest.mark.parametrize("path", RECORDINGS, ids=lambda path: str(path.relative_to(DIRECTORY)))
+def test_a_recording_gives_the_expected_facts_and_findings(path) -> None:
+    replays = replays_of(path)
+    values = [value for r in replays for node in r.outcomes for value in node.values()]
+    assert [v for v in values if isinstance(v, UnknownFactError) and v.unknown.internal] == []
+    assert [error for r in replays for error in r.audit.internal_errors] == []
+    hint = "Record a changed request with `make recordings`. Accept another intended change with `python -m tests.products.replay`."
+    lines = [*differences(path, replays)]
+    assert not lines, "\n".join([*lines, hint])
+
+
+@pytest.mark.parametrize("product", PRODUCTS)
+def test_every_release_is_recorded_healthy_and_with_weaknesses(product: str) -> None:
+    recorded = {(p.parent.name, p.name == "healthy.json.gz") for p in recordings_of(product)}
+    releases = cluster_class(product).RELEASES
+    assert recorded == {(release, healthy) for release in releases for healthy in (True, False)}
+
+
+@pytest.mark.parametrize("file", AUDIT_FILES, ids=lambda file: file.name)
+def test_every_fact_and_rule_is_tested(file) -> None:
+    """A fact needs a value that is not empty. A rule needs a finding, and a pass."""
+    defined, is_general = load_yaml(path=file), file.stem == "all"
+    product = GENERAL if is_general else file.stem.partition("-")[0]
+    replays = [
+        result
+        for path in (RECORDINGS if is_general else recordings_of(product))
+        for result in replays_of(path)
+        if is_general or result.recorded.system == file.stem
+    ]
+    answered = {
+        name
+        for result in replays
+        for node in result.outcomes
+        for name, value in node.items()
+        if value and not isinstance(value, UnknownFactError)
+    }
+    fired = {finding.rule for result in replays for finding in result.audit.findings}
+    passed = {rule for result in replays for rule in result.audit.passed}
+    marks = marks_in(DIRECTORY / product / "test_rules.py", "covers")
+    covered = {name for mark in marks for name in mark.args}
+    untested = {
+        "facts without a value": defined["facts"].keys() - answered - covered,
+        "rules without a finding": defined["rules"].keys() - fired - covered,
+        "rules without a pass": defined["rules"].keys() - passed - covered,
+    }
+    lines = [f"{gap}: {', '.join(sorted(names))}" for gap, names in untested.items() if names]
+    assert not lines, "\n".join(lines)
