@@ -120,9 +120,7 @@ votes: {stopped_leave: true, arbitrators: galera_arbitrators}
 # crashed, no node is marked, and they restore the primary component together once all of them are back.
 first_start:
   ask:
-    files: |-
-      folder=$(my_print_defaults --mysqld | sed -n 's/^--datadir=//p' | tail -n 1)
-      cat "${folder:-/var/lib/mysql}/grastate.dat"
+    files: {file: galera/saved_state.sh}
   position: fields.seqno | int + 1 if fields.safe_to_bootstrap == '1' else none
   command: galera_new_cluster {{ service }}
 
@@ -166,18 +164,7 @@ writes:
     seconds: 2
   clean_up:                         # keeps the keys of another run, and other objects in the database
     ask:
-      sql: |-
-        DELIMITER //
-        BEGIN NOT ATOMIC
-        IF NOT EXISTS (SELECT * FROM raftfleet.raftfleet USE INDEX (PRIMARY)) THEN
-          IF EXISTS (SELECT 1 FROM information_schema.tables WHERE table_schema = 'raftfleet' AND BINARY table_name <> 'raftfleet'
-            UNION SELECT 1 FROM information_schema.routines WHERE routine_schema = 'raftfleet'
-            UNION SELECT 1 FROM information_schema.events WHERE event_schema = 'raftfleet')
-          THEN DROP TABLE raftfleet.raftfleet; ELSE DROP DATABASE raftfleet; END IF;
-        END IF;
-        END//
-        DELIMITER ;
-        SELECT 'done';
+      sql: {file: galera/clean_up.sql}
     acknowledged: answer is search('done')
 
 logs:

@@ -108,25 +108,7 @@ ways:
     # The owner of a database or schema can define functions and operators, which must not run with this role's privileges.
     # The same applies to the triggers and constraints of a table that has the name of the drills' table. So each statement on
     # that table follows `:check_table` in one transaction, whose lock keeps the table from being replaced.
-    login: >-
-      \set ON_ERROR_STOP on
-
-      SET ROLE NONE;
-
-      SELECT coalesce(pg_catalog.current_schema(), 'public') AS schema \gset
-
-      \set table :"schema" .raftfleet
-
-      SET search_path = pg_catalog, pg_temp \; SET standard_conforming_strings = on \; SET raftfleet.drill_table = :'table';
-
-      \set check_table 'LOCK TABLE :table IN ROW EXCLUSIVE MODE \\; DO $$ BEGIN
-      IF NOT EXISTS (SELECT FROM pg_class c WHERE oid = current_setting(''raftfleet.drill_table'')::regclass
-      AND pg_has_role(relowner, session_user, ''member'') AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND NOT tgisinternal))
-      THEN RAISE ''the table raftfleet belongs to another role or has a trigger''; END IF; END $$ \\;'
-
-      \set SHOW_ALL_RESULTS off
-
-      \set ON_ERROR_STOP off
+    login: {file: patroni/login.psql}
     read_only: SET default_transaction_read_only = on;
     denied:
       belongs to another role: >-
@@ -155,16 +137,9 @@ settings:
     commit: {sql: SHOW synchronous_commit;}
     delay: {sql: "SELECT setting FROM pg_settings WHERE name = 'wal_writer_delay';"}
     links:                         # SQL cannot resolve the link pg_wal, so psql runs a shell command
-      sql: |-
-        SHOW data_directory \gset
-        \setenv DATA :data_directory
-        \! for link in "$DATA"/pg_wal "$DATA"/pg_tblspc/*; do [ ! -d "$link" ] || [ "$(stat -Lc %d "$link")" = "$(stat -Lc %d "$DATA")" ] || readlink -f "$link"; done
+      sql: {file: patroni/linked_directories.psql}
     logs:
-      sql: >-
-        SELECT CASE current_setting('logging_collector') WHEN 'on' THEN
-        CASE WHEN current_setting('log_directory') NOT LIKE '/%' THEN current_setting('data_directory') || '/' ELSE '' END
-        || current_setting('log_directory') || '/' || regexp_replace(current_setting('log_filename'), '%[A-Za-z]', '*', 'g')
-        ELSE 'output' END;
+      sql: {file: patroni/log_files.sql}
   patroni_data_dir: folder.answer if folder.answer is match('/') else none
   patroni_other_data_dirs: links.answer.splitlines() | select('match', '/') | list or none
   patroni_ttl: json.ttl | default(30) if status == 200 else none
@@ -200,16 +175,7 @@ status:
   # the query runs).
   also:
     standby:                       # when PostgreSQL got a synchronous standby
-      sql: >-
-        SELECT CASE
-        WHEN pg_is_in_recovery() OR NOT has_function_privilege('pg_read_file(text,bigint,bigint,boolean)', 'execute') THEN 0
-        WHEN query_to_xml($$
-        SELECT lower(coalesce(pg_read_file('patroni.dynamic.json', 0, 1000000, true)::json ->> 'synchronous_mode', ''))
-        NOT IN ('on', 'true', 'yes', '1', 'quorum') $$, false, false, '')::text LIKE '%true%' THEN 0
-        WHEN current_setting('synchronous_standby_names') <> '*'
-        AND EXISTS (SELECT FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum'))
-        THEN ceil(extract(epoch FROM pg_conf_load_time()))
-        ELSE 99999999999 END;
+      sql: {file: patroni/synchronous_standby_since.sql}
   sees: "[] if status == 200 and json.dcs_last_seen <= standby.answer | int else none"
 
 # A node stays leader as long as it can renew its lock in the DCS, whether or not it reaches the other nodes.
@@ -222,16 +188,7 @@ votes:
   # ADDRESS:PORT lines.
   store:
     ask:
-      shell: |
-        { grep -lx patroni /proc/[0-9]*/comm; grep -lzE '(^|/)patroni(\.py)?$' /proc/[0-9]*/cmdline; } 2>/dev/null |
-        cut -d/ -f1-3 | sort -u | while read -r process; do
-          (cd "$process/cwd"; path=$(tr '\0' '\n' <"$process/cmdline" | tail -n 1)
-            case $path in *.yml | *.yaml) cat "$path" ;; *) cat "$path"/*.y*ml ;; esac)
-          tr '\0' '\n' <"$process/environ" | sed -n 's/^PATRONI_\([A-Z]*3\?\)_\(HOSTS\?\|URL\)=/\1: /p' | tr A-Z a-z
-        done 2>/dev/null | awk '/^[a-z]/ { kind = $1; sub(/:.*/, "", kind) }
-          kind ~ /^(etcd3?|consul|zookeeper)$/ && !/^ *#|password|username/ {
-            while (match($0, /[A-Za-z0-9_.-]+:[0-9]+/)) {
-              print kind, substr($0, RSTART, RLENGTH); $0 = substr($0, RSTART + RLENGTH) } }'
+      shell: {file: patroni/dcs_addresses.sh}
     etcd: answer | regex_findall('(?m)^etcd3? (\S+):') | unique
     consul: answer | regex_findall('(?m)^consul (\S+):') | unique
     zookeeper: answer | regex_findall('(?m)^zookeeper (\S+):') | unique
@@ -270,16 +227,7 @@ writes:
       RAISE EXCEPTION 'permission denied to create a table'; END IF; END $$;
   clean_up:                        # keeps the table if another run still has keys in it
     ask:
-      sql: >-
-        SELECT to_regclass(:'table') IS NOT NULL AS has_table \gset
-
-        \if :has_table
-
-        LOCK TABLE :table \; :check_table DO $$ DECLARE drill_table regclass := current_setting('raftfleet.drill_table'); used boolean; BEGIN
-        EXECUTE format('SELECT EXISTS (SELECT FROM %s)', drill_table) INTO used;
-        IF NOT used THEN EXECUTE format('DROP TABLE %s', drill_table); END IF; END $$;
-
-        \endif
+      sql: {file: patroni/clean_up.psql}
     acknowledged: answer in ['DO', '']
     refused: answer is search('read-only transaction|during recovery')
   may_lose:

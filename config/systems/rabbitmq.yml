@@ -116,46 +116,7 @@ ways:
       - logger_level
       - none
       - -eval
-      - >-
-        io:setopts([{encoding, unicode}]),
-        {ok, {Given, GivenCookie, CookieFile}} = io:read(''),
-        {ok, ThisHost} = inet:gethostname(),
-        [Name, Host | _] = string:split(Given, "@") ++ string:split(ThisHost, "."),
-        Node = list_to_atom(Name ++ "@" ++ Host),
-        Reserve = fun Next(Number) ->
-          Client = "raftfleet-client-" ++ integer_to_list(Number),
-          case gen_udp:open(0, [{ifaddr, {local, list_to_binary([0, Client])}}, {active, false}]) of
-            {ok, _} -> Client;
-            {error, eaddrinuse} -> Next(Number + 1)
-          end
-        end,
-        {ok, _} = net_kernel:start(list_to_atom(Reserve(1) ++ "@" ++ Host), #{
-          name_domain => case lists:member($., Host) of true -> longnames; false -> shortnames end,
-          dist_listen => false, hidden => true, net_ticktime => 4}),
-        Cookie = case GivenCookie of "" -> file:read_file(CookieFile); _ -> {ok, GivenCookie} end,
-        [erlang:set_cookie(Node, binary_to_atom(string:trim(iolist_to_binary(Text)))) || {ok, Text} <- [Cookie]],
-        Evaluate = fun
-          ([{string, _, Mark}]) -> Mark;
-          (_) when element(1, Cookie) == error ->
-            ["error: cannot read the cookie in ", CookieFile, ": ", file:format_error(element(2, Cookie))];
-          (Query) ->
-            try element(2, erpc:call(Node, erl_eval, exprs, [Query, []], 700))
-            catch
-              error:{erpc, timeout} -> "error: no response in time";
-              error:{erpc, noconnection} ->
-                case [Port || {ok, Names} <- [net_adm:names(Host)], {Known, Port} <- Names, Known == Name] of
-                  [] -> ["error: no Erlang node named ", atom_to_list(Node), " is running"];
-                  _ -> ["error: ", atom_to_list(Node), " rejected the connection"]
-                end;
-              _:Reason -> io_lib:format("error: the query failed: ~0P", [Reason, 12])
-            end
-        end,
-        (fun Loop() ->
-          case io:parse_erl_exprs('') of
-            {ok, Query, _} -> io:format("~ts~n", [Evaluate(Query)]), Loop();
-            _ -> halt()
-          end
-        end)().
+      - {file: rabbitmq/client.erl}
     denied:
       cannot read the cookie: set `rabbitmq_erlang_cookie_file` and `rabbitmq_system_user`, or set `rabbitmq_erlang_cookie`
       rejected the connection: >-
@@ -173,13 +134,7 @@ cluster_id: {ask: {erlang: "[Id || Id <- [rabbit_runtime_parameters:value_global
 
 settings:
   ask:
-    erlang: >-
-      rabbit_json:encode(#{
-        ports => maps:from_list([{element(3, L), element(6, L)} || L <- rabbit_networking:node_listeners(node())]),
-        data_dir => unicode:characters_to_binary(rabbit:data_dir()),
-        ra_dirs => [unicode:characters_to_binary(Dir) || Key <- [data_dir, wal_data_dir], {ok, Dir} <- [application:get_env(ra, Key)]],
-        logs => [unicode:characters_to_binary(File) || File = "/" ++ _ <- rabbit:log_locations()],
-        poll_interval => application:get_env(aten, poll_interval, null)}).
+    erlang: {file: rabbitmq/settings.erl}
   rabbitmq_port: json.ports.amqp | default(json.ports['amqp/ssl'])
   rabbitmq_distribution_port: json.ports.clustering
   rabbitmq_data_dir: json.data_dir | regex_replace('/[^/]*@[^/]*$', '')
@@ -193,33 +148,7 @@ settings:
 status:
   name: metadata
   ask:
-    erlang: >-
-      {% set vhost = '%2F' if rabbitmq_vhost == '/' else rabbitmq_vhost | regex_escape -%}
-      Short = fun(Node) -> re:replace(atom_to_binary(Node), "^rabbit@", "", [{return, binary}]) end,
-      Read = fun(Group) -> ra:key_metrics({Group, node()}) end,
-      Statuses = fun() ->
-        {ok, Wanted} = re:compile(case {{ rabbitmq_queues | to_json }} of
-          "" -> case ets:info(rabbit_khepri_queue, size) > 100 of true -> "^raftfleet"; false -> "" end;
-          Given -> "^raftfleet|" ++ Given end),
-        First = [{Group, Name, Read(Group)} || {Group, _, _} <- ets:tab2list(ra_state),
-          Name <- [re:replace(atom_to_binary(Group), {{ ('^' ~ vhost ~ '_') | to_json }}, "", [{return, binary}, unicode])],
-          Group == rabbitmq_metadata orelse re:run(Name, Wanted) /= nomatch],
-        timer:sleep(1),
-        [{Group, #{name => Name, state => State, term => Term, applied => Applied, learner => Membership /= voter,
-            leader => case ra_leaderboard:lookup_leader(Group) of {_, Leader} -> Short(Leader); _ -> null end,
-            members => case ra_leaderboard:lookup_members(Group) of undefined -> null; All -> [Short(Node) || {_, Node} <- All] end}}
-          || {Group, Name, Before = #{term := Term}} <- First,
-            #{state := State, membership := Membership, last_applied := Applied} <-
-              [case Read(Group) of After = #{term := Term} -> After; _ -> Before end],
-            not lists:member(State, [init, recover, recovered, noproc, unknown, terminating_leader, terminating_follower])]
-      end,
-      case rabbit:is_running() andalso {rabbit_khepri:get_feature_state(), lists:keytake(rabbitmq_metadata, 1, Statuses())} of
-        false -> "error: RabbitMQ is starting, stopping or stopped";
-        {disabled, _} -> "error: the metadata store is Mnesia";
-        {_, false} -> "error: the metadata store is not running";
-        {_, {value, {_, Metadata}, Queues}} ->
-          rabbit_json:encode(Metadata#{node => Short(node()), queues => [Queue || {_, Queue} <- Queues]})
-      end.
+    erlang: {file: rabbitmq/status.erl}
   called: json.node
   leader: json.state == 'leader'
   follows: json.leader
@@ -239,17 +168,7 @@ status:
 # The durable queues and streams on this node. They are named as in the status, which has only quorum queues.
 topics:
   ask:
-    erlang: >-
-      Durable = lists:filter(fun rabbit_amqqueue:is_not_exclusive/1, lists:filter(fun amqqueue:is_durable/1, rabbit_amqqueue:list())),
-      {_, Kept} = lists:partition(fun amqqueue:is_auto_delete/1, Durable),
-      ByType = maps:groups_from_list(fun amqqueue:get_type/1, Kept),
-      Prefix = fun(<<{{ rabbitmq_vhost | to_json(ensure_ascii=false) }}/utf8>>) -> <<>>; (<<"/">>) -> <<"%2F_">>; (Other) -> <<Other/binary, "_">> end,
-      rabbit_json:encode(maps:from_list([{iolist_to_binary([Prefix(Vhost), Name]), length(Members)}
-        || {Type, NodesOf} <- [{rabbit_classic_queue, fun amqqueue:qnode/1},
-            {rabbit_quorum_queue, fun rabbit_amqqueue:get_quorum_nodes/1}, {rabbit_stream_queue, fun rabbit_amqqueue:get_quorum_nodes/1}],
-          {Nodes, Queues} <- maps:to_list(maps:groups_from_list(NodesOf, maps:get(Type, ByType, []))),
-          Members <- [lists:flatten([Nodes])], lists:member(node(), Members),
-          {_, Vhost, _, Name} <- lists:map(fun amqqueue:get_name/1, Queues)])).
+    erlang: {file: rabbitmq/topics.erl}
   value: json
 
 start: {within: rabbitmq_start_timeout}
@@ -262,20 +181,7 @@ messaging:
     # If a policy and a queue's own argument both set a limit, the lower value applies. A test message has less than 1 KiB.
     limits:
       ask:
-        erlang: >-
-          rabbit_json:encode(lists:usort([
-            Bound#{setting => iolist_to_binary(io_lib:format("a RabbitMQ policy sets ~s to ~w", [Key, Value]))}
-            || Name <- [{{ partitions | join(', ') }}],
-              {ok, Queue} <- [{ok, _} = rabbit_amqqueue:lookup(
-                rabbit_misc:r(<<{{ rabbitmq_vhost | to_json(ensure_ascii=false) }}/utf8>>, queue, list_to_binary(Name)))],
-              Drops <- [lists:member(rabbit_policy:get(<<"overflow">>, Queue), [undefined, <<"drop-head">>, <<"reject-publish-dlx">>])],
-              Key <- ["delivery-limit", "message-ttl", "expires"] ++ [Length || Length <- ["max-length", "max-length-bytes"], Drops],
-              Value <- [rabbit_policy:get(list_to_binary(Key), Queue)], is_integer(Value), Value >= 0,
-              Bound <- [case Key of
-                "delivery-limit" -> #{};
-                "max-length" -> #{messages => Value};
-                "max-length-bytes" -> #{messages => Value div 1024};
-                _ -> #{seconds => Value / 1000} end]])).
+        erlang: {file: rabbitmq/limits.erl}
       value: json
 
 lacks:

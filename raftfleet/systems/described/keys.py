@@ -100,6 +100,15 @@ REQUEST: Final = {
 A query for an `http` connection method is a path, or a mapping with these keys.
 """
 
+SCRIPT: Final = {
+    "file": "The path of a file, relative to the description. If it does not exist there, the built-in `config/systems/` is searched. Required.",
+}
+"""Scripts in files
+
+With a `program` connection method, this mapping can replace a query, the `login` or a word of the
+command line. The file's content is a template, like the text that it replaces.
+"""
+
 STATUS: Final = {
     "ask": "A query that the node serves from its local state, even when partitioned. Required.",
     "also": "Additional named queries, whose responses are available as `NAME.json` and so on. All client programs must have the same `user`.",

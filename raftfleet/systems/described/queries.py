@@ -10,6 +10,7 @@ from raftfleet.playbook.templating.check_syntax import names_in
 from . import keys
 from .description import QueryTemplate
 from .quotes import QUOTES
+from .scripts import read_script
 from .section import Section, check_templates_in
 
 if TYPE_CHECKING:
@@ -49,7 +50,9 @@ def read_query(
         )
     (name,) = query
     way, names = ways[name], (*known, *values)
-    if way.kind != "http" or not isinstance(query.given[name], dict):
+    if way.kind == "program":
+        ask = QueryTemplate(way, read_script(query, name, names))
+    elif way.kind == "tcp" or not isinstance(query.given[name], dict):
         ask = QueryTemplate(way, query.template(name, names))
     else:
         ask = _request(

@@ -46,6 +46,7 @@ from .messaging import read_messaging
 from .queries import read_query, uses_any
 from .quotes import QUOTES
 from .recommendations import read_rules
+from .scripts import read_command_line, read_script
 from .section import Section, check_pattern, check_templates_in
 
 if TYPE_CHECKING:
@@ -238,7 +239,7 @@ class _Reader:
                 "has to print {{ mark }}",
                 'raftfleet finds the end of each response by that text. Use a query such as "ECHO {{ mark }}"',
             )
-        program = section.texts("program", self._known)
+        program = read_command_line(section, self._known)
         user = section.template("user", self._known)
         way = ConnectionMethod(
             name, kind, program=program, user=user, mark=mark, quotes=quotes, denied=denied
@@ -248,7 +249,7 @@ class _Reader:
             raise section.error("timeout", "must be a number of seconds")
         return replace(
             way,
-            login=section.template("login", self._known),
+            login=read_script(section, "login", self._known),
             timeout=float(timeout),
             error=section.pattern("error"),
             runs=section.texts("runs", self._known),

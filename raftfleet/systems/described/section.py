@@ -14,7 +14,7 @@ from raftfleet.playbook.templating.check_syntax import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator
+    from collections.abc import Callable, Collection, Iterable, Iterator
 
     from raftfleet.errors import Mark
 
@@ -108,15 +108,23 @@ class Section:
             raise self.error(key, f"has the unknown value {str(value)!r}", hint)
         return str(value)
 
-    def texts(self, key: str, names: Collection[str] | None = None) -> tuple[str, ...]:
+    def texts(
+        self,
+        key: str,
+        names: Collection[str] | None = None,
+        from_mapping: Callable[[Any], str] | None = None,
+    ) -> tuple[str, ...]:
         """Return a key's value as a tuple of strings. A single string counts as a list of one.
 
         If ``names`` is given, the strings are validated as templates that can use those variables.
+        ``from_mapping`` converts an item that is a mapping, which is otherwise an error.
         """
         value = self.given.get(key)
         if value is None:
             return ()
         items = value if isinstance(value, list) else [value]
+        if from_mapping:
+            items = [from_mapping(item) if isinstance(item, dict) else item for item in items]
         marks = value.item_mark if isinstance(value, MarkedList) else lambda _: self.at(key)
         for index, item in enumerate(items):
             if isinstance(item, bool | list | dict) or item is None:

@@ -1,0 +1,48 @@
+"""Reads the input of a client program, which a description gives inline or as `{file: PATH}`."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from raftfleet.errors import Mark
+from raftfleet.inventory.marked import MarkedStr
+from raftfleet.inventory.yaml_loader import read_text
+from raftfleet.shipped import shipped
+
+from . import keys
+from .section import Section, checked_template
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+__all__ = ["read_command_line", "read_script"]
+
+
+def read_script(section: Section, key: str, names: Collection[str]) -> str:
+    """Return the template under a key, or the template in the file that the key names."""
+    if isinstance(section.given.get(key), dict):
+        return checked_template(_content(section.section(key, keys.SCRIPT)), names)
+    return section.template(key, names)
+
+
+def read_command_line(way: Section, names: Collection[str]) -> tuple[str, ...]:
+    """Return the templates for the words of `program`. Each word can come from a file."""
+    where = way.name_of("program")
+    return way.texts(
+        "program", names, lambda word: _content(Section(word, where, keys.SCRIPT, way.mark))
+    )
+
+
+def _content(script: Section) -> MarkedStr:
+    script.need("file")
+    name = script.text("file")
+    path = Path(script.mark.file if script.mark else "").parent / name
+    # A user's copy of a built-in description works without copies of its scripts.
+    if not path.is_file() and (built_in := shipped("config", "systems") / name).is_file():
+        path = built_in
+    if not path.is_file():
+        hint = "give the path relative to the file that contains the description"
+        raise script.error("file", f"names {path}, which does not exist", hint)
+    text = read_text(path, str(path)).replace("\r\n", "\n")
+    return MarkedStr(text.removesuffix("\n"), Mark(str(path), 1, 1, text))
