@@ -16,7 +16,7 @@ facts:
   live:
     secret: true
     ask: {redis_long: "CONFIG GET *\r\nPING"}
-    value: dict(answer.splitlines()[2::2] | batch(2) | list) if answer is match('[*]') else undef('the request failed')
+    value: Redis.pairs(answer) if answer is match('[*]') else undef('the request failed')
     needs: the command CONFIG under its own name, and the ACL permission +config|get
   # Redis 4 has only the earlier names.
   live_settings:
@@ -27,52 +27,29 @@ facts:
   next_start_is_known:
     about: Whether the supervisor starts the server without a wrapper script, so that its next command line is known.
     value: next_arguments | select('search', '(redis|valkey)-server$') | list | length > 0
-  # The included files take effect at the first `include`, and the options of the command line at the end.
-  next_text:
-    secret: true
-    value: >-
-      undef('the command line does not name ' ~ info.config_file) if info.config_file and not files
-      else files.values() | first | default('') | regex_replace('(?m)^\s*include\s.*', '<include>', count=1)
-      | replace('<include>', '\n' ~ (files.values() | list)[1:] | join('\n')) ~ '\n' ~ (next_arguments | join(' ')).split(' --')[1:] | join('\n')
+  next_text: {secret: true, function: redis.next_text}
   next_lines:
     secret: true
     value: next_text | regex_findall('(?m)^[ \t]*([\w.-]+)[ \t]*["\x27]?(.*?)["\x27]?[ \t\r]*$')
   next_config: {secret: true, function: redis.configured_settings}
-  # Each `save` adds to the earlier ones, and an empty one removes them.
-  next_save: >-
-    (next_lines | selectattr(0, 'equalto', 'save') | map('last') | map('default', '|', true) | join(' ')).split('|')[-1].split() | join(' ')
-    if 'save' in next_config else '3600 1 300 100 60 10000'
+  next_save: {function: redis.next_save}
   next_directory:
     applies: supervisor == 'systemd' and next_config.dir | default('') is match('/')
     command: readlink -m {{ next_config.dir | quote }}
-  compared_defaults: >-
-    {'appendonly': 'no', 'appendfsync': 'everysec', 'dbfilename': 'dump.rdb', 'stop-writes-on-bgsave-error': 'yes',
-    'maxmemory': '0', 'maxmemory-policy': 'noeviction', 'min-replicas-to-write': '0', 'min-replicas-max-lag': '10',
-    'replica-priority': '100', 'replica-read-only': 'yes', 'repl-backlog-size': default_backlog, 'repl-timeout': '60', 'replicaof': '',
-    'masteruser': '', 'databases': '16', 'timeout': '0', 'port': '6379', 'tls-port': '0', 'tls-replication': 'no'}
+  compared_defaults: {function: redis.compared_defaults}
   size_units: "{'': 1, 'b': 1, 'k': 1000, 'kb': 1024, 'm': 1000 ** 2, 'mb': 1024 ** 2, 'g': 1000 ** 3, 'gb': 1024 ** 3}"
   default_backlog: "'10mb' if info.valkey_version | default('0') is version('8', '>=') else '1mb'"
-  next_sizes: >-
-    [next_config.maxmemory | default('0'), next_config['repl-backlog-size'] | default(default_backlog)] | map('lower')
-    | map('regex_findall', '^(\d*)(.*)') | map('first') | list
+  next_sizes: {function: redis.next_sizes}
   changed_logins:
     about: The passwords that differ between the process and its files. A password with an escape sequence is not compared.
-    value: >-
-      ['requirepass', 'masterauth'] | zip([next_config.requirepass | default(''), next_config.masterauth | default('')])
-      | rejectattr(1, 'search', '[\\\\]') | map('list') | reject('in', live | dictsort | map('list') | list) | map('first') | select('in', live) | list
+    function: redis.changed_logins
   running_settings:
     applies: next_start_is_known
-    value: >-
-      dict(compared_names | zip(compared_names | map('extract', live_settings) | map('lower')))
-      | combine({'save': live.save, 'dir': live.dir}, dict(changed_logins | product(['different'])))
+    function: redis.running_settings
   next_settings:
     applies: next_start_is_known
-    value: >-
-      dict(compared_names | zip(compared_names | map('extract', compared_defaults | combine(next_config)) | map('lower')
-      | map('regex_replace', '^no one$', '') | map('regex_replace', '["\s]+', ' ')))
-      | combine({'save': next_save, 'dir': next_directory or live.dir}, dict(changed_logins | product(['changed'])),
-      {'maxmemory': (next_sizes[0][0] | int * size_units.get(next_sizes[0][1], 0)) | string,
-      'repl-backlog-size': (next_sizes[1][0] | int * size_units.get(next_sizes[1][1], 0)) | string})
+    function: redis.next_values
+    value: "answer | combine({'save': next_save, 'dir': next_directory or live.dir}, dict(changed_logins | product(['changed'])))"
   compared_names: compared_defaults | select('in', live_settings) | list
   settings_source: files | first | default('the command line')
 
@@ -90,19 +67,11 @@ facts:
   running_files: {secret: true, applies: not next_start_is_known, value: live}
   configured_files: {secret: true, applies: next_start_is_known, value: next_config}
   named_files: {secret: true, value: running_files or configured_files}
-  tls_files: >-
-    named_files | dictsort | selectattr(0, 'match', 'tls-.*-file$') | selectattr(1) | list
-    if named_files['tls-port'] | default(0) | int or named_files['tls-replication'] | default('') == 'yes' else []
+  tls_files: Redis.tls_files(named_files, tls_ports)
   certificate_files: tls_files | selectattr(0, 'search', 'cert') | map('last') | unique | list
-  required_files: >-
-    tls_files | map('last') | list + [named_files.aclfile | default(''), named_files.dir | default('')] | select | list
-    + text | regex_findall('(?m)^\s*(?:include|loadmodule)\s+"?([^"\s]+)') | reject('search', '[*]') | list
+  required_files: {function: redis.required_files}
   tls_ports: "[named_files['tls-port'] | int] if named_files['tls-port'] | default(0) | int else []"
-  shared_settings: >-
-    dict(live_settings | dictsort | selectattr(0, 'in', ['appendonly', 'appendfsync', 'save', 'maxmemory', 'maxmemory-policy',
-    'min-replicas-to-write', 'min-replicas-max-lag', 'databases', 'timeout', 'notify-keyspace-events', 'tls-replication',
-    'repl-backlog-size', 'repl-timeout', 'replica-read-only', 'stop-writes-on-bgsave-error', 'client-output-buffer-limit']))
-    | combine({'modules': modules, 'Sentinel quorum': sentinel.quorum, 'Sentinel down-after-milliseconds': sentinel.down_after})
+  shared_settings: {function: redis.shared_settings}
   modules:
     ask: {redis: INFO modules}
     value: answer | regex_findall('module:name=([^,]+)') | sort | join(', ') or 'none'
@@ -134,12 +103,8 @@ facts:
   next_appends:
     applies: next_start_is_known
     value: next_config.appendonly | default('no') | lower == 'yes'
-  persistence_errors: >-
-    ['rdb_last_bgsave_status', 'aof_last_write_status', 'aof_last_bgrewrite_status']
-    | select('in', info | dictsort | selectattr(1, 'equalto', 'err') | map('first') | list) | list
-  memory: >-
-    {'used': info.used_memory | int - info.mem_not_counted_for_evict | default(0) | int, 'resident': info.used_memory_rss | int,
-    'limit': info.maxmemory | int, 'policy': info.maxmemory_policy, 'host': info.total_system_memory | int}
+  persistence_errors: {function: redis.persistence_errors}
+  memory: {function: redis.memory}
 
   # --- logins ----------------------------------------------------------------------------------------------------------
   users:
@@ -166,7 +131,7 @@ facts:
     about: The version of a Sentinel. It is read only if the Sentinels' ACL user is restricted.
     applies: users.get(sentinel_user, '') is search(' -')
     ask: {sentinel: "INFO server\r\nPING"}
-    value: "'valkey ' ~ fields.valkey_version if fields.valkey_version is defined else 'redis ' ~ fields.redis_version"
+    value: Redis.product_version(fields) or undef('the request failed')
     needs: a running Sentinel, with the ACL permission +info
   denied_to_sentinels:
     about: The commands of a promotion that the Sentinels' user has no permission for.
@@ -182,23 +147,12 @@ facts:
   master_permissions: {secret: true, once: true, value: permissions}
   unusable_users:
     about: The master's ACL users that cannot log in to this node, with the reason.
-    value: >-
-      master_users | reject('in', users) | product(['is missing or disabled']) | list
-      + master_passwords | dictsort | reject('in', passwords | dictsort) | map('first')
-      | select('in', passwords | dictsort | rejectattr(1, 'equalto', ['nopass']) | map('first') | list) | product(['has other passwords']) | list
+    function: redis.unusable_users
   other_permissions: >-
     master_permissions | dictsort | reject('in', permissions | dictsort) | map('first') | select('in', users)
     | product(['has other permissions']) | list
   replication_user: live.masteruser | default('', true) or 'default'
-  replication_login_error: >-
-    'the user ' ~ replication_user ~ ' of `masteruser` does not exist on the master' if replication_user not in master_users
-    else ('' if ' nopass' in master_users[replication_user] else '`masterauth` is not set, but the servers require a password')
-    if not live.masterauth
-    else ('' if live.masteruser else '`masterauth` is set, but the servers have no password') if ' nopass' in master_users[replication_user]
-    else '`masterauth` is not a password of the user ' ~ replication_user
-    if '#' ~ live.masterauth | hash('sha256') not in master_users[replication_user]
-    else 'the user ' ~ replication_user ~ ' is not permitted to run PSYNC'
-    if master_users[replication_user] is not search('[+](psync|@all|@admin|@dangerous|@slow)') else ''
+  replication_login_error: {function: redis.replication_login_error}
   acl_file_users:
     applies: next_start_is_known and next_config.aclfile | default('')
     as_node: true
@@ -206,8 +160,7 @@ facts:
     value: answer.split() if status == 0 else undef('the file cannot be read')
   unsaved_users:
     applies: next_start_is_known
-    value: users | reject('in', ['default'] + (acl_file_users or []) + text | regex_findall('(?m)^\s*user\s+"?([^"\s]+)')
-      + next_arguments) | list
+    function: redis.unsaved_users
 
   # --- the Sentinels ---------------------------------------------------------------------------------------------------
   sentinel_words:
@@ -218,26 +171,18 @@ facts:
     needs: a running Sentinel, with the ACL permission +sentinel
   sentinel:
     about: A Sentinel's view, with the number of Sentinels that it `knows`, those that are `up`, and the address and run id of each usable replica.
-    value: >-
-      {'master': sentinel_words | regex_findall(' ip (\S+)') | first, 'quorum': sentinel_words | regex_findall(' quorum (\d+)') | first | int,
-      'down_after': sentinel_words | regex_findall(' down-after-milliseconds (\d+)') | first | int,
-      'knows': sentinel_words | regex_findall(' flags \S*sentinel') | length + 1,
-      'up': sentinel_words | regex_findall(' flags sentinel(?:,master_down)? ') | length + 1,
-      'replicas': sentinel_words | regex_findall(' ip (\S+) port \d+ runid (\w*) flags slave ')}
+    function: redis.sentinel_view
   sentinels_needed: "[sentinel.quorum, sentinel.knows // 2 + 1] | max"
   has_sentinel:
     about: Whether a Sentinel listens on the node's host.
-    command: cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | grep -c ':{{ '%04X' | format(redis_sentinel_port | int) }} [0:]* 0A '
+    command: {file: redis/listeners.sh, with: {port: redis_sentinel_port | int}}
     value: answer | int > 0
   failure_domain: "'zone ' ~ declared_zone if declared_zone else 'host ' ~ machine"
-  # The run id also matches behind NAT, but the Sentinels learn it up to 10 s after a restart.
   promotion_obstacle:
     about: Why the Sentinels would not promote this replica, or an empty string.
     value: >-
-      '' if leader else 'it is not a replica' if info.role != 'slave' else 'its `replica-priority` is 0' if priority == 0
-      else 'it has not been connected to the master since its start' if info.master_link_down_since_seconds | default('') == '-1'
-      else state.cannot_lead or ('' if sentinel.replicas | length >= cluster_size - 1 or [address, info.run_id] | intersect(sentinel.replicas | flatten)
-      else 'the Sentinels have not discovered it, or cannot connect or log in to it')
+      '' if leader else Redis.replica_obstacle(info, priority) or state.cannot_lead
+      or Redis.discovery_obstacle(sentinel, cluster_size, address, info.run_id)
   replicates: leader or info.master_link_status | default('') == 'up'
   local_sentinel:
     about: The unit of the Sentinel on the node's host, unless the inventory lists the Sentinels as a cluster.
@@ -246,17 +191,7 @@ facts:
   sentinel_unit:
     applies: supervisor == 'systemd' and has_sentinel
     needs: root
-    command: |-
-      pid=$(ps -eo pid,args | awk '/(redis|valkey)-(server|sentinel) .*:{{ redis_sentinel_port | int }} \[sentinel\]/ {print $1; exit}')
-      unit=$(sed -n 's,.*/system.slice/\(.*/\)*\([^/]*[.]service\).*,\2,p' "/proc/$pid/cgroup" | head -n 1)
-      [ -n "$pid" ] || exit
-      echo "unit=$unit"
-      [ -n "$unit" ] || exit
-      systemctl show --property=UnitFileState,WantedBy,RequiredBy,Restart -- "$unit"
-      file=$(systemctl show --property=ExecStart -- "$unit" | grep -o '/[^ ;]*[.]conf' | head -n 1)
-      echo "owner=$(id -un "$(awk '/^Uid:/ {print $3}' "/proc/$pid/status")")"
-      echo "file=$file"
-      [ ! -r "$file" ] || echo "renamed=$(awk 'tolower($2) == "rename-command" {printf "%s ", tolower($4)}' "$file" | tr -d '"')"
+    command: {file: redis/sentinel_unit.sh, with: {port: redis_sentinel_port | int}}
     value: fields if fields.unit is defined else undef('the process of the Sentinel was not found')
   sentinel_paths:
     about: The configuration file of that Sentinel and its directory, if the Sentinel has the server's user.
@@ -269,9 +204,7 @@ facts:
   unknown_to_sentinels:
     about: The renamed commands that the Sentinels cannot run. Unless a command is disabled, that takes the file of a local Sentinel.
     applies: renamed_commands | length > 0
-    value: >-
-      renamed_commands | map('lower') | reject('in', sentinel_unit.renamed.split()) | list if sentinel_unit.renamed is defined
-      else renamed_commands | dictsort | selectattr(1) | map('first') | map('lower') | list
+    function: redis.unknown_to_sentinels
 
 rules:
   only-copy-in-memory:
@@ -375,17 +308,13 @@ rules:
       that they have ever seen. That is critical if the master is lost with them.
     kind: placement
     applies: not state.no_failover
-    when: >-
-      sentinel.up - [1, nodes | selectattr('has_sentinel') | groupby('failure_domain') | map('last') | map('map', attribute='machine')
-      | map('unique') | map('list') | map('length') | max | default(0)] | max < sentinels_needed
+    when: sentinel.up - (Redis.most_hosts(nodes | selectattr('has_sentinel'), 'failure_domain', 'machine') or 1) < sentinels_needed
     critical: >-
-      sentinel.up - nodes | selectattr('has_sentinel')
-      | selectattr('failure_domain', 'in', nodes | selectattr('leader') | map(attribute='failure_domain') | list)
-      | unique(attribute='machine') | list | length < sentinels_needed
+      sentinel.up - Redis.most_hosts(nodes | selectattr('has_sentinel'), 'failure_domain', 'machine',
+      containing=nodes | selectattr('leader')) < sentinels_needed
     evidence: >-
       {{ sentinel.up }} of {{ sentinel.knows }} Sentinels are up, and a failover needs {{ sentinels_needed }} (quorum {{ sentinel.quorum }}).
-      {% for member in nodes | selectattr('has_sentinel') %}{{ 'They share hosts with ' if loop.first else ', ' }}{{ member.node }}
-      {{- ' in zone ' ~ member.declared_zone if member.declared_zone else '' }}{% endfor %}
+      {{ Redis.shared_hosts(nodes | selectattr('has_sentinel'), 'declared_zone') }}
     consequence: after the loss of that host or zone, no replica can be promoted
     fix: >-
       run at least three Sentinels on separate hosts and zones, with a majority as their quorum. Add one Sentinel at a time, 30 s
@@ -509,12 +438,7 @@ rules:
     about: A Sentinel on a server's host does not start at boot, or is not restarted after a crash.
     kind: return
     applies: local_sentinel
-    for_each: >-
-      ['the Sentinel does not run in a systemd service'] if not local_sentinel.unit else
-      [local_sentinel.unit ~ ' does not start at boot' if not (local_sentinel.WantedBy or local_sentinel.RequiredBy)
-      or local_sentinel.UnitFileState is search('runtime|transient|masked') else '',
-      local_sentinel.unit ~ ' has Restart=' ~ local_sentinel.Restart if local_sentinel.Restart in ['no', 'on-success', 'on-watchdog'] else '']
-      | select | list
+    for_each: Redis.unit_weaknesses(local_sentinel)
     evidence: "{{ item }}"
     consequence: the Sentinel stays down until someone starts it, and without a majority of Sentinels there is no failover
     fix: >-

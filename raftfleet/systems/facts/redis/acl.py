@@ -1,0 +1,88 @@
+"""Checks the ACL users of clients, replicas and Sentinels."""
+
+from __future__ import annotations
+
+import re
+from hashlib import sha256
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+_ADMINISTRATIVE: Final = ("@admin", "@slow", "@dangerous")
+_PROMOTION: Final = {
+    "multi": ("@fast", "@transaction"),
+    "slaveof": ("replicaof", *_ADMINISTRATIVE),
+    "config": ("config|rewrite", *_ADMINISTRATIVE),
+    "client": ("client|kill", "@connection", *_ADMINISTRATIVE),
+    "exec": ("@slow", "@transaction"),
+}
+"""The commands with which a Sentinel promotes a server, and the other ACL names that cover them."""
+
+
+def unusable_users(
+    master_passwords: Mapping[str, Sequence[str]], passwords: Mapping[str, Sequence[str]]
+) -> list[list[str]]:
+    """Return each user of the master that cannot log in to this server, with the reason."""
+    missing = [
+        [user, "is missing or disabled"] for user in master_passwords if user not in passwords
+    ]
+    return missing + [
+        [user, "has other passwords"]
+        for user in sorted(master_passwords, key=str.lower)
+        if user in passwords and passwords[user] not in (master_passwords[user], ["nopass"])
+    ]
+
+
+def unsaved_users(
+    users: Mapping[str, str],
+    acl_file_users: Sequence[str] | None,
+    text: str,
+    next_arguments: Sequence[str],
+) -> list[str]:
+    """Return the users that are in neither the ACL file, the configuration nor the command line."""
+    configured = re.findall(r'(?m)^\s*user\s+"?([^"\s]+)', text)
+    saved = {"default", *(acl_file_users or ()), *configured, *next_arguments}
+    return [user for user in users if user not in saved]
+
+
+def replication_login_error(
+    replication_user: str, master_users: Mapping[str, str], live: Mapping[str, str]
+) -> str:
+    """Return why the master would refuse this server as a replica, or ""."""
+    rules, password = master_users.get(replication_user), live.get("masterauth")
+    if rules is None:
+        return f"the user {replication_user} of `masteruser` does not exist on the master"
+    if " nopass" in rules:
+        is_refused = password and not live.get("masteruser")
+        return "`masterauth` is set, but the servers have no password" if is_refused else ""
+    if not password:
+        return "`masterauth` is not set, but the servers require a password"
+    if f"#{sha256(password.encode()).hexdigest()}" not in rules:
+        return f"`masterauth` is not a password of the user {replication_user}"
+    if not re.search("[+](psync|@all|@admin|@dangerous|@slow)", rules):
+        return f"the user {replication_user} is not permitted to run PSYNC"
+    return ""
+
+
+def denied_to_sentinels(
+    users: Mapping[str, str], sentinel_user: str, sentinel_version: str | None
+) -> list[str]:
+    """Return the commands of a promotion that the Sentinels' ACL user is not permitted to run."""
+    if sentinel_user not in users:
+        return []
+    commands = dict(_PROMOTION)
+    if sentinel_version == "valkey 9.0.0":  # it adds FAILOVER ABORT to each promotion (valkey#2779)
+        commands["failover"] = _ADMINISTRATIVE
+    selectors = users[sentinel_user].replace(")", "").split(" (")
+    return [
+        command
+        for command, names in commands.items()
+        if not any(_permits(selector, (command, "@all", *names)) for selector in selectors)
+    ]
+
+
+def _permits(selector: str, names: Sequence[str]) -> bool:
+    """Return whether the last ACL rule that mentions one of ``names`` grants it."""
+    signs = [rule[0] for rule in selector.split() if rule[0] in "+-" and rule[1:] in names]
+    return signs[-1:] == ["+"]

@@ -1,0 +1,100 @@
+"""Determines whether the Sentinels could promote a replica."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from typing import TYPE_CHECKING, Any
+
+from raftfleet.systems.facts.unknown import UnknownFactError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+
+def sentinel_view(sentinel_words: str) -> dict[str, Any]:
+    """Parse the responses to `SENTINEL MASTER`, `SENTINEL SENTINELS` and `SENTINEL REPLICAS`."""
+
+    def find(pattern: str) -> list[Any]:
+        return re.findall(pattern, sentinel_words)
+
+    return {
+        "master": find(r" ip (\S+)")[0],
+        "quorum": int(find(r" quorum (\d+)")[0]),
+        "down_after": int(find(r" down-after-milliseconds (\d+)")[0]),
+        "knows": len(find(r" flags \S*sentinel")) + 1,
+        "up": len(find(" flags sentinel(?:,master_down)? ")) + 1,
+        "replicas": [*map(list, find(r" ip (\S+) port \d+ runid (\w*) flags slave "))],
+    }
+
+
+def replica_obstacle(info: Mapping[str, str], priority: int) -> str:
+    """Return the reason in a server's own state why it would not be promoted, or ""."""
+    if info["role"] != "slave":
+        return "it is not a replica"
+    if priority == 0:
+        return "its `replica-priority` is 0"
+    if info.get("master_link_down_since_seconds") == "-1":
+        return "it has not been connected to the master since its start"
+    return ""
+
+
+def discovery_obstacle(
+    sentinel: Mapping[str, Any], cluster_size: int, address: str, run_id: str
+) -> str:
+    """Return a reason if a Sentinel does not list a server as a usable replica, or ""."""
+    replicas = sentinel["replicas"]
+    # The run id also matches behind NAT, but the Sentinels learn it up to 10 s after a restart.
+    if len(replicas) >= cluster_size - 1 or any({address, run_id} & {*names} for names in replicas):
+        return ""
+    return "the Sentinels have not discovered it, or cannot connect or log in to it"
+
+
+def unknown_to_sentinels(
+    renamed_commands: Mapping[str, str], sentinel_unit: Mapping[str, str] | None
+) -> list[str]:
+    """Return the renamed commands that the Sentinel's file omits, or else the disabled commands."""
+    if sentinel_unit and "renamed" in sentinel_unit:
+        known = sentinel_unit["renamed"].split()
+        return [name.lower() for name in renamed_commands if name.lower() not in known]
+    return sorted(name.lower() for name, disabled in renamed_commands.items() if disabled)
+
+
+def most_hosts(
+    nodes: Iterable[Mapping[str, Any]],
+    domain: str,
+    host: str,
+    containing: Iterable[Mapping[str, Any]] | None = None,
+) -> int:
+    """Return the largest number of hosts that ``nodes`` have in one failure domain.
+
+    ``domain`` and ``host`` name the facts to compare. With ``containing``, only the failure domains
+    of those nodes count.
+    """
+    places = {(node[domain], node[host]) for node in nodes}
+    hosts = Counter(name for name, _ in places)
+    domains = [*hosts] if containing is None else [node[domain] for node in containing]
+    return max((hosts[name] for name in domains), default=0)
+
+
+def shared_hosts(nodes: Iterable[Mapping[str, Any]], zone: str) -> str:
+    """Return a sentence about the servers beside which Sentinels run. ``zone`` names a fact."""
+    places = [
+        f"{node['node']} in zone {node[zone]}" if node[zone] else node["node"] for node in nodes
+    ]
+    return f"They share hosts with {', '.join(places)}" if places else ""
+
+
+def unit_weaknesses(properties: Mapping[str, str]) -> list[str]:
+    """Return the reasons why a Sentinel would not return after a reboot or a crash."""
+    if not (unit := properties["unit"]):
+        return ["the Sentinel does not run in a systemd service"]
+    if "Restart" not in properties:
+        raise UnknownFactError(f"systemd did not report the properties of {unit}")
+    weaknesses = []
+    is_wanted = properties.get("WantedBy") or properties.get("RequiredBy")
+    if not is_wanted or re.search("runtime|transient|masked", properties.get("UnitFileState", "")):
+        weaknesses.append(f"{unit} does not start at boot")
+    if properties["Restart"] in {"no", "on-success", "on-watchdog"}:
+        weaknesses.append(f"{unit} has Restart={properties['Restart']}")
+    return weaknesses
