@@ -43,9 +43,7 @@ facts:
   needed_files: {paths: required_files}
   data_paths: {paths: data_directories}
   persistent_disks: disks | rejectattr('type', 'in', ['tmpfs', 'ramfs', 'devtmpfs']) | rejectattr('place', 'eq', 'container') | list
-  data_mounts: >-
-    undef('the host does not run systemd') if 'unknown' in persistent_disks | map(attribute='mounted_at_boot') | list
-    else persistent_disks | unique(attribute='mount') | list
+  data_mounts: {function: general.data_mounts}
   # Other missing files can be optional defaults of the product.
   missing_configuration: missing_files | select('in', (next_arguments + next_environment.values() | list) | join(' ')) | list
   temporary_files: (required_files + files | list) | select('match', '/(tmp|dev/shm)/') | unique | list
@@ -314,8 +312,7 @@ rules:
     kind: drift
     applies: nodes | selectattr('shared_settings') | list
     for_each: drift
-    evidence: >-
-      {{ item.name }} is {% for value, names in item['values'] %}{{ value }} on {{ names | join(', ') }}{{ '' if loop.last else '; ' }}{% endfor %}
+    evidence: "{{ item.name }} is {{ General.describe_values(item['values']) }}"
     consequence: the cluster behaves differently after a failover
     fix: >-
       give all nodes the same value. Choose the value that the application relies on, and do not reduce durability, or a limit below its
@@ -326,8 +323,7 @@ rules:
     about: The nodes run different versions.
     kind: drift
     when: nodes | map(attribute='version') | unique | length > 1
-    evidence: >-
-      {% for group in nodes | groupby('version') %}{{ group[0] }} on {{ group[1] | map(attribute='node') | join(', ') }}{{ '' if loop.last else '; ' }}{% endfor %}
+    evidence: "{{ General.describe_by_node(nodes, 'version') }}"
     consequence: a failover changes the version that serves clients, and products support mixed versions only during an upgrade
     fix: take a backup, and upgrade the older nodes as the release notes describe. Do not downgrade a node, because its data can have the newer format
     fix_restarts: true
@@ -335,10 +331,8 @@ rules:
   clocks-differ:
     about: The clocks of two hosts differ by more than one second.
     kind: drift
-    when: nodes and nodes | map(attribute='clock_offset.min') | max - nodes | map(attribute='clock_offset.max') | min > 1
-    evidence: >-
-      {% set ahead = nodes | max(attribute='clock_offset.min') %}{% set behind = nodes | min(attribute='clock_offset.max') %}
-      the clock of {{ ahead.node }} is at least {{ (ahead.clock_offset['min'] - behind.clock_offset['max']) | round(1) }} s ahead of {{ behind.node }}
+    when: nodes and General.clock_skew(nodes, 'clock_offset').seconds > 1
+    evidence: "{{ 'the clock of %(ahead)s is at least %(seconds).1f s ahead of %(behind)s' % General.clock_skew(nodes, 'clock_offset') }}"
     consequence: after a failover, leases and keys expire at the wrong time, and timestamps can go backwards
     fix: synchronize the clocks with NTP, one host at a time. Let it slew the clock, because a step can expire leases and keys at once
 

@@ -1,0 +1,47 @@
+"""Computes facts and evidence for the audit rules of every product (`config/audit/all.yml`)."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from raftfleet.systems.facts.unknown import UnknownFactError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+__all__ = ["clock_skew", "data_mounts", "describe_by_node", "describe_values"]
+
+
+def data_mounts(persistent_disks: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+    """Return the first data directory on each file system that the next boot has to mount."""
+    by_mount: dict[str, Mapping[str, Any]] = {}
+    for disk in persistent_disks:
+        if disk["mounted_at_boot"] == "unknown":
+            raise UnknownFactError("the host does not run systemd")
+        by_mount.setdefault(disk["mount"], disk)
+    return [*by_mount.values()]
+
+
+def clock_skew(nodes: Sequence[Mapping[str, Any]], fact: str) -> dict[str, Any]:
+    """Return the node that is furthest `ahead`, the node furthest `behind`, and the `seconds` between them.
+
+    ``fact`` names the bounds of each clock's offset. The result is a lower bound, so a slow response
+    does not count as skew.
+    """
+    ahead = max(nodes, key=lambda node: node[fact]["min"])
+    behind = min(nodes, key=lambda node: node[fact]["max"])
+    seconds = ahead[fact]["min"] - behind[fact]["max"]
+    return {"ahead": ahead["node"], "behind": behind["node"], "seconds": seconds}
+
+
+def describe_values(values: Iterable[tuple[str, Sequence[str]]]) -> str:
+    """Format pairs of a value and its nodes, such as "100 on n1, n2; 200 on n3"."""
+    return "; ".join(f"{value} on {', '.join(names)}" for value, names in values)
+
+
+def describe_by_node(nodes: Iterable[Mapping[str, Any]], fact: str) -> str:
+    """Format the values of a fact, such as "3.5.1 on n1, n2; 3.5.2 on n3"."""
+    names: dict[str, list[str]] = {}
+    for node in nodes:
+        names.setdefault(node[fact], []).append(node["node"])
+    return describe_values(sorted(names.items()))
