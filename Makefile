@@ -7,6 +7,7 @@ PYTHON  ?= $(shell for p in python3 python3.11 python3.12 python3.13; do \
 	$$p -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && echo $$p && break; done)
 INSTALL := sh tests/install_packages.sh
 PIP     := $(BIN)/python -m pip install --quiet --constraint constraints.txt
+SQLFLUFF := $(BIN)/sqlfluff lint --disable-progress-bar --format github-annotation-native
 # tests/conftest.py orders the files.
 PYTEST  := $(BIN)/python -m pytest --dist loadfile --no-loadscope-reorder
 # The tests in these directories and files start no cluster.
@@ -16,7 +17,7 @@ NO_CLUSTER := $(addprefix tests/,analysis cli conformance grafana inventory jour
 # Without cached bytecode, every command and every test worker would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help demo test test-rest test-all lint docs portability soak real-broker published accuracy bench screenshots clean \
+.PHONY: help demo test test-rest test-all lint docs release-check recordings portability soak real-broker published accuracy bench screenshots clean \
 	quick slow-with-clusters slow-without-clusters python packages
 .DEFAULT_GOAL := help
 
@@ -24,13 +25,15 @@ help:
 	@echo "make demo         run drills A-F on real etcd on three sandbox hosts (under a minute after set-up)"
 	@echo "make test         lint, types, the quick tests and one drill on etcd (about 6 minutes)"
 	@echo "make test-all     make test, then make test-rest"
-	@echo "make test-rest    the slow tests, including the end-to-end tests of all products"
-	@echo "make lint         ruff, mypy and shellcheck"
+	@echo "make test-rest    the slow tests, including the contract of every product"
+	@echo "make lint         ruff, mypy, sqlfluff and shellcheck"
 	@echo "make docs         build the manual as a site in site/, and check its links"
 	@echo "make screenshots  regenerate the report screenshots in docs/images"
 	@echo "make clean        remove the virtual environment and the caches"
 	@echo
 	@echo "As root:"
+	@echo "make release-check  every product's drills and proofs, and its oldest and newest release: PRODUCTS=\"nats redis\""
+	@echo "make recordings   record the products' responses to audits again: PRODUCTS=nats TESTS=test_weaknesses"
 	@echo "make portability  tests with the oldest dependencies, the newest Python, and Python 3.6 on hosts"
 	@echo "make soak         long test repetitions, then raftfleet serve on a live cluster: MINUTES=60"
 	@echo "make real-broker  drills on the real RobustMQ: BROKER=/path/to/broker-server DRILLS=\"crash mix\" TIMES=3"
@@ -70,6 +73,8 @@ lint: packages-test $(VENV)/.dev
 	@$(BIN)/ruff check --quiet .
 	@$(BIN)/ruff format --check --quiet .
 	@$(BIN)/mypy --no-error-summary
+	@$(SQLFLUFF) --dialect postgres config/*/patroni
+	@$(SQLFLUFF) --dialect mariadb config/*/galera
 	@if command -v shellcheck >/dev/null; then \
 		find raftfleet config tests/install_packages.sh -name '*.sh' -exec shellcheck --severity=warning {} +; \
 	else echo "skipped shellcheck: run apt-get install shellcheck"; fi
@@ -78,13 +83,20 @@ docs: $(VENV)/.docs
 	@NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build
 	@echo "open site/index.html"
 
+# Resumes after an interruption. OPTIONS=--help lists the options.
+release-check: packages-soak $(VENV)/.dev
+	@$(BIN)/python -m tests.products.release_check $(PRODUCTS) $(OPTIONS)
+
+recordings: packages-soak $(VENV)/.dev
+	@$(BIN)/python -m tests.products.release_check $(PRODUCTS) --record --again -k "$(TESTS)"
+
 # Needs micromamba, which downloads the Python versions from conda-forge.
 portability: packages-all $(VENV)/.dev
 	@$(BIN)/python -m tests.portability $(CHECKS)
 
 # Runs the test files that have soak-only tests or more repetitions in a soak, then the soak itself.
 soak: packages-soak $(VENV)/.dev
-	@RAFTFLEET_SOAK=1 $(BIN)/python -m pytest $(shell grep -rlE "only_in_soak|SOAK" tests --include="test_*.py")
+	@RAFTFLEET_SOAK=1 $(BIN)/python -m pytest --release default $(shell grep -rlE "only_in_soak|SOAK" tests --include="test_*.py")
 	@$(BIN)/python -m tests.soak --minutes $(or $(MINUTES),60)
 
 # Takes an hour. RECORD=1 stores the runs with correct verdicts as test data and updates docs/products/robustmq.md.

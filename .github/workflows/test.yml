@@ -34,9 +34,10 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - name: Let root use the checkout
-        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: ./.github/actions/prepare
       - run: make ${{ matrix.targets }}
+        env:
+          RAFTFLEET_TEST_STRICT: "1"
 
   macos:
     name: macOS, controller

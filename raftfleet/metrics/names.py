@@ -295,7 +295,8 @@ _TABLE = {
                help="Number of nodes that a finding of the latest audit affects. The series ends "
                     "when the finding is fixed."),
         Metric("raftfleet_audit_errors", G, _CLUSTER,
-               help="Number of hosts and nodes that the latest audit could not reach."),
+               help="Number of hosts and nodes that the latest audit could not reach, plus its "
+                    "internal errors."),
         Metric("raftfleet_certificate_expiry_timestamp_seconds", G, (*_NODE, "source"),
                help="Unix time at which the first certificate in a file, or in the chain that a "
                     "port serves, expires."),

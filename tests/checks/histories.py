@@ -7,9 +7,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
-import pytest
-
 from raftfleet.features.contention.analysis import Kind, Operation
+from tests.requirements import unavailable
 
 PORCUPINE = "github.com/anishathalye/porcupine@v1.1.0"
 LINE = re.compile(r"INFO\s+jepsen\.util\s+-\s+(\d+)\s+:(\w+)\s+:(\w+)\s+(.*)")
@@ -18,11 +17,11 @@ LINE = re.compile(r"INFO\s+jepsen\.util\s+-\s+(\d+)\s+:(\w+)\s+:(\w+)\s+(.*)")
 def porcupine(folder: Path) -> Path:
     """Return the folder with porcupine's module; skip the test where it cannot be had."""
     if shutil.which("go") is None:
-        pytest.skip("needs go, to get them")
+        unavailable("install Go, which downloads Jepsen's histories")
     (folder / "go.mod").write_text("module histories\n")
     got = subprocess.run(["go", "mod", "download", PORCUPINE], cwd=folder, check=False)
     if got.returncode:
-        pytest.skip("they cannot be had here")
+        unavailable("Go could not download Jepsen's histories")
     cache = subprocess.check_output(["go", "env", "GOMODCACHE"], text=True).strip()
     return Path(cache, PORCUPINE)
 

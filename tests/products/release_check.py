@@ -73,7 +73,8 @@ def check(product: str, options: argparse.Namespace, for_pytest: list[str]) -> d
                 and status != pytest.ExitCode.NO_TESTS_COLLECTED
             ):
                 sys.exit(f"{product} {release}: pytest ended with the status {status}")
-            options.status = status == pytest.ExitCode.TESTS_FAILED and "-x" in for_pytest
+            options.failed |= status == pytest.ExitCode.TESTS_FAILED
+            options.status = options.failed and "-x" in for_pytest
             progress = Progress.load(path)
         results[release] = progress
     return results
@@ -92,6 +93,7 @@ def main() -> int:
         "--keep-results", action="store_true", help="resume although the code has changed"
     )
     parser.add_argument("-k", default="", help=argparse.SUPPRESS)
+    parser.set_defaults(failed=False)
     options, for_pytest = parser.parse_known_args()
     if unknown := {*options.products} - {*PRODUCTS}:
         parser.error(f"unknown product {min(unknown)}; known: {', '.join(PRODUCTS)}")
@@ -114,7 +116,8 @@ def main() -> int:
         f"release check: {'passed' if is_complete else 'INCOMPLETE'}, {minutes:.0f} minutes",
         sep="\n",
     )
-    return int(not is_complete)
+    is_selection = (options.k or options.release) and not options.status
+    return int(options.failed if is_selection else not is_complete)
 
 
 if __name__ == "__main__":

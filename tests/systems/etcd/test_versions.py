@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.requirements import STRICT
 from tests.systems.etcd import versions
 
 if TYPE_CHECKING:
@@ -41,5 +42,6 @@ def test_a_missing_go_toolchain_is_reported(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.delenv(STRICT, raising=False)
     with pytest.raises(pytest.skip.Exception, match="built with Go, which is not installed"):
         versions.built(tmp_path / "cache")

@@ -1,0 +1,78 @@
+"""The release check resumes, counts only passed tests, and covers every product."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+
+import yaml
+
+from tests.products import PRODUCTS, tested_versions
+from tests.products.progress import Progress
+from tests.products.release_check import REPOSITORY
+
+TESTS = """
+import os, pytest
+FIRST = not os.path.exists("progress.json")
+
+@pytest.fixture
+def hosts():
+    yield
+    assert not FIRST
+
+def test_passes(record_property):
+    assert FIRST
+    record_property("versions", {"etcd": "3.4"})
+
+def test_fails(): assert not FIRST
+def test_teardown_fails(hosts): pass
+def test_skips(): FIRST and pytest.skip()
+def test_deselected(): pass
+
+@pytest.mark.skipif(True, reason="only in the soak")
+def test_not_due(): pass
+
+def test_is_killed(): FIRST and os._exit(1)
+"""
+
+
+def test_an_interrupted_check_resumes_with_the_tests_that_have_not_passed(tmp_path) -> None:
+    (tmp_path / "test_it.py").write_text(TESTS)
+    environment = os.environ | {
+        "PYTHONPATH": str(REPOSITORY),
+        "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
+    }
+
+    def run(*options: str) -> Progress:
+        command = [sys.executable, "-m", "pytest", "-p", "tests.products.progress", *options]
+        subprocess.run(
+            [*command, "--progress=progress.json"], cwd=tmp_path, env=environment, check=False
+        )
+        return Progress.load(tmp_path / "progress.json")
+
+    first = run("--revision=a", "-k", "not deselected")
+    assert ([*first.passed], len(first.remaining)) == (["test_it.py::test_passes"], 5)
+    second = run("--revision=b")
+    assert (second.is_complete, second.versions) == (True, {"etcd": "3.4"})
+    assert "on 2 revisions" in str(second)
+    assert second.discard_other_revisions("b") == 1
+    assert not second.is_complete
+    assert not Progress().is_complete
+
+
+def test_a_product_replaces_only_its_own_row(tmp_path, monkeypatch) -> None:
+    (page := tmp_path / "page.md").write_text("text\n|---|---|---|\n")
+    monkeypatch.setattr(tested_versions, "PAGE", page)
+    tested_versions.update("patroni", [{"Patroni": "2"}])
+    tested_versions.update("etcd", [{"etcd": "3.4"}])
+    tested_versions.update("patroni", [{"Patroni": "3", "PostgreSQL": "15"}, {"Patroni": "4"}])
+    assert page.read_text().splitlines()[2:] == [
+        "| [etcd](../products/etcd.md) | etcd 3.4 | none |",
+        "| [patroni](../products/patroni.md) | Patroni 3 with PostgreSQL 15 | Patroni 4 |",
+    ]
+
+
+def test_the_scheduled_workflow_checks_every_product() -> None:
+    workflow = yaml.safe_load((REPOSITORY / ".github/workflows/release-check.yml").read_text())
+    assert workflow["jobs"]["product"]["strategy"]["matrix"]["product"] == PRODUCTS
