@@ -40,6 +40,8 @@ class ProductCluster(ABC):
     """Options for every drill, such as `--cluster`."""
     WARNINGS: ClassVar[Collection[str]] = ("known-defects",)
     """The warnings that the healthy cluster is allowed to have."""
+    UNCHECKED: ClassVar[Collection[str]] = ()
+    """The rules that cannot be checked on the healthy cluster."""
     LEADER_GROUP: ClassVar[str] = ""
     """The Raft group that `leader` describes, if the product has several."""
 

@@ -25,7 +25,8 @@ class Contract:
         audits = cluster.audits("healthy")
         assert cluster.SYSTEM in audits
         for audit in audits.values():
-            assert (audit.unchecked, audit.errors) == ((), ())
+            assert audit.errors == ()
+            assert [entry for entry in audit.unchecked if entry.rule not in cluster.UNCHECKED] == []
             assert [f for f in audit.findings if f.critical or f.rule not in cluster.WARNINGS] == []
             assert len(audit.passed) > 10
 
