@@ -36,7 +36,7 @@ from raftfleet.journal.reader import JOURNAL
 from raftfleet.journal.run_folder import REPORT
 from tests.bench.bench_report import MovingLeader, drawn
 from tests.e2e.conftest import REPOSITORY, shipped_fleet
-from tests.products.redis.test_drills import COMMANDS
+from tests.products.redis.cluster import COMMANDS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -27,11 +27,11 @@ from redis.retry import Retry
 from raftfleet import sandbox
 from raftfleet.testing.running_cluster import free_ports
 from tests.products.patroni.test_drills import patroni_fleet
-from tests.products.redis.test_drills import COMMANDS
+from tests.products.redis.cluster import redis_from_role
 from tests.requirements import need
 from tests.systems.drivers.servers import eventually
 
-from .conftest import REPOSITORY, only_in_soak, shipped_fleet
+from .conftest import REPOSITORY, only_in_soak
 from .test_existing_cluster import on
 
 if TYPE_CHECKING:
@@ -155,9 +155,7 @@ def assert_fails_with(output: Output, result: Mapping[str, Any], *errors: str) -
 
 @pytest.fixture(scope="class")
 def sentinels(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
-    need("redis-sentinel")
-    started = {"raft_service": None, "raft_commands": COMMANDS}
-    with shipped_fleet(tmp_path_factory.mktemp("redis"), "redis", systemd=False, **started) as made:
+    with redis_from_role(tmp_path_factory.mktemp("redis")) as made:
         yield made
 
 

@@ -15,9 +15,9 @@ from raftfleet.clock import Deadline, SystemClock
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import FaultAcrossClusters
 from tests.e2e.conftest import only_in_soak, soak_only
+from tests.products.redis.cluster import redis_pair
 
 from .links import nft
-from .test_sentinels_elsewhere import redis_pair
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

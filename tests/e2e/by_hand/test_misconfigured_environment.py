@@ -16,6 +16,7 @@ import pytest
 
 from tests.e2e.conftest import only_in_soak
 from tests.products.etcd.cluster import start_etcd
+from tests.products.redis.cluster import start_redis
 from tests.requirements import need
 
 from .hosts import empty_hosts
@@ -28,11 +29,10 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.hosts, only_in_soak]
 
-SERVER = "\nbind 0.0.0.0\nprotected-mode no\nappendonly yes\nrepl-diskless-sync-delay 0\n"
+SERVER = "protected-mode no\nappendonly yes\nmin-replicas-max-lag 2\n"
 SENTINEL = """
 protected-mode no
 sentinel monitor mymaster {master} 6379 2
-sentinel down-after-milliseconds mymaster {down_after}
 sentinel failover-timeout mymaster 5000
 """
 PATRONI = """\
@@ -71,22 +71,9 @@ def two_sets_of_hosts(folder: Path) -> Iterator[tuple[Hosts, Hosts, Hosts]]:
         yield hosts, first, last
 
 
-def start_redis(hosts: Hosts, *, min_replicas: int, down_after: int) -> None:
-    master = hosts.addresses["n4"]
-    for host in hosts:
-        settings = f"{SERVER}min-replicas-to-write {min_replicas}\nmin-replicas-max-lag 2\n"
-        settings += "" if host == "n4" else f"replicaof {master} 6379\n"
-        hosts.put(host, "/etc/redis/redis.conf", settings, append=True)
-        directories = "install -d -o redis -g redis /var/lib/redis /var/log/redis"
-        hosts.on(host, f"{directories}; systemctl enable -q --now redis-server")
-    hosts.until("n4", "redis-cli info replication | grep -c state=online | grep 2")
-    for host in hosts:
-        hosts.on(host, "sed -i '/mymaster/d' /etc/redis/sentinel.conf")
-        settings = SENTINEL.format(master=master, down_after=down_after)
-        hosts.put(host, "/etc/redis/sentinel.conf", settings, append=True)
-        hosts.on(host, "systemctl enable -q --now redis-sentinel")
-    for host in hosts:
-        hosts.until(host, "redis-cli -p 26379 info sentinel | grep slaves=2,sentinels=3")
+def start_tuned_redis(hosts: Hosts, *, min_replicas: int, down_after: int) -> None:
+    server = f"{SERVER}min-replicas-to-write {min_replicas}"
+    start_redis(hosts, server, f"{SENTINEL}sentinel down-after-milliseconds mymaster {down_after}")
 
 
 def start_patroni(hosts: Hosts) -> None:
@@ -134,7 +121,7 @@ def test_etcd_and_redis(tmp_path: Path) -> None:
     need("etcd", "redis-sentinel")
     with two_sets_of_hosts(tmp_path) as (hosts, etcd, redis):
         start_etcd(etcd, options=f"{PRE_VOTE}ETCD_ELECTION_TIMEOUT=8000\n")
-        start_redis(redis, min_replicas=1, down_after=16000)
+        start_tuned_redis(redis, min_replicas=1, down_after=16000)
         init(hosts, 'max_failover = "14s"\n[clusters.etcd]\nmax_failover = "5s"\n')
         assert validate(hosts, code=3) == {
             "etcd": ("fail", {"--election-timeout": "1000"}),
@@ -152,7 +139,7 @@ def test_patroni_with_its_etcd_and_redis(tmp_path: Path) -> None:
     with two_sets_of_hosts(tmp_path) as (hosts, patroni, redis):
         start_etcd(patroni, options=PRE_VOTE)
         start_patroni(patroni)
-        start_redis(redis, min_replicas=0, down_after=5000)
+        start_tuned_redis(redis, min_replicas=0, down_after=5000)
         for host, address in patroni.addresses.items():
             patroni.until(host, f"curl -sSf --noproxy '*' http://{address}:8008/health")
         init(hosts, 'max_data_loss = "4.5s"\n[clusters.patroni]\nmax_data_loss = "0s"\n')

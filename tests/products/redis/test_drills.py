@@ -1,38 +1,23 @@
-"""Redis with Sentinel (config/systems/redis.yml) is drilled, and two planted defects are caught."""
+"""Drills and `observe` pass on a healthy Redis, and fail on planted defects."""
 
 from __future__ import annotations
 
-import re
-import shutil
-from dataclasses import replace
-from typing import TYPE_CHECKING
-
 import pytest
-import yaml
+from redis import Redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
 
-from tests.e2e.client_loop import RedisServer
-from tests.e2e.conftest import REPOSITORY, Fleet, need_hosts, only_in_soak, shipped_fleet
-from tests.e2e.many_kills import check_many_kills
+from tests.e2e.observe.independent_client import check_outage, longest_gap, writing
+from tests.e2e.observe.workstation import Workstation
 from tests.e2e.operations import maintain, switch_over
-from tests.e2e.test_existing_cluster import on
-from tests.e2e.test_planted_defects import ALONE, violated
+from tests.e2e.test_planted_defects import violated
+from tests.e2e.unassisted.helpers import fails, passes
+from tests.products.redis.cluster import (
+    NO_PERSISTENCE,
+    Cluster,
+    resetting,  # noqa: F401 - the fixture `redis`
+)
 
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-pytestmark = pytest.mark.hosts
-
-COMMANDS = {
-    "start": "redis-server /etc/redis/redis-raftfleet.conf --daemonize yes",
-    "pid": "/run/redis-raftfleet/redis-server.pid",
-}
-HOSTS = ("n1", "n2", "n3")
-FAILOVERS = 10
-FOLLOW = """
-- shell: redis-cli REPLICAOF {{ hostvars[raft.leader].ansible_host }} 6379
-  when: inventory_hostname == killed.node
-"""
-"""Tasks that demote a restarted leader immediately. The Sentinels would take about 10 s."""
 CHANGED = """
 - hosts: raft
   gather_facts: false
@@ -40,113 +25,109 @@ CHANGED = """
   tasks:
     - raft_write: {kind: create, count: 3}
     - shell: |
+        export REDISCLI_AUTH=madeup
         redis-cli CONFIG SET replica-read-only no
         redis-cli --scan --pattern 'raftfleet-*-c-*' | while read -r key; do redis-cli SET "$key" changed; done
         redis-cli CONFIG SET replica-read-only yes
       when: inventory_hostname == raft.followers[0]
 """
+CAREFUL = """
+online() { for host in n1 n2 n3; do ssh $host REDISCLI_AUTH=madeup redis-cli info replication; done | grep -c state=online; }
+for host in n3 n2 n1; do
+  ssh $host systemctl restart redis-server
+  until [ "$(online)" = 2 ]; do sleep 0.5; done; sleep 2
+done"""
+HASTY = """
+for host in n3 n2 n1; do ssh $host systemctl stop redis-server; done; sleep 1
+for host in n1 n2 n3; do ssh $host systemctl start redis-server; done"""
 
 
-@pytest.fixture(scope="module")
-def redis(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
-    """Three hosts without systemd, with the settings of the bundled inventory."""
-    need_hosts()
-    if shutil.which("redis-sentinel") is None:
-        pytest.skip("Redis is not installed: apt-get install redis-server redis-sentinel")
-    folder = tmp_path_factory.mktemp("redis")
-    started = {"raft_service": None, "raft_commands": COMMANDS}
-    with shipped_fleet(folder, "redis", systemd=False, **started) as made:
-        yield made
+def write(address: str) -> None:
+    with Redis(
+        address, password="madeup", socket_timeout=0.5, retry=Retry(NoBackoff(), 0)
+    ) as client:
+        client.set("ours", 1)
 
 
-def test_a_replica_with_changed_data_is_found(redis: Fleet) -> None:
-    assert "writes-survive" in violated(redis, str(redis.write("changed.yml", CHANGED)))
-
-
-def test_maintenance_rewrites_only_the_files_that_the_servers_keep(redis: Fleet) -> None:
-    on(redis, "n3", "redis-cli CONFIG SET save ''")
-    try:
-        assert maintain(redis) == [*["bgsave"] * 2, *["bgrewriteaof"] * 3]
-    finally:
-        on(redis, "n3", "redis-cli CONFIG SET save '3600 1 300 100 60 10000'")
-
-
-@only_in_soak
-def test_a_switchover_promotes_a_replica(redis: Fleet) -> None:
-    leader = switch_over(redis)["new_leader"]
-    assert "role:master" in on(redis, leader, "redis-cli INFO replication")
-
-
-@only_in_soak
-@pytest.mark.parametrize(
-    ("drill", "command", "problem"),
-    [
-        ("switchover", {"sentinel": "PING"}, "accepted, but n\\d is still the leader"),
-        ("switchover", {"sentinel": "SENTINEL FAILOVER other"}, "No such master"),
-        ("maintenance", {"redis": "PING"}, "did not report completion"),
-        ("maintenance", {"redis": "BGREWRITEAOF now"}, "wrong number of arguments"),
-    ],
-)
-def test_a_command_that_does_nothing_or_returns_an_error_fails_its_drill(
-    redis: Fleet, drill: str, command: dict[str, str], problem: str
-) -> None:
-    description = yaml.safe_load((REPOSITORY / "config/systems/redis.yml").read_text())
-    section = description[drill].get("bgrewriteaof", description[drill])
-    section |= {"ask": command, "acknowledged": "answer == '+PONG'"}
-    inventory = yaml.safe_load(redis.inventory.read_text())
-    inventory["all"]["vars"]["raft_system"] = description | {"name": "redis"}
-    planted = replace(
-        redis, inventory=redis.write("planted.yml", yaml.safe_dump(inventory, sort_keys=False))
+@pytest.mark.in_ci
+def test_a_replica_with_changed_data_is_found(cluster: Cluster) -> None:
+    assert "writes-survive" in violated(
+        cluster.fleet, str(cluster.fleet.write("changed.yml", CHANGED))
     )
-    assert violated(planted, drill, ("-e", "within=3")) == {f"{drill}-completes"}
-    assert any(re.search(problem, finding["message"]) for finding in redis.summary()["findings"])
 
 
-@only_in_soak
+@pytest.mark.in_ci
+def test_maintenance_rewrites_only_the_files_that_the_servers_keep(cluster: Cluster) -> None:
+    cluster.run("n3", "config set save ''")
+    assert maintain(cluster.fleet) == [*["bgsave"] * 2, *["bgrewriteaof"] * 3]
+    cluster.run("n3", "config set save '3600 1 300 100 60 10000'")
+
+
+def test_a_switchover_promotes_a_replica(cluster: Cluster) -> None:
+    leader = switch_over(cluster.fleet)["new_leader"]
+    assert "role:master" in cluster.run("n1", f"-h {leader} info replication")
+
+
+@pytest.mark.parametrize("drill", ["isolate-leader", "freeze-leader", "fast-restart"])
+def test_drills_pass(cluster: Cluster, drill: str) -> None:
+    output = cluster.drill(drill)
+    assert output.code == 0, output.text
+    cluster.check_user_data()
+
+
 @pytest.mark.parametrize(
-    "drill", ["a-remove", "crash", "d-rolling", "isolate-leader", "freeze-leader", "fast-restart"]
+    "drill", ["crash-restart", "reboot", "silent-host", "rolling-reboot", "cold-start"]
 )
-def test_drills_pass(redis: Fleet, drill: str) -> None:
-    output = redis.run("drill", drill, "-i", redis.inventory, "-e", "victim=leader")
-    assert output.code == 0, output.text
+def test_the_nodes_return_without_assistance(cluster: Cluster, drill: str) -> None:
+    passes(cluster.fleet, drill)
+    cluster.check_user_data()
 
 
-@only_in_soak
-def test_no_fault_is_injected_before_the_sentinels_have_discovered_the_replicas(
-    redis: Fleet,
-) -> None:
-    for host in HOSTS:
-        on(redis, host, "redis-cli -p 26379 SENTINEL RESET mymaster")
-    output = redis.run("drill", "crash", "-i", redis.inventory)
-    assert output.code == 0, output.text
+def test_a_sentinel_that_is_not_enabled_fails_the_reboot_of_its_host(cluster: Cluster) -> None:
+    hosts = cluster.hosts
+    hosts.on("n2", "systemctl disable -q redis-sentinel")
+    victim = f"victim={hosts.addresses['n2']}"
+    repairs = fails(
+        hosts.fleet,
+        "reboot",
+        "-e",
+        victim,
+        cause="redis-sentinel.service does not start at boot",
+        timeout=15,
+    )
+    assert [action.split()[0] for action in repairs] == ["restarted"]
+    hosts.on("n2", "systemctl is-active redis-sentinel && systemctl enable -q redis-sentinel")
 
 
-@only_in_soak
-def test_failover_times_agree_with_an_independent_client(redis: Fleet) -> None:
-    check_many_kills(redis, RedisServer, FAILOVERS, started=FOLLOW)
+def test_a_crash_that_would_empty_the_cluster_is_refused_unless_allowed(redis: Cluster) -> None:
+    fleet = redis.fleet
+    redis.everywhere(*NO_PERSISTENCE)
+    redis.on_all("rm -f /var/lib/redis/dump.rdb")
+    refused = fleet.run("drill", "crash-restart", "-i", fleet.inventory)
+    assert (refused.code, "--ignore-finding" in refused.unwrapped) == (2, True), refused.text
+    allowed = fleet.run(
+        "validate",
+        "--drill",
+        "crash-restart",
+        "--allow",
+        "damage-data",
+        "-i",
+        fleet.inventory,
+        timeout=300,
+    )
+    assert allowed.code == 3, allowed.text
+    assert "writes-survive" in allowed.unwrapped or "missing" in allowed.unwrapped, allowed.text
 
 
-@only_in_soak
-def test_a_leader_that_accepts_writes_while_partitioned_is_detected(redis: Fleet) -> None:
-    """According to the inventory, a leader without replicas rejects writes."""
-    for host in HOSTS:
-        on(redis, host, "redis-cli CONFIG SET min-replicas-to-write 0")
-    checks = violated(redis, "isolate-follower", ("-e", "victim=leader"))
-    assert {"split-brain", ALONE} <= checks
-
-
-@only_in_soak
-def test_write_loss_that_the_configuration_allows_is_counted_and_passes(redis: Fleet) -> None:
-    """The setting is read from the servers, because the inventory omits it."""
-    hosts = yaml.safe_load(redis.inventory.read_text())
-    del hosts["all"]["vars"]["redis_min_replicas"]
-    silent = redis.write("silent.yml", yaml.safe_dump(hosts))
-    for host in HOSTS:
-        on(redis, host, "redis-cli CONFIG SET min-replicas-to-write 0")
-    output = redis.run("drill", "isolate-leader", "-i", silent)
-    assert output.code == 0, output.text
-    assert re.search(r"yes, as configured: [1-9]\d* of \d+ acknowledged writes", output.unwrapped)
-    (lost,) = [
-        finding for finding in redis.summary()["findings"] if finding["severity"] == "warning"
-    ]
-    assert "as the configuration allows: min-replicas-to-write is 0" in lost["message"]
+def test_a_careful_rolling_restart_passes_and_a_hasty_one_does_not(redis: Cluster) -> None:
+    if redis.leader() != "n1":  # the scripts restart it last
+        redis.reset()
+    station = Workstation(redis.fleet)
+    careful = station.observe_script(CAREFUL, "--max-outage 10s")
+    assert careful.nodes("restarted") == [station.addresses[host] for host in ("n3", "n2", "n1")]
+    assert careful.was_careful
+    with writing(station.addresses.values(), write) as times:
+        hasty = station.observe_script(HASTY, "--max-outage 1s", code=3)
+    assert hasty.checks() == {"progress"}
+    assert hasty.margin["spare_nodes"] < 0
+    check_outage(hasty.drill["longest_outage"], longest_gap(times))

@@ -1,94 +1,60 @@
-"""Audits leave no mark on Redis, and its data and service survive the advised fixes."""
+"""The data and the service of Redis survive the fixes that the audit advises."""
 
 from __future__ import annotations
 
 import shlex
-from typing import TYPE_CHECKING
 
-import pytest
 import yaml
 
 from tests.audit.helpers import findings_of
-from tests.e2e.conftest import REPOSITORY, only_in_soak
-from tests.products.no_mark import assert_audits_leave_no_mark
+from tests.e2e.conftest import REPOSITORY
 from tests.products.quoted import quoted
-from tests.products.redis.test_proofs import CLI, CONFIG, SENTINEL_CLI, redis_cluster
-from tests.products.sql import audit_of
+from tests.products.redis.cluster import (
+    CLI,
+    CONFIG,
+    MASTER,
+    NO_PERSISTENCE,
+    SENTINEL,
+    SENTINEL_CLI,
+    SENTINEL_CONFIG,
+    Cluster,
+    resetting,  # noqa: F401 - the fixture `redis`
+    starting,
+)
 
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from tests.products.redis.test_proofs import Redis
-
-pytestmark = pytest.mark.hosts
-
-TLS = "tls-cert-file {0}/server.crt tls-key-file {0}/server.key tls-ca-cert-file {0}/ca.crt"
-SENTINEL_CONFIG = "/etc/redis/sentinel.conf"
-DROP_IN = "/etc/systemd/system/redis-server.service.d/restart.conf"
-NO_PERSISTENCE = ("config set save '' appendonly no", "config rewrite")
 NO_FILES = "rm -rf /var/lib/redis/*"
 
 
-@pytest.fixture(scope="module")
-def redis(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Redis]:
-    with redis_cluster(tmp_path_factory.mktemp("redis"), "fix-re") as cluster:
-        cluster.hosts.give_certificates("/etc/redis/tls", "redis", days=90)
-        # `CONFIG GET *` omits key-load-delay. Leaked connections would reach maxclients.
-        settings = f"{TLS.format('/etc/redis/tls')} tls-port 6380 key-load-delay 1 maxclients 20"
-        for host in cluster.hosts:
-            assert cluster.run(host, f"config set {settings}", "config rewrite") == "OK\nOK"
-        assert cluster.run("n1", "set customer 1") == "OK"
-        yield cluster
-
-
-def assert_serves(redis: Redis) -> None:
-    assert redis.run(redis.settle()[0], "set probe 1") == "OK"
-    assert [redis.run(host, "get customer") for host in redis.hosts] == ["1"] * 3
-
-
-def configure(redis: Redis, advice: str, **placeholders: str) -> None:
+def configure(redis: Cluster, advice: str, **placeholders: str) -> None:
     """Run the quoted `CONFIG SET` and save it, on one server at a time and replicas first."""
     for host in reversed(redis.settle()):
         assert redis.run(host, quoted(advice, "CONFIG SET ", **placeholders)) == "OK"
         redis.hosts.until(host, f"! {CLI} info | grep -E 'aof_rewrite_(in_progress|scheduled):1'")
         assert redis.run(host, quoted(advice, "CONFIG REWRITE")) == "OK"
-    assert_serves(redis)
+    redis.check_user_data()
 
 
-def rolling_restart(redis: Redis, while_stopped: str) -> None:
+def rolling_restart(redis: Cluster, while_stopped: str) -> None:
     """Follow `restart_procedure`."""
     hosts, (master, *replicas) = redis.hosts, redis.settle()
     for host in (*replicas, master):
         hosts.on(host, f"systemctl stop redis-server; {while_stopped}")
         if host == master:
-            named = f"$({SENTINEL_CLI} sentinel get-master-addr-by-name mymaster | head -1)"
-            hosts.until(host, f"{CLI} -h {named} info replication | grep state=online")
+            hosts.until(host, f"{CLI} -h {MASTER} info replication | grep state=online")
         hosts.on(host, "systemctl start redis-server")
-        assert_serves(redis)
+        redis.check_user_data()
 
 
-def set_restart_policy(redis: Redis, policy: str) -> None:
-    for host in redis.hosts:
-        redis.hosts.put(host, DROP_IN, f"[Service]\n{policy}\n")
-        redis.hosts.on(host, "systemctl daemon-reload")
+def set_restart_policy(redis: Cluster, policy: str) -> None:
+    redis.on_each(lambda host: redis.override(host, "redis-server", policy))
 
 
-def test_audits_leave_no_mark(redis: Redis) -> None:
-    counters = "rejected_connections|rdb_changes_since|aof_current_size|total_forks"
-    commands = ("keys '*'", "get customer", "acl log", f"info | grep -E '{counters}'")
-
-    def snapshot() -> object:
-        files = f"cksum {CONFIG} {SENTINEL_CONFIG}"
-        return [(redis.run(host, *commands), redis.hosts.on(host, files)) for host in redis.hosts]
-
-    assert {"certificate-expiry", "invalid-configuration"} <= {
-        *audit_of(redis.hosts.fleet, "redis").passed
-    }
-    assert_audits_leave_no_mark(redis.hosts.fleet, snapshot)
+def assert_survives_failover(redis: Cluster) -> None:
+    assert redis.fails_over(*redis.settle()[:2])
+    redis.check_user_data()
 
 
-@only_in_soak
-def test_persistence_is_enabled_before_automatic_restarts(redis: Redis) -> None:
+def test_persistence_is_enabled_before_automatic_restarts(redis: Cluster) -> None:
     redis.everywhere(*NO_PERSISTENCE)
     set_restart_policy(redis, "Restart=no")
     for host in redis.hosts:
@@ -100,12 +66,11 @@ def test_persistence_is_enabled_before_automatic_restarts(redis: Redis) -> None:
     redis.everywhere(quoted(findings["pending-changes"].fix, "CONFIG REWRITE"))
     configure(redis, findings["appendonly-not-saved"].fix)
     set_restart_policy(redis, quoted(redis.findings()["not-restarted-after-crash"].fix, "Restart="))
-    redis.crash(redis.settle()[0])
-    assert_serves(redis)
+    redis.crash(redis.leader())
+    redis.check_user_data()
 
 
-@only_in_soak
-def test_the_advised_limits(redis: Redis) -> None:
+def test_the_advised_limits(redis: Cluster) -> None:
     master, replica, _ = redis.settle()
     redis.run(master, "setrange large 5000000 x", "config set min-replicas-to-write 0")
     redis.run(replica, "config set maxmemory 3mb")
@@ -113,24 +78,19 @@ def test_the_advised_limits(redis: Redis) -> None:
     description = yaml.safe_load((REPOSITORY / "config/systems/redis.yml").read_text())
     for name in ("min-replicas", "max-lag", "appendfsync"):
         configure(redis, description["recommendations"][name]["how"])
-    redis.sentinels("set mymaster down-after-milliseconds 5000")
+    redis.sentinels("sentinel set mymaster down-after-milliseconds 5000")
     assert redis.findings().keys() <= {"known-defects"}
 
 
-@only_in_soak
-def test_the_sentinels_get_a_missing_permission(redis: Redis) -> None:
+def test_the_sentinels_get_a_missing_permission(redis: Cluster) -> None:
     rule = "promotion-command-unavailable"
-    redis.everywhere("acl setuser sentinel on '>madeup' '&*' +@all -config")
-    redis.sentinels("set mymaster auth-user sentinel")
-    redis.everywhere("client kill user default type normal")
-    redis.settle()
+    redis.restrict_sentinels()
     fix = redis.findings()[rule].fix
     redis.everywhere(shlex.join(quoted(fix, "ACL SETUSER").split()), quoted(fix, "CONFIG REWRITE"))
     assert rule not in redis.findings()
 
 
-@only_in_soak
-def test_a_rolling_restart_keeps_the_data_even_if_each_server_starts_empty(redis: Redis) -> None:
+def test_a_rolling_restart_keeps_the_data_even_if_each_server_starts_empty(redis: Cluster) -> None:
     replica = redis.settle()[1]
     redis.hosts.on(replica, f"echo databases 32 >>{CONFIG}; systemctl restart redis-server")
     redis.settle()
@@ -139,56 +99,93 @@ def test_a_rolling_restart_keeps_the_data_even_if_each_server_starts_empty(redis
     assert "settings-differ" not in redis.findings()
 
 
-@only_in_soak
-def test_the_sentinels_are_reset_and_restarted(redis: Redis) -> None:
-    hosts = redis.hosts
-    redis.sentinels("set mymaster quorum 3")
-    reset = quoted(redis.findings()["sentinel-quorum"].fix, "SENTINEL RESET")
-    redis.sentinels("set mymaster quorum 2")
+def test_the_sentinels_are_restarted_and_forget_a_former_member(redis: Cluster) -> None:
+    hosts, extra = redis.hosts, "/var/lib/redis/extra.conf"
+    settings = SENTINEL.format(master=hosts.addresses[redis.leader()])
+    hosts.put("n3", extra, f"{settings}tls-port 0\nport 26390\n")
+    hosts.on("n3", f"systemd-run -q -u extra {redis.binary} {extra} --sentinel")
+    for host in hosts:
+        hosts.until(host, f"{SENTINEL_CLI} info sentinel | grep sentinels=4", 30)
+    hosts.on("n3", "systemctl stop extra")
+    redis.settle()
     hosts.on("n2", f"sed -i '/^sentinel monitor/s/6379/6399/' {SENTINEL_CONFIG}")
-    fix = findings_of(audit_of(hosts.fleet, "redis-sentinel"))["pending-changes"].fix
+    audits = redis.audits()
+    reset = quoted(findings_of(audits["redis"])["sentinel-quorum"].fix, "SENTINEL RESET")
+    fix = findings_of(audits["redis-sentinel"])["pending-changes"].fix
     hosts.on("n2", f"{SENTINEL_CLI} {quoted(fix, 'SENTINEL FLUSHCONFIG')}")
     for command in ("systemctl restart redis-sentinel", f"{SENTINEL_CLI} {reset}"):
         for host in hosts:
             hosts.on(host, command)
             redis.settle()
-    assert redis.fails_over(*redis.settle()[:2])
-    assert_serves(redis)
+    assert_survives_failover(redis)
 
 
-@only_in_soak
-@pytest.mark.proves("redis", "data-path-changed")
-def test_a_master_with_another_directory_empties_its_replicas(redis: Redis) -> None:
-    master, other = redis.settle()[0], "/var/lib/redis/other"
-    change = f"install -d -o redis {other}; echo dir {other} >>{CONFIG}"
-    redis.hosts.on(master, change)
-    assert redis.findings()["data-path-changed"].critical
-    redis.hosts.on(master, f"sed -i '$d' {CONFIG}")
-    assert redis.order_survives_crash()
-    redis.hosts.on(redis.settle()[0], change)
-    assert not redis.order_survives_crash()
-    redis.run(redis.settle()[0], "set customer 1")
+def test_the_sentinels_get_the_network_address_of_the_master(redis: Cluster) -> None:
+    hosts, master = redis.hosts, redis.hosts.addresses[redis.leader()]
+    redis.monitor_loopback(*hosts)
+    fix = redis.findings()["sentinel-monitors-loopback"].fix
+    edit = f"sed -i '/^{quoted(fix, 'sentinel monitor')}/s/127.0.0.1/{master}/' {SENTINEL_CONFIG}"
+    for host in hosts:
+        hosts.on(host, f"systemctl stop redis-sentinel; {edit}; systemctl start redis-sentinel")
+        hosts.until(
+            host, f"{SENTINEL_CLI} {quoted(fix, 'SENTINEL REPLICAS')} | grep -cx name | grep 2", 30
+        )
+    redis.check_user_data()
+    assert redis.findings() == {}
+    redis.sentinels("sentinel set mymaster failover-timeout 6000")  # in case of a split vote
+    assert_survives_failover(redis)
 
 
-@only_in_soak
-@pytest.mark.proves("redis", "only-copy-in-memory")
-def test_a_master_with_the_only_copy_loses_it_at_a_stop(redis: Redis) -> None:
-    hosts, (master, *replicas) = redis.hosts, redis.settle()
-    no_files = "find /var/lib/redis -type f -delete"
-    for replica in replicas:
-        hosts.on(replica, "systemctl stop redis-server")
-    redis.run(master, *NO_PERSISTENCE)
-    hosts.on(master, no_files)
-    finding = redis.findings()["only-copy-in-memory"]
-    assert finding.critical
-    redis.run(master, quoted(finding.fix, "CONFIG SET"))
-    hosts.until(master, f"{CLI} info | grep aof_rewrite_in_progress:0")
-    redis.run(master, quoted(finding.fix, "CONFIG REWRITE"))
-    hosts.on(master, "systemctl restart redis-server")
-    assert redis.run(master, "exists customer") == "1"
+def test_the_files_move_to_writable_directories_and_a_sentinel_into_a_unit(redis: Cluster) -> None:
+    hosts, server, sentinel = (
+        redis.hosts,
+        "/etc/redis/server/redis.conf",
+        "/etc/redis/sentinel/sentinel.conf",
+    )
+    by_hand = f"systemd-run -q --scope --uid redis {redis.binary} {SENTINEL_CONFIG} --sentinel"
+    hosts.on("n3", f"systemctl stop redis-sentinel; {by_hand}")
+    redis.settle()
+    redis.on_all("chmod 550 /etc/redis; install -d -o redis /etc/redis/server /etc/redis/sentinel")
+    findings = redis.findings_without_store()
+    assert "move one Sentinel at a time" in findings["sentinel-does-not-return"].fix
+    assert "move the file" in findings["sentinel-configuration-not-writable"].fix
 
-    redis.run(master, *NO_PERSISTENCE)
-    hosts.on(master, "systemctl restart redis-server")
-    assert redis.run(master, "exists customer") == "0"
-    for replica in replicas:
-        hosts.on(replica, "systemctl start redis-server")
+    for host in hosts:
+        redis.override(
+            host, "redis-sentinel", starting(f"{redis.binary} {sentinel} --sentinel --daemonize no")
+        )
+        hosts.on(
+            host, f"{SENTINEL_CLI} shutdown" if host == "n3" else "systemctl stop redis-sentinel"
+        )
+        hosts.on(host, f"mv {SENTINEL_CONFIG} {sentinel}; systemctl start redis-sentinel")
+        redis.settle()
+    assert "How to restart" in redis.findings()["configuration-not-rewritable"].fix
+    for host in hosts:
+        hosts.on(host, f"cp -a {CONFIG} {server}")
+        redis.override(host, "redis-server", starting(f"{redis.binary} {server} --daemonize no"))
+    rolling_restart(redis, f"rm {CONFIG}")
+    assert [audit.findings for audit in redis.audits().values()] == [(), ()]
+
+
+def test_a_stray_master_becomes_a_replica_after_its_keys_are_copied(redis: Cluster) -> None:
+    master, stray, _ = redis.settle()
+    address = redis.hosts.addresses[master]
+    redis.run(stray, "replicaof no one", "config set min-replicas-to-write 0", "set order 1")
+    redis.sentinels("sentinel reset mymaster")  # or they would make it a replica again
+    finding = redis.findings()["replica-not-promotable"]
+    assert "it is not a replica" in [evidence.text for evidence in finding.evidence]
+    assert redis.run(stray, f"migrate {address} 6379 order 0 5000 copy auth madeup") == "OK"
+    assert redis.run(master, "get order") == "1"
+    assert redis.run(stray, f"{quoted(finding.fix, 'REPLICAOF')} {address} 6379") == "OK"
+    redis.check_user_data()
+    assert redis.everywhere("get order") == ["1"] * 3
+    assert "replica-not-promotable" in redis.audit().passed
+
+
+def test_the_sentinels_get_the_new_name_of_a_command(redis: Cluster) -> None:
+    rule = "promotion-command-unavailable"
+    redis.reset(server="rename-command SLAVEOF follow")
+    fix = redis.findings()[rule].fix
+    redis.sentinels(quoted(fix, "SENTINEL SET", COMMAND="SLAVEOF", NEW_NAME="follow"))
+    assert rule in redis.audit().passed
+    assert_survives_failover(redis)

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.audit.given_facts import GivenNode, finding_on
 
 FILE = "/etc/redis/redis.conf"
@@ -258,7 +259,6 @@ def test_replicas_that_would_not_be_promoted() -> None:
     [
         ("maxmemory", {"info": {"maxmemory": 950}}, "warning"),
         ("maxmemory", {"number": 2, "info": {"maxmemory": 800}}, "critical"),
-        ("host-memory", {"info": {"used_memory_rss": 6000}}, "warning"),
         ("persistence-fails", {"info": {"rdb_last_bgsave_status": "err"}}, "warning"),
         ("replication-down", {"number": 2, "info": {"master_link_status": "down"}}, "warning"),
         ("failover-unavailable", {"state": {"no_failover": "no Sentinel answers"}}, "critical"),
@@ -378,3 +378,37 @@ def test_the_next_start_would_not_find_the_data() -> None:
     assert severity(rule, server(text="dir /link", next_directory="/var/lib/redis")) == "none"
     assert severity(rule, server(2, live=live, info={"aof_enabled": 0})) == "warning"
     assert severity(rule, server(live=live)) == "none"
+
+
+# Sandbox hosts report the memory of the whole machine.
+@pytest.mark.covers("host-memory")
+@pytest.mark.parametrize(("resident", "expected"), [(5000, "none"), (5001, "warning")])
+def test_more_than_half_of_the_memory_of_the_host(resident: int, expected: str) -> None:
+    assert severity("host-memory", server(info={"used_memory_rss": resident})) == expected
+
+
+def test_replication_buffers_do_not_count_towards_maxmemory() -> None:
+    node = server(info={"maxmemory": 950, "mem_not_counted_for_evict": 100})
+    assert severity("maxmemory", node) == "none"
+
+
+@pytest.mark.covers("stores_data")
+def test_a_sentinel_stores_no_data() -> None:
+    assert GivenNode("redis-sentinel")["stores_data"] is False
+
+
+def test_a_sentinel_needs_its_scripts_and_included_files() -> None:
+    text = 'include /a\ninclude /b/*\nSENTINEL notification-script m "/notify"\ntls-key-file /k'
+    assert GivenNode("redis-sentinel", files={"/s.conf": text})["required_files"] == [
+        "/a",
+        "/notify",
+    ]
+
+
+def test_a_line_break_in_a_value_does_not_shift_the_other_settings() -> None:
+    assert server(live={"requirepass": "a\nb"})["live"] == LIVE | {"requirepass": "a\nb"}
+
+
+def test_a_configuration_that_was_not_read_is_unknown() -> None:
+    with pytest.raises(UnknownFactError, match="does not name"):
+        server(files={})["next_text"]
