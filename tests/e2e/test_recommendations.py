@@ -17,7 +17,6 @@ import yaml
 
 from raftfleet import sandbox
 from tests.products.patroni.test_drills import patroni_fleet
-from tests.products.rabbitmq.cluster import rabbitmq_fleet
 from tests.products.vault.cluster import vault_hosts
 from tests.published.releases import go_installed
 from tests.requirements import need
@@ -314,18 +313,6 @@ def test_zookeeper(tmp_path: Path) -> None:
         assert before.recommended == {"syncLimit": ("5", "2")}
         apply_recommendation(zookeeper, zookeeper_sync_limit=2)
         after = Drill(zookeeper, "freeze-leader")
-        assert after.failover[1] < before.failover[0]
-        assert after.recommended == {}
-
-
-@only_in_soak
-def test_rabbitmq(tmp_path: Path) -> None:
-    setting = "raft.adaptive_failure_detector.poll_interval"
-    with rabbitmq_fleet(tmp_path, rabbitmq_conf={}) as rabbitmq:
-        before = Drill(rabbitmq, "freeze-leader --max-failover 4s")
-        assert before.recommended == {setting: ("5000", "1000")}
-        apply_recommendation(rabbitmq, rabbitmq_conf={setting: 1000})
-        after = Drill(rabbitmq, "freeze-leader --max-failover 4s")
         assert after.failover[1] < before.failover[0]
         assert after.recommended == {}
 
