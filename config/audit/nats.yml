@@ -12,45 +12,18 @@ facts:
   stream_details:
     about: The streams of all accounts of which the server has a replica, except those of drills.
     http: {monitoring: "/jsz?accounts=1&streams=1&consumers=1&config=1&limit=1000000"}
-    value: >-
-      {% set result = [] %}
-      {%- for account in json.account_details | default([]) %}
-      {%- for stream in account.stream_detail | default([]) if stream.name is not match('raftfleet(-|$)') %}
-      {%- set _ = result.append(stream | combine({'name': ('' if account.name == '$G' else account.name ~ '/') ~ stream.name})) %}
-      {%- endfor %}{% endfor %}{{ result }}
+    value: Nats.stream_details(json)
   streams:
     about: Each stream, key-value bucket and object store of the server, with its replication and limits. Only its leader reports `offline`.
-    value: >-
-      {% set result = [] %}
-      {%- for stream in stream_details %}
-      {%- set offline = stream.cluster.replicas | default([]) | selectattr('offline', 'defined') | map(attribute='name') | list
-        if stream.cluster.leader | default('') == varz.server_name else [] %}
-      {%- set _ = result.append({
-        'name': stream.name, 'replicas': stream.config.num_replicas, 'storage': stream.config.storage,
-        'tags': stream.config.placement.tags | default([]) | map('lower') | list,
-        'servers': [varz.server_name] + stream.cluster.replicas | default([]) | map(attribute='name') | reject('eq', varz.server_name) | list,
-        'offline': offline, 'spare': (stream.config.num_replicas - 1) // 2 - offline | length,
-        'full': stream.config.discard == 'new' and (0 < stream.config.max_bytes * 0.9 < stream.state.bytes
-          or 0 < stream.config.max_msgs * 0.9 < stream.state.messages)}) %}
-      {%- endfor %}{{ result }}
+    function: nats.streams
   weak_consumers:
     about: The durable consumers that have fewer replicas than their replicated stream needs, or whose state is only in memory.
-    value: >-
-      {% set result = [] %}
-      {%- for stream in stream_details if stream.config.num_replicas > 2 %}
-      {%- for consumer in stream.consumer_detail | default([]) if consumer.config.durable_name is defined %}
-      {%- set replicas = consumer.config.num_replicas | default(0) or stream.config.num_replicas %}
-      {%- set in_memory = consumer.config.mem_storage | default(false) and stream.config.storage == 'file' %}
-      {%- set _ = result.append({'name': stream.name ~ '/' ~ consumer.name, 'replicas': replicas, 'in_memory': in_memory})
-        if replicas < 3 or in_memory else none %}
-      {%- endfor %}{% endfor %}{{ result }}
+    function: nats.weak_consumers
 
   server_name: varz.server_name
   tags: varz.tags | default([]) | map('lower') | list
   zone: tags | select('match', '(az|zone|rack):') | map('regex_replace', '^\w+:', '') | first | default(none)
-  storage_usage: >-
-    [{'name': 'max_file_store', 'used': varz.jetstream.stats.storage, 'limit': varz.jetstream.config.max_storage},
-     {'name': 'max_memory_store', 'used': varz.jetstream.stats.memory, 'limit': varz.jetstream.config.max_memory}]
+  storage_usage: {function: nats.storage_usage}
   routed_servers:
     about: The number of servers to which this server has a route.
     http: {monitoring: /routez}
@@ -58,42 +31,29 @@ facts:
   seed_routes:
     about: The number of routes in the server's configuration.
     value: varz.cluster.urls | default([]) | length
-  shared_settings: >-
-    {'max_payload': varz.max_payload, 'max_connections': varz.max_connections, 'cluster.name': varz.cluster.name | default(none),
-     'jetstream.domain': varz.jetstream.config.domain | default(none),
-     'jetstream.sync_interval': 'always' if varz.jetstream.config.sync_always | default(false)
-       else varz.jetstream.config.sync_interval | default(0) // 1000000000 ~ 's'}
+  shared_settings: {function: nats.shared_settings}
 
-  tls_blocks:
-    secret: true
-    value: >-
-      [config.tls | default({}), config.cluster.tls | default({}), config.gateway.tls | default({}),
-       config.leafnodes.tls | default({}), config.websocket.tls | default({}), config.mqtt.tls | default({}),
-       {'cert_file': next_options.tlscert | default(''), 'key_file': next_options.tlskey | default(''),
-        'ca_file': next_options.tlscacert | default('')}]
-  certificate_files: >-
-    (tls_blocks | map(attribute='cert_file', default='') | list + tls_blocks | map(attribute='ca_file', default='') | list)
-    | select | reject('match', '[$]') | unique | list
-  required_files: certificate_files + tls_blocks | map(attribute='key_file', default='') | select | reject('match', '[$]') | list
+  tls_blocks: {secret: true, function: nats.tls_blocks}
+  certificate_files: Nats.tls_files(tls_blocks, 'cert_file', 'ca_file') | unique | list
+  required_files: certificate_files + Nats.tls_files(tls_blocks, 'key_file')
   # The client port sends INFO before its TLS handshake. The monitoring port serves the same certificate.
   tls_ports: "[varz.https_port] if varz.https_port | default(0) else []"
 
   # The paths of a container are not those of its host.
   config_file: next_options.c | default(next_options.config) | default(none) if supervisor not in ['container', 'pod'] else none
   checkable_file: {applies: config_file, function: nats.checkable_file}
-  # The check runs without the server's environment, so it cannot resolve the variables that come from there.
   config_error:
     about: The error from `nats-server -t`, which parses the configuration and exits before it creates a server.
     applies: config_file
     binary: next_arguments[0]
     command: '"$binary" -t -c {{ checkable_file | quote }}'
-    value: >-
-      '' if status == 0 else answer | trim | truncate(200) if status == 1 and 'variable reference' not in answer
-      else undef('`nats-server -t` cannot check this configuration')
+    value: Nats.config_error(status, answer) | truncate(200)
   changed_files:
     about: The configuration files that were modified after the server last loaded them.
     applies: config_file
-    command: find -L {{ files | map('regex_replace', '^(?=[^/.\w])', './') | map('quote') | join(' ') }} -prune -newermt {{ varz.config_load_time | quote }}
+    command:
+      file: nats/changed_files.sh
+      with: {files: files | list, load_time: varz.config_load_time}
     as_node: true
     value: answer.splitlines() if status == 0 else undef('cannot read the modification times')
 
@@ -126,9 +86,7 @@ rules:
     about: A stream has fewer peers than `num_replicas`, as after `peer-remove` without a spare server. That is critical below three peers.
     kind: data
     for_each: streams
-    when: >-
-      item.servers | length < item.replicas and nodes | map(attribute='streams') | flatten | selectattr('name', 'eq', item.name)
-      | map(attribute='servers') | map('length') | max < item.replicas
+    when: item.servers | length < item.replicas and Nats.most_peers(item.name, nodes | map(attribute='streams')) < item.replicas
     critical: &no_spare_peer items | map(attribute='servers') | map('length') | min < 3
     evidence: the stream {{ item.name }} has num_replicas={{ item.replicas }}, but is stored only on {{ item.servers | sort | join(', ') }}
     consequence: the stream tolerates fewer failures than configured, and the removed peer is not added again when its server restarts
@@ -185,8 +143,8 @@ rules:
     applies: declared_zone or zone
     for_each: streams | selectattr('replicas', 'gt', 2)
     when: >-
-      2 * (nodes | selectattr('declared_zone', 'eq', declared_zone) if declared_zone else nodes | selectattr('zone', 'eq', zone))
-      | selectattr('server_name', 'in', item.servers) | list | length >= item.replicas
+      2 * Nats.replicas_in_zone(nodes | selectattr('server_name', 'in', item.servers), {'declared_zone': declared_zone, 'zone': zone})
+      >= item.replicas
     critical: true
     evidence: at least half of the replicas of {{ item.name }} are in zone {{ declared_zone or zone }}
     consequence: the stream accepts no messages while that zone is down

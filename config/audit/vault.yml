@@ -8,65 +8,33 @@ recommendations_with_restart: [performance-multiplier]
 
 facts:
   # --- the configuration, in HCL or JSON ---------------------------------------------------------------------------------
-  statements:
-    secret: true
-    value: text | regex_replace('("(?:\\\\.|[^"\\\\\n])*")|(?:#|//).*|/[*][\s\S]*?[*]/', '\\1')
-  assigned:
-    secret: true
-    value: dict(statements | regex_findall('(\w+)"?\s*[=:]\s*"?([^"\s,{}\[\]]+)'))
-  # Vault ignores the TLS files of a listener without TLS.
-  tls_statements:
-    secret: true
-    value: >-
-      (statements | regex_replace('\b(listener|storage|seal)"?\s*[":{]', '<stanza>\\g<0>')).split('<stanza>')
-      | reject('search', '(?i)(tls_disable|disabled)"?\s*[=:]\s*"?(true|t|1)\b') | list
-  certificate_files: >-
-    tls_statements | join | regex_findall('\b(?:tls_cert_file|tls_client_ca_file|leader_(?:ca|client)_cert_file|tls_(?:ca|client)_cert)"?\s*[=:]\s*"([^"]+)"')
-    | unique | list
-  required_files: >-
-    certificate_files + tls_statements | join
-    | regex_findall('\b(?:tls_key_file|leader_client_key_file|tls_client_key|license_path|plugin_directory)"?\s*[=:]\s*"([^"]+)"')
-  tls_ports: >-
-    [ports.api] if tls_statements | select('match', 'listener') | select('search', 'tls_cert_file')
-    | reject('search', '(?<!_)address"?\s*[=:]\s*"(127[.]|localhost)') | list else []
+  statements: {secret: true, function: vault.statements}
+  assigned: {secret: true, function: vault.assigned}
+  tls_statements: {secret: true, function: vault.tls_statements}
+  certificate_files: {function: vault.certificate_files}
+  required_files: {function: vault.required_files}
+  tls_ports: "[ports.api] if Vault.serves_tls(tls_statements) else []"
   zone: assigned.autopilot_redundancy_zone | default(none)
-  syntax:
-    secret: true
-    value: statements | regex_replace('"(?:\\\\.|[^"\\\\\n])*"', '')
-  # `vault operator diagnose` cannot be used, because it opens the storage and the listeners.
-  config_error:
-    applies: files | length > 0
-    value: >-
-      'the configuration has an unterminated string' if '"' in syntax and '<<' not in syntax
-      else 'the braces in the configuration do not match' if syntax.count('{') != syntax.count('}')
-      else 'the configuration has no `storage` stanza' if statements is not search('\b(storage|backend)\b') else ''
+  syntax: {secret: true, function: vault.syntax}
+  config_error: {applies: files | length > 0, function: vault.config_error}
   sets_mlock:
     applies: files | length > 0
     value: "'disable_mlock' in statements | lower or next_environment.VAULT_DISABLE_MLOCK | default('') != ''"
   config_paths: {paths: files | list}
   next_api_address: next_environment.VAULT_API_ADDR | default(assigned.api_addr) | default('')
   next_node_id: next_environment.VAULT_RAFT_NODE_ID | default(assigned.node_id) | default('')
-  next_seal:
-    applies: files | length > 0
-    value: >-
-      'auto-unseal' if next_environment.VAULT_SEAL_TYPE | default('shamir') != 'shamir'
-      or tls_statements | select('match', 'seal') | reject('match', 'seal\W*shamir') | list else 'Shamir'
+  next_seal: {applies: files | length > 0, function: vault.next_seal}
   plugins:
     applies: assigned.plugin_directory is defined
     as_node: true
     command: ls -- {{ assigned.plugin_directory | quote }}
     value: answer.split() | sort | join(', ') if status == 0 else ''
-  shared_settings: >-
-    {'seal': next_seal, 'performance_multiplier': assigned.performance_multiplier | default(5) | int or 5,
-    'the content of plugin_directory': plugins or 'empty'}
-    | combine(dict(assigned | dictsort | selectattr(0, 'in', ['default_lease_ttl', 'max_lease_ttl', 'cluster_name', 'max_entry_size'])))
+  shared_settings: {function: vault.shared_settings}
 
   # --- the running cluster -----------------------------------------------------------------------------------------------
   seal:
     ask: {api: /v1/sys/seal-status}
-    value: >-
-      {'sealed': json.sealed, 'threshold': json.t,
-      'kind': 'Shamir' if json.type == 'shamir' and not json.recovery_seal else 'auto-unseal'}
+    value: Vault.seal(json)
   node_ids:
     about: The ids of all servers in the Raft configuration.
     once: true
@@ -76,9 +44,7 @@ facts:
   autopilot:
     once: true
     ask: {api: {path: /v1/sys/storage/raft/autopilot/state, headers: *token}}
-    value: >-
-      {'tolerance': json.data.failure_tolerance, 'voters': json.data.voters | length,
-      'unhealthy': json.data.servers.values() | rejectattr('healthy') | map(attribute='id') | list}
+    value: Vault.autopilot(json.data)
     needs: "`vault_token` with `read` on sys/storage/raft/autopilot/state"
   audit_table:
     secret: true
@@ -91,16 +57,10 @@ facts:
     once: true
     value: audit_table | list
   audit_files: audit_table.values() | map(attribute='options.file_path', default='') | select('match', '/(?!dev/)') | list
-  # Vault creates the file and its directories.
   unwritable_audit_files:
     applies: audit_files
     as_node: true
-    command: |-
-      for file in {{ audit_files | map('quote') | join(' ') }}; do
-        path=$file
-        until [ -e "$path" ]; do path=$(dirname "$path"); done
-        [ -w "$path" ] || echo "$file"
-      done
+    command: {file: vault/unwritable_files.sh, with: {files: audit_files}}
     value: answer.splitlines()
   has_no_audit_device:
     about: Whether audit devices are enabled, and the node could write to none of them.

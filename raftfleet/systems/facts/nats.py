@@ -3,14 +3,164 @@
 from __future__ import annotations
 
 import re
-from typing import Final
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from raftfleet.systems.facts.unknown import UnknownFactError
 
-__all__ = ["checkable_file"]
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+__all__ = [
+    "checkable_file",
+    "config_error",
+    "most_peers",
+    "replicas_in_zone",
+    "shared_settings",
+    "storage_usage",
+    "stream_details",
+    "streams",
+    "tls_blocks",
+    "tls_files",
+    "weak_consumers",
+]
+
+Json: TypeAlias = "Mapping[str, Any]"
 
 _COMMENT_LINE: Final = re.compile(r"^\s*(#|//).*", re.MULTILINE)
 _DIRECTORY_RESOLVER: Final = re.compile(r"""resolver["']?[\s:=]*[{$]""", re.IGNORECASE)
+_DRILL_STREAM: Final = re.compile(r"raftfleet(-|$)")
+_GLOBAL_ACCOUNT: Final = "$G"
+_SAFE_REPLICAS: Final = 3
+_NEARLY_FULL: Final = 0.9
+_NANOSECONDS: Final = 10**9
+
+
+def stream_details(jsz: Json) -> list[Json]:
+    """Return the streams of all accounts, except those of drills, named ACCOUNT/STREAM."""
+    details: list[Json] = []
+    for account in jsz.get("account_details") or ():
+        prefix = "" if account["name"] == _GLOBAL_ACCOUNT else f"{account['name']}/"
+        details += [
+            {**stream, "name": prefix + stream["name"]}
+            for stream in account.get("stream_detail") or ()
+            if not _DRILL_STREAM.match(stream["name"])
+        ]
+    return details
+
+
+def streams(stream_details: Sequence[Json], server_name: str) -> list[Json]:
+    """Return the replication and the limits of each stream, as this server reports them."""
+    return [_stream(stream, server_name) for stream in stream_details]
+
+
+def _stream(stream: Json, server_name: str) -> Json:
+    config, cluster = _config_of(stream), stream.get("cluster") or {}
+    peers = cluster.get("replicas") or ()
+    is_leader = cluster.get("leader") == server_name
+    offline = [peer["name"] for peer in peers if is_leader and peer.get("offline")]
+    is_near_limit = any(
+        0 < config[limit] * _NEARLY_FULL < stream["state"][used]
+        for limit, used in (("max_bytes", "bytes"), ("max_msgs", "messages"))
+    )
+    return {
+        "name": stream["name"],
+        "replicas": config["num_replicas"],
+        "storage": config["storage"],
+        "tags": [tag.lower() for tag in (config.get("placement") or {}).get("tags") or ()],
+        "servers": [server_name, *(peer["name"] for peer in peers if peer["name"] != server_name)],
+        "offline": offline,
+        "spare": (config["num_replicas"] - 1) // 2 - len(offline),
+        "full": config["discard"] == "new" and is_near_limit,
+    }
+
+
+def _config_of(stream: Json) -> Json:
+    config: Json | None = stream.get("config")
+    if not config:
+        raise UnknownFactError(f"the server reports no configuration for {stream['name']}")
+    return config
+
+
+def weak_consumers(stream_details: Sequence[Json]) -> list[Json]:
+    """Return the durable consumers that are less redundant than their replicated stream."""
+    weak: list[Json] = []
+    for stream in stream_details:
+        stream_config = _config_of(stream)
+        if stream_config["num_replicas"] < _SAFE_REPLICAS:
+            continue
+        # A consumer that is being deleted can be listed as null.
+        for consumer in filter(None, stream.get("consumer_detail") or ()):
+            config = consumer.get("config") or {}
+            replicas = config.get("num_replicas") or stream_config["num_replicas"]
+            in_memory = config.get("mem_storage", False) and stream_config["storage"] == "file"
+            if "durable_name" in config and (replicas < _SAFE_REPLICAS or in_memory):
+                name = f"{stream['name']}/{consumer['name']}"
+                weak.append({"name": name, "replicas": replicas, "in_memory": in_memory})
+    return weak
+
+
+def most_peers(name: str, streams_of_servers: Iterable[Sequence[Json]]) -> int:
+    """Return the highest number of peers that any server lists for a stream."""
+    return max(
+        len(stream["servers"])
+        for server_streams in streams_of_servers
+        for stream in server_streams
+        if stream["name"] == name
+    )
+
+
+def replicas_in_zone(servers: Iterable[Json], zones: Mapping[str, str | None]) -> int:
+    """Count the servers in one zone. The first fact in ``zones`` that is set defines the zone."""
+    fact, zone = next((fact, zone) for fact, zone in zones.items() if zone)
+    return sum(server[fact] == zone for server in servers)
+
+
+def storage_usage(varz: Json) -> list[Json]:
+    """Return the used bytes and the limit of the file store and of the memory store."""
+    jetstream = varz.get("jetstream") or {}
+    stats, config = jetstream.get("stats"), jetstream.get("config")
+    if not (stats and config):
+        raise UnknownFactError("JetStream is not enabled on the server")
+    return [
+        {"name": "max_file_store", "used": stats["storage"], "limit": config["max_storage"]},
+        {"name": "max_memory_store", "used": stats["memory"], "limit": config["max_memory"]},
+    ]
+
+
+def shared_settings(varz: Json) -> Json:
+    """Return the settings that all servers should have in common."""
+    jetstream = _block(_block(varz, "jetstream"), "config")
+    interval = f"{jetstream.get('sync_interval', 0) // _NANOSECONDS}s"
+    return {
+        "max_payload": varz["max_payload"],
+        "max_connections": varz["max_connections"],
+        "cluster.name": _block(varz, "cluster").get("name"),
+        "jetstream.domain": jetstream.get("domain"),
+        "jetstream.sync_interval": "always" if jetstream.get("sync_always") else interval,
+    }
+
+
+def _block(parent: Json, name: str) -> Json:
+    """Return a nested block, which is empty if it is missing or is a variable such as `$TLS`."""
+    block = parent.get(name)
+    return block if isinstance(block, dict) else {}
+
+
+def tls_blocks(config: Json, next_options: Json) -> list[Json]:
+    """Return the `tls` block of each listener, and the equivalent from the command line."""
+    names = ("cluster", "gateway", "leafnodes", "websocket", "mqtt")
+    listeners = [config, *(_block(config, name) for name in names)]
+    options = {"cert_file": "tlscert", "key_file": "tlskey", "ca_file": "tlscacert"}
+    return [
+        *(_block(listener, "tls") for listener in listeners),
+        {key: next_options.get(option, "") for key, option in options.items()},
+    ]
+
+
+def tls_files(blocks: Sequence[Json], *keys: str) -> list[str]:
+    """Return the paths that TLS blocks have for these keys, except for variables."""
+    paths = (str(block.get(key) or "") for key in keys for block in blocks)
+    return [path for path in paths if path and not path.startswith("$")]
 
 
 def checkable_file(config_file: str, text: str) -> str:
@@ -22,3 +172,15 @@ def checkable_file(config_file: str, text: str) -> str:
     if _DIRECTORY_RESOLVER.search(_COMMENT_LINE.sub("", text)):
         raise UnknownFactError("`nats-server -t` can change the directory of the account resolver")
     return config_file
+
+
+def config_error(status: int, output: str) -> str:
+    """Return the error from `nats-server -t`, or "" for a valid configuration.
+
+    The check runs without the server's environment, so it cannot resolve variables from there.
+    """
+    if status == 0:
+        return ""
+    if status != 1 or "variable reference" in output:
+        raise UnknownFactError("`nats-server -t` cannot check this configuration")
+    return output.strip()

@@ -1,26 +1,35 @@
-"""NATS from Debian's package, set up as in its guides on JetStream clustering and monitoring."""
+"""NATS from Debian's package, set up by hand without a stream for drills, and by the bundled role."""
 
 from __future__ import annotations
 
+import asyncio
 import json
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from itertools import pairwise
+from functools import partial
+from itertools import count, pairwise
 from typing import TYPE_CHECKING, Any
 from urllib.request import ProxyHandler, build_opener
 
 import pytest
+from nats import connect
+from nats.js.errors import APIError
 
+from raftfleet.inventory import load_inventory
 from tests.e2e.by_hand.hosts import empty_hosts
-from tests.e2e.conftest import only_in_soak
+from tests.e2e.client_loop import NatsServer
+from tests.e2e.conftest import Fleet, only_in_soak, shipped_fleet
+from tests.e2e.many_kills import check_many_kills
+from tests.e2e.test_existing_cluster import on
+from tests.products.audited_hosts import assert_fit_for_production
+from tests.products.nats.cluster import FILES, request
 from tests.requirements import need
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-pytestmark = [pytest.mark.hosts, only_in_soak]
-
+FAILOVERS = 10
 CONFIG = """\
 server_name={host}-c1
 listen=4333
@@ -85,3 +94,93 @@ def test_a_cluster_without_a_stream_for_drills(tmp_path: Path) -> None:
         assert failover["new_leader"] == leaders[-1]
         for host in hosts:
             hosts.until(host, """curl -s --noproxy '*' 127.0.0.1:8333/jsz | grep '"streams": 0'""")
+
+
+@pytest.fixture
+def nats(tmp_path: Path):
+    """A new cluster for each test: a crash can leave version 2.9.10 with diverged replicas."""
+    need("nats-server")
+    with shipped_fleet(tmp_path, "nats") as fleet:
+        yield fleet
+
+
+def url_of(nats: Fleet) -> str:
+    (host, *_) = load_inventory([nats.inventory]).select("raft")
+    return f"nats://{host.variables['ansible_host']}"
+
+
+def api(nats: Fleet, subject: str, body: object = None) -> dict[str, Any]:
+    response = request(url_of(nats), f"$JS.API.{subject}", body)
+    assert "error" not in response
+    return response
+
+
+def violations_of(nats: Fleet, drill: str) -> list[dict[str, Any]]:
+    """Run a drill, and return its violations other than a known race.
+
+    Version 2.9.10 sometimes lets two clients replace the same revision of a key (nats-server#4320).
+    """
+    output = nats.run("drill", drill, "-i", nats.inventory, "-e", "victim=leader")
+    assert output.code in {0, 3}, output.text
+    return [
+        finding
+        for finding in nats.summary()["findings"]
+        if finding["severity"] == "violation" and finding["check"] != "reads-and-writes-in-order"
+    ]
+
+
+@pytest.mark.in_ci
+def test_the_role_deploys_a_sound_cluster(nats: Fleet) -> None:
+    assert_fit_for_production(nats)
+    assert violations_of(nats, "a-remove") == []
+    assert nats.summary()["failovers"]
+
+
+def make_a_replica_diverge(nats: Fleet) -> None:
+    """Crash a follower after a rejected write, which version 2.9.10 then replays incorrectly."""
+
+    async def write() -> None:
+        connection = await connect(url_of(nats))
+        jetstream, only_new = connection.jetstream(), {"Nats-Expected-Last-Subject-Sequence": "0"}
+        await jetstream.publish("raftfleet.a")
+        with pytest.raises(APIError):
+            await jetstream.publish("raftfleet.a", headers=only_new)
+        for number in range(5):
+            await jetstream.publish(f"raftfleet.{number}")
+        await connection.close()
+
+    asyncio.run(write())
+    output = nats.run("play", FILES / "crash-follower.yml", "-i", nats.inventory)
+    assert output.code == 0, output.text
+    api(nats, "STREAM.PURGE.raftfleet", {"filter": "raftfleet.*"})
+
+
+def test_a_diverged_stream_does_not_block_drills(nats: Fleet) -> None:
+    if "v2.9.10" not in on(nats, "n1", "nats-server -v"):
+        pytest.skip("this needs a defect of NATS 2.9.10")
+    config = {**api(nats, "STREAM.INFO.raftfleet")["config"], "description": "ours"}
+    api(nats, "STREAM.UPDATE.raftfleet", config)
+    make_a_replica_diverge(nats)
+    assert "not in agreement" in nats.run("status", "-i", nats.inventory).text
+    output = nats.run("drill", FILES / "no-fault.yml", "-i", nats.inventory)
+    assert output.code == 0, output.text
+    assert "recreated the stream `raftfleet`" in output.text
+    assert "not in agreement" not in nats.run("status", "-i", nats.inventory).text
+    assert api(nats, "STREAM.INFO.raftfleet")["config"] == config
+
+
+@pytest.mark.parametrize("drill", ["crash", "freeze-leader", "isolate-leader"])
+def test_only_the_old_leader_is_missing_writes(nats: Fleet, drill: str) -> None:
+    """In 2.9.10 the old leader keeps unreplicated messages whose sequence numbers were reused."""
+    violations = violations_of(nats, drill)
+    judged = nats.summary()
+    assert {finding["node"] for finding in violations} <= {
+        failover["victim"] for failover in judged["failovers"]
+    }
+    if drill == "isolate-leader" and "v2.9.10" in on(nats, "n1", "nats-server --version"):
+        assert "stores-equal" in {finding["check"] for finding in violations}
+
+
+@only_in_soak
+def test_failover_times_agree_with_an_independent_client(nats: Fleet) -> None:
+    check_many_kills(nats, partial(NatsServer, numbers=count(1)), FAILOVERS)

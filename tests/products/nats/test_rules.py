@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+import json
 from typing import Any
 
 import pytest
 
 from raftfleet.audit import load_rules
-from raftfleet.playbook.templating import Scope
 from raftfleet.systems import system_named
-from raftfleet.systems.facts.nats import checkable_file
+from raftfleet.systems.facts import nats
 from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.audit.given_facts import GivenNode
 from tests.audit.helpers import check_rule
 
 RULES = load_rules(system_named("nats", ()))
@@ -40,13 +41,15 @@ def server(
         or {"replicas": [{"name": f"s{other}"} for other in range(3) if other != number]},
         "consumer_detail": [{"name": "c", "config": consumer}],
     }
-    facts: dict[str, Any] = {
-        "varz": {"server_name": f"s{number}", "tags": [f"az:{zone}", "ssd"]},
-        "json": {"account_details": [{"name": "APP", "stream_detail": [stream]}, {"name": "$SYS"}]},
+    accounts = [{"name": "APP", "stream_detail": [stream]}, {"name": "$SYS"}]
+    node = GivenNode(
+        "nats",
+        varz=json.dumps({"server_name": f"s{number}", "tags": [f"az:{zone}", "ssd"]}),
+        stream_details=json.dumps({"account_details": accounts}),
+    )
+    return {
+        name: node[name] for name in ("streams", "weak_consumers", "server_name", "tags", "zone")
     }
-    for name in ("stream_details", "streams", "weak_consumers", "server_name", "tags", "zone"):
-        facts[name] = Scope((facts,)).evaluate(RULES.facts[name].value, of_file=True)
-    return facts
 
 
 @pytest.mark.parametrize(
@@ -122,5 +125,41 @@ def test_a_peer_is_missing_only_if_no_server_lists_it() -> None:
 @pytest.mark.parametrize("line", ["resolver {", '"Resolver": {', "account_resolver = $BLOCK"])
 def test_a_configuration_with_a_directory_resolver_is_not_checked(line: str) -> None:
     with pytest.raises(UnknownFactError):
-        checkable_file("/a", f"port: 1\n{line}")
-    assert checkable_file("/a", f"# {line}\nresolver: MEMORY\nresolver_preload: {{}}") == "/a"
+        nats.checkable_file("/a", f"port: 1\n{line}")
+    assert nats.checkable_file("/a", f"# {line}\nresolver: MEMORY\nresolver_preload: {{}}") == "/a"
+
+
+def test_declared_zones_take_precedence_over_tags() -> None:
+    def finding(tagged: str, declared: str):
+        servers = [server(n, tagged[n], {}, {}) | {"declared_zone": declared[n]} for n in range(3)]
+        return check_rule("nats", "stream-in-one-zone", *servers)
+
+    assert finding("abc", "abb").nodes == ("n2", "n3")
+    assert not finding("aaa", "abc")
+
+
+def test_the_global_account_has_no_prefix_and_the_streams_of_drills_are_omitted() -> None:
+    streams = [{"name": name} for name in ("raftfleet", "raftfleet-1", "raftfleets")]
+    jsz = {"account_details": [{"name": "$G", "stream_detail": streams}]}
+    assert nats.stream_details(jsz) == [{"name": "raftfleets"}]
+
+
+def test_a_server_without_jetstream() -> None:
+    varz = {"jetstream": {}, "max_payload": 1, "max_connections": 1}
+    assert nats.stream_details({"disabled": True}) == []
+    assert nats.shared_settings(varz)["jetstream.sync_interval"] == "0s"
+    with pytest.raises(UnknownFactError, match="not enabled"):
+        nats.storage_usage(varz)
+
+
+def test_tls_files_come_from_every_listener_and_the_command_line() -> None:
+    text = "tls: $TLS\ncluster {tls {cert_file: /a.crt, key_file: $KEY, ca_file: /ca.crt}}"
+    arguments = ["nats-server", "--tlskey", "/b.key", "--tlscacert", "/ca.crt"]
+    node = GivenNode("nats", files={"/nats.conf": text}, arguments=arguments)
+    assert node["required_files"] == ["/a.crt", "/ca.crt", "/b.key"]
+
+
+@pytest.mark.parametrize(("status", "output"), [(1, "variable reference for 'A'"), (2, "usage")])
+def test_a_failure_of_the_check_itself_is_no_configuration_error(status: int, output: str) -> None:
+    with pytest.raises(UnknownFactError):
+        nats.config_error(status, output)

@@ -1,30 +1,35 @@
-"""Sandbox hosts that have Vault from conda-forge, and access to Vault through its own CLI."""
+"""Vault from conda-forge, with TLS, a Shamir seal and a restricted token."""
 
 from __future__ import annotations
 
 import json
 import os
-import shutil
-import subprocess
-from contextlib import contextmanager
+import ssl
+from contextlib import closing, contextmanager
+from http.client import HTTPException, HTTPSConnection
+from pathlib import Path
+from string import Template
 from typing import TYPE_CHECKING, Any
 
-import yaml
-
+from tests.audit.helpers import findings_of
 from tests.conda_forge import from_conda_forge
-from tests.e2e.conftest import REPOSITORY, sandbox_hosts
+from tests.e2e.by_hand.hosts import only
+from tests.e2e.conftest import sandbox_hosts
 from tests.e2e.test_heal import hosts_of
-from tests.requirements import need, need_hosts
+from tests.products.brokers import eventually
+from tests.products.cluster import ProductCluster
+from tests.requirements import need_hosts
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from pathlib import Path
 
+    from raftfleet.journal.audit import AuditFinding
     from tests.e2e.conftest import Fleet
 
-VERSION = "2.0"
-DISK = ("--disk-mb", "700")
-"""The sandbox option that leaves room for the binary of 400 MB."""
+FILES = Path(__file__).with_name("files")
+CONFIG = "/etc/vault.d/vault.hcl"
+PORT = 8300
+SECRET = {"password": "made-up"}
 OFFLINE = "DBUS_SESSION_BUS_ADDRESS=/dev/null SNOWFLAKE_DISABLE_PLATFORM_DETECTION=true"
 """Keeps a driver inside the binary from looking for D-Bus and for cloud metadata services.
 
@@ -32,75 +37,178 @@ The binary runs only on sandbox hosts, which have no route to other networks eit
 """
 
 
-def vault_binary() -> Path:
-    """Return the path of `vault`. Skip the test if Vault or sandbox hosts are unavailable."""
+def _binary(release: str) -> Path:
     need_hosts()
-    return from_conda_forge(f"vault-{VERSION}", f"vault={VERSION}", program="vault")
+    cache = Path("/var/cache/raftfleet-tests")
+    return from_conda_forge(f"vault-{release}", f"vault={release}", program="vault", cache=cache)
 
 
-def copy_to_hosts(binary: Path, fleet: Fleet) -> None:
-    """Install the binary on sandbox hosts, which do not see the tests' cache."""
+def _link_on_hosts(binary: Path, fleet: Fleet) -> None:
     for host in hosts_of(fleet):
-        shutil.copy(binary, host.root / "usr/local/bin/vault")
+        link = host.root / "usr/local/bin/vault"
+        link.unlink(missing_ok=True)
+        link.symlink_to(binary)
 
 
 @contextmanager
 def vault_hosts(folder: Path) -> Iterator[tuple[Fleet, str]]:
-    """Create three hosts that have the `vault` binary, and yield them with their inventory text.
-
-    `cert.pem` and `key.pem` in ``folder`` are a self-signed certificate for the hosts and its key.
-    """
-    need("openssl")
-    binary = vault_binary()
-    with sandbox_hosts(folder, f"vault-{os.getpid()}", *DISK, systemd=True) as (fleet, text):
-        copy_to_hosts(binary, fleet)
-        names = ",".join(f"IP:{host.address}" for host in hosts_of(fleet))
-        request = "req -x509 -newkey rsa:2048 -nodes -subj /CN=vault -keyout key.pem -out cert.pem"
-        command = ["openssl", *request.split(), "-addext", f"subjectAltName={names}"]
-        subprocess.run(command, cwd=folder, check=True, capture_output=True)
+    """Create three hosts that have only the binary, and yield them with their inventory text."""
+    binary = _binary(Cluster.RELEASES[0])
+    with sandbox_hosts(folder, f"vault-{os.getpid()}", systemd=True) as (fleet, text):
+        _link_on_hosts(binary, fleet)
         yield fleet, text
 
 
-@contextmanager
-def vault_fleet(folder: Path) -> Iterator[Fleet]:
-    """Run three nodes with the settings of the bundled inventory, and with TLS."""
-    with vault_hosts(folder) as (fleet, text):
-        inventory = yaml.safe_load(text)
-        shipped = yaml.safe_load((REPOSITORY / "inventory/vault-sandbox.yml").read_text())
-        inventory["all"]["vars"] |= shipped["all"]["children"]["raft"]["vars"] | {
-            "vault_init_file": str(folder / "init.json"),
-            "vault_tls_ca_file": str(folder / "cert.pem"),
-            "vault_tls_cert_file": str(folder / "cert.pem"),
-            "vault_tls_key_file": str(folder / "key.pem"),
-            "vault_raft_settings": {"autopilot_reconcile_interval": "3s"},
-            "api_scheme": {"api": "https"},
-            "api_ca_file": str(folder / "cert.pem"),
-        }
-        fleet.inventory.write_text(yaml.safe_dump(inventory))
-        fleet.up()
-        yield fleet
+class Cluster(ProductCluster):
+    """Three nodes as in HashiCorp's deployment guide, with a secret and a user who can be locked out.
 
+    Most requests use the HTTP API, because the CLI takes a second to start.
+    """
 
-def cli(fleet: Fleet, node: str, arguments: str, token: str = "") -> Any:
-    """Run Vault's CLI on a node's host against that node, and return its JSON output, if any."""
-    (host,) = (host for host in hosts_of(fleet) if host.name == node)
-    (host.root / "root/.vault-token").write_text(token)
-    variables = (
-        f"{OFFLINE} VAULT_FORMAT=json VAULT_CLIENT_TIMEOUT=120 "
-        f"VAULT_ADDR=https://{host.address}:8200 VAULT_CACERT=/etc/vault.d/cert.pem"
-    )
-    sealed_is_fine = " || [ $? = 2 ]" if arguments == "status" else ""
-    line = f"{variables} vault {arguments}{sealed_is_fine}"
-    output = fleet.run("sandbox", "ssh", "--name", fleet.name, node, line)
-    assert output.code == 0, output.text
-    return json.loads(output.text) if output.text.lstrip().startswith(("{", "[")) else None
+    SYSTEM = "vault"
+    RELEASES = ("2.0", "1.19")
+    WARNINGS = ("manual-unseal",)
 
+    root_token = ""
 
-def active_node(fleet: Fleet, token: str) -> str:
-    """Return the active node, after checking that all three nodes are unsealed voters."""
-    statuses = {host.name: cli(fleet, host.name, "status") for host in hosts_of(fleet)}
-    assert not any(status["sealed"] for status in statuses.values())
-    (active,) = (name for name, status in statuses.items() if status.get("is_self"))
-    servers = cli(fleet, active, "operator raft list-peers", token)["data"]["config"]["servers"]
-    assert [server["voter"] for server in servers] == [True] * 3
-    return active
+    def install(self) -> None:
+        self.binary = _binary(self.release)
+
+    def start(self) -> None:
+        _link_on_hosts(self.binary, self.fleet)
+        self.on_each(self._prepare)
+        self.hosts.give_certificates("/opt/vault/tls", "vault", days=90)
+        self.tls = ssl.create_default_context(cafile=self.fleet.folder / "tls/ca.crt")
+        self.tls.verify_flags &= ~ssl.VERIFY_X509_STRICT
+        enable = "systemctl daemon-reload && systemctl enable -q --now vault"
+        self.on_each(lambda host: self.hosts.on(host, enable))
+        created = self.api("sys/init", {"secret_shares": 3, "secret_threshold": 2})
+        self.root_token, self.keys = created["root_token"], created["keys_base64"][:2]
+        self.unseal("n1")
+        self.await_write("n1")
+        self.api("sys/storage/raft/autopilot/configuration", {"server_stabilization_time": "1s"})
+        self.on_each(self.unseal)
+        self.settle()
+        self.api("sys/policies/acl/raftfleet", {"policy": (FILES / "policy.hcl").read_text()})
+        self.token = self.create_token("raftfleet")
+        self.hosts.credentials(
+            vault_token=self.token, vault_unseal_keys=self.keys, vault_unrelated="unrelated-secret"
+        )
+
+    def _prepare(self, host: str) -> None:
+        addresses = self.hosts.addresses
+        values = {"host": host, "address": addresses[host], "first": addresses["n1"]}
+        for path in (CONFIG, "/etc/systemd/system/vault.service"):
+            template = Template((FILES / Path(path).name).read_text())
+            self.hosts.put(host, path, template.substitute(values, offline=OFFLINE))
+        self.hosts.on(host, "useradd --system vault && install -d -o vault /opt/vault/data")
+
+    def request(self, path: str, body: object = None, host: str = "n1", method: str = "") -> Any:
+        """Return a node's response, which has the key `errors` if the request failed."""
+        method = method or ("GET" if body is None else "PUT")
+        payload = None if body is None else json.dumps(body)
+        client = HTTPSConnection(self.hosts.addresses[host], PORT, timeout=60, context=self.tls)
+        try:
+            with closing(client):
+                client.request(method, f"/v1/{path}", payload, {"X-Vault-Token": self.root_token})
+                response = client.getresponse()
+                text = response.read()
+        except (OSError, HTTPException) as error:
+            return {"errors": [repr(error)]}
+        if response.status not in {200, 204}:
+            return {"errors": [response.status, text]}
+        return json.loads(text or "{}")
+
+    def api(self, path: str, body: object = None, host: str = "n1", method: str = "") -> Any:
+        response = self.request(path, body, host, method)
+        assert "errors" not in response, (path, response)
+        return response
+
+    def cli(self, host: str, command: str, token: str = "") -> Any:
+        """Run a `vault` command against a host's own node, and return its JSON output, if any."""
+        variables = (
+            f"{OFFLINE} VAULT_FORMAT=json VAULT_TOKEN={token or self.root_token} "
+            f"VAULT_ADDR=https://127.0.0.1:{PORT} VAULT_CACERT=/opt/vault/tls/ca.crt"
+        )
+        output = self.hosts.on(host, f"{variables} {command}")
+        return json.loads(output) if output.startswith(("{", "[")) else None
+
+    def create_token(self, policy: str) -> str:
+        return self.api("auth/token/create", {"policies": [policy]})["auth"]["client_token"]
+
+    def enable_audit_file(self, name: str, path: str) -> None:
+        self.api(f"sys/audit/{name}", {"type": "file", "options": {"file_path": path}})
+
+    def is_sealed(self, host: str) -> bool:
+        return self.api("sys/seal-status", host=host)["sealed"]
+
+    def unseal(self, *hosts: str) -> None:
+        def submit_keys() -> bool:
+            for host in filter(self.is_sealed, hosts):
+                for key in self.keys:
+                    self.request("sys/unseal", {"key": key}, host)
+            return not any(map(self.is_sealed, hosts))
+
+        eventually(submit_keys, 60)
+
+    def restart(self, host: str) -> None:
+        """Start a node again, which leaves it sealed."""
+        self.hosts.on(host, "systemctl reset-failed vault; systemctl restart vault")
+
+    def lose(self, host: str) -> None:
+        self.hosts.on(host, "systemctl kill --signal KILL vault; systemctl stop vault")
+
+    def accepts_write(self, host: str) -> bool:
+        return "errors" not in self.request("cubbyhole/order", {"a": "b"}, host)
+
+    def await_write(self, host: str) -> None:
+        eventually(lambda: self.accepts_write(host), 60)
+
+    def await_failure_tolerance(self, tolerance: int, host: str) -> None:
+        def is_reached() -> bool:
+            state = self.request("sys/storage/raft/autopilot/state", host=host).get("data", {})
+            return state.get("failure_tolerance") == tolerance
+
+        eventually(is_reached, 60)
+
+    def settle(self) -> list[str]:
+        """Wait for three healthy voters, and return the active node and then the standbys."""
+        for host in self.hosts:
+            self.await_failure_tolerance(1, host)
+        active = only(self.hosts, lambda host: self.api("sys/leader", host=host)["is_self"])
+        return sorted(self.hosts, key=lambda host: host != active)
+
+    def findings(self, name: str = "") -> dict[str, AuditFinding]:
+        return findings_of(self.audit(name))
+
+    def affected(self, finding: AuditFinding) -> list[str]:
+        return [host for host, address in self.hosts.addresses.items() if address in finding.nodes]
+
+    def versions(self) -> dict[str, str]:
+        return {"Vault": self.api("sys/seal-status")["version"]}
+
+    def leader(self) -> str:
+        return self.settle()[0]
+
+    def write_user_data(self) -> None:
+        self.api("sys/mounts/shop", {"type": "kv"})
+        self.api("shop/database", SECRET)
+        self.api("sys/auth/userpass", {"type": "userpass"})
+        self.api("sys/auth/userpass/tune", {"user_lockout_config": {"lockout_threshold": "1"}})
+        self.api("auth/userpass/users/app", {**SECRET, "token_type": "batch"})
+
+    def check_user_data(self) -> None:
+        for host in self.settle():
+            self.await_write(host)
+            assert self.api("shop/database", host=host)["data"] == SECRET
+
+    def snapshot(self) -> object:
+        assert self.api("auth/userpass/login/app", SECRET)["auth"]["client_token"]
+        token = self.api("auth/token/lookup", {"token": self.token})["data"] | {"ttl": None}
+        paths = (
+            "shop/database",
+            "sys/locked-users",
+            "sys/mounts",
+            "auth/token/accessors?list=true",
+        )
+        return token, [self.api(path)["data"] for path in paths]

@@ -1,50 +1,34 @@
-"""Vault with TLS, a token and a Shamir seal, set up by its role and checked with its own CLI."""
+"""Drills on Vault, the unsealing of its nodes, and its client driver."""
 
 from __future__ import annotations
 
 import gzip
-import json
 import signal
 import threading
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.e2e.conftest import Fleet, only_in_soak
+from raftfleet.systems import Ack, Refused
+from raftfleet.systems.client import Target
+from raftfleet.systems.drivers.vault import VaultClient
 from tests.e2e.operations import maintain, switch_over
-from tests.e2e.test_deploy import changed
-from tests.e2e.test_existing_cluster import on
-from tests.products.vault.cluster import active_node, cli, vault_fleet
-
-from .audit_proofs.sql import check_sound
-from .unassisted.helpers import fails
+from tests.e2e.unassisted.helpers import fails
+from tests.products.brokers import eventually
+from tests.products.vault.cluster import PORT, Cluster
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-pytestmark = pytest.mark.hosts
-
 WARNING = "a host restarts its node but does not run the step `unseal`"
 
 
-@pytest.fixture(scope="module")
-def vault(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
-    with vault_fleet(tmp_path_factory.mktemp("vault")) as fleet:
-        yield fleet
-
-
-def credentials(vault: Fleet) -> dict[str, Any]:
-    saved: dict[str, Any] = json.loads((vault.folder / "init.json").read_text())
-    return saved
-
-
 @contextmanager
-def secrets_stay_hidden(vault: Fleet) -> Iterator[None]:
+def secrets_stay_hidden(cluster: Cluster) -> Iterator[None]:
     """Check that no key share or token appears in a command line or in a file of a run."""
-    saved = credentials(vault)
-    secrets = [text.encode() for text in (saved["root_token"], *saved["keys_base64"])]
+    secrets = [text.encode() for text in (cluster.token, *cluster.keys)]
     command_lines: set[bytes] = set()
     done = threading.Event()
 
@@ -63,92 +47,123 @@ def secrets_stay_hidden(vault: Fleet) -> Iterator[None]:
         sampler.join()
     assert any(b"vault\0server" in line for line in command_lines)
     texts = {"a command line": b"\n".join(command_lines)}
-    for path in filter(Path.is_file, vault.runs.rglob("*")):
+    for path in filter(Path.is_file, cluster.fleet.runs.rglob("*")):
         data = path.read_bytes()
         texts[str(path)] = gzip.decompress(data) if path.suffix == ".gz" else data
     assert [place for place, text in texts.items() if any(s in text for s in secrets)] == []
 
 
-def test_the_audit_finds_no_critical_weakness(vault: Fleet) -> None:
-    check_sound(vault, "vault")
+def active_address(cluster: Cluster) -> str:
+    """Return the leader's address according to the CLI, which also has to list three voters."""
+    peers = cluster.cli(cluster.leader(), "vault operator raft list-peers")
+    servers = peers["data"]["config"]["servers"]
+    assert [server["voter"] for server in servers] == [True] * 3
+    return next(server["address"].partition(":")[0] for server in servers if server["leader"])
+
+
+def test_init_asks_for_a_token(cluster: Cluster) -> None:
+    files = (cluster.fleet.inventory, cluster.fleet.folder / "group_vars/all.yml")
+    saved = {path: path.read_text() for path in files}
+    for path in files:
+        path.unlink()
+    denied = cluster.hosts.init()
+    assert denied.code == 4, denied.text
+    assert "vault_token" in denied.text
+    for path, text in saved.items():
+        path.write_text(text)
 
 
 @pytest.mark.parametrize("drill", ["crash", "a-remove", "isolate-leader", "d-rolling"])
-@only_in_soak
-def test_drills_agree_with_the_cli(vault: Fleet, drill: str) -> None:
-    token = credentials(vault)["root_token"]
-    before = active_node(vault, token)
-    with secrets_stay_hidden(vault):
+def test_drills_agree_with_the_cli(cluster: Cluster, drill: str) -> None:
+    fleet, before = cluster.fleet, active_address(cluster)
+    with secrets_stay_hidden(cluster):
         options = ["-e", "keep_data=true"] + ["-e", "victim=leader"] * (drill != "d-rolling")
-        output = vault.run("drill", drill, "-i", vault.inventory, *options, timeout=400)
+        output = fleet.run("drill", drill, "-i", fleet.inventory, *options, timeout=400)
     assert output.code == 0, output.text
-    summary = vault.summary()
-    assert summary["failovers"][0]["victim"] == before != summary["failovers"][0]["new_leader"]
-    assert summary["failovers"][-1]["new_leader"] == active_node(vault, token)
-    assert cli(vault, before, "list cubbyhole", token)
+    failovers = fleet.summary()["failovers"]
+    assert failovers[0]["victim"] == before != failovers[0]["new_leader"]
+    assert failovers[-1]["new_leader"] == active_address(cluster)
+    if drill == "crash":  # `init` has read the performance_multiplier of 3
+        assert failovers[0]["predicted"] == [pytest.approx(2.1), 18]
+    assert cluster.cli("n1", "vault list cubbyhole", cluster.token)
     assert "not read: followers forward reads to the leader" in output.unwrapped
     assert (WARNING in output.unwrapped) == (drill != "isolate-leader")
+    cluster.check_user_data()
 
 
-@only_in_soak
-def test_switchover_and_maintenance_need_their_capabilities(vault: Fleet) -> None:
-    token = credentials(vault)["root_token"]
-    with secrets_stay_hidden(vault):
-        assert switch_over(vault)["new_leader"] == active_node(vault, token)
-        assert maintain(vault) == ["snapshot"]
-    limited = cli(vault, active_node(vault, token), "token create -policy=default", token)
-    options = ("-e", f"vault_token={limited['auth']['client_token']}")
-    listed = vault.run("drill", "--list", "-i", vault.inventory, *options)
+def test_switchover_and_maintenance_need_their_capabilities(cluster: Cluster) -> None:
+    with secrets_stay_hidden(cluster):
+        assert switch_over(cluster.fleet)["new_leader"] == active_address(cluster)
+        assert maintain(cluster.fleet) == ["snapshot"]
+    options = ("-e", f"vault_token={cluster.create_token('default')}")
+    listed = cluster.fleet.run("drill", "--list", "-i", cluster.fleet.inventory, *options)
     assert "`sudo` on sys/step-down" in listed.unwrapped
     assert "`read` on sys/storage/raft/snapshot" in listed.unwrapped
 
 
-@only_in_soak
-def test_a_node_with_unseal_keys_does_not_return_by_itself(vault: Fleet) -> None:
-    repairs = fails(vault, "crash-restart", "-e", "victim=n2", cause="sealed", timeout=15)
-    assert repairs == ["ran the step `unseal` on n2"]
-    assert fails(vault, "reboot", "-e", "victim=n2", cause="sealed", timeout=10) == repairs
+@pytest.mark.parametrize(("drill", "timeout"), [("crash-restart", 15), ("reboot", 10)])
+def test_a_sealed_node_does_not_return_by_itself(
+    cluster: Cluster, drill: str, timeout: int
+) -> None:
+    node = cluster.hosts.addresses[cluster.settle()[1]]
+    repairs = fails(cluster.fleet, drill, "-e", f"victim={node}", cause="sealed", timeout=timeout)
+    assert repairs == [f"ran the step `unseal` on {node}"]
+    cluster.check_user_data()
 
 
-def test_a_second_up_changes_nothing(vault: Fleet) -> None:
-    output = vault.run("up", "-i", vault.inventory)
+@pytest.mark.in_ci
+def test_a_sealed_node_is_reported_and_healed(cluster: Cluster) -> None:
+    fleet, standby = cluster.fleet, cluster.settle()[1]
+    message = f"{cluster.hosts.addresses[standby]} is not ready, because it is sealed"
+    cluster.restart(standby)
+    # The quorum guard refuses to stop a second node.
+    for output in (fleet.run("status", "-i", fleet.inventory), cluster.drill("crash")):
+        assert output.code == 2, output.text
+        assert message in output.unwrapped
+    with secrets_stay_hidden(cluster):
+        output = fleet.run("heal", "-i", fleet.inventory)
     assert output.code == 0, output.text
-    assert changed(output.text) == {"n1": 0, "n2": 0, "n3": 0}, output.text
+    assert not cluster.is_sealed(standby)
+    cluster.settle()
 
 
-def test_a_sealed_node_is_reported_and_healed(vault: Fleet) -> None:
-    on(vault, "n2", "systemctl reset-failed vault && systemctl restart vault")
-    output = vault.run("status", "-i", vault.inventory)
-    assert output.code == 2, output.text
-    assert "n2 is not ready, because it is sealed" in output.unwrapped
-    output = vault.run("drill", "crash", "-i", vault.inventory)
-    assert output.code == 2, output.text  # the quorum guard refuses to stop a second node
-    assert "n2 is not ready, because it is sealed" in output.unwrapped
-    with secrets_stay_hidden(vault):
-        output = vault.run("heal", "-i", vault.inventory)
-    assert output.code == 0, output.text
-    assert not cli(vault, "n2", "status")["sealed"]
-
-
-def test_no_node_is_stopped_without_enough_key_shares(vault: Fleet) -> None:
-    vault.up()
-    process = on(vault, "n1", "systemctl show --property=MainPID vault")
-    options = ("-e", "victim=n1", "-e", '{"vault_unseal_keys": []}')
-    output = vault.run("drill", "crash", "-i", vault.inventory, *options)
+@pytest.mark.in_ci
+def test_no_node_is_stopped_without_enough_key_shares(cluster: Cluster) -> None:
+    active, show_process = cluster.leader(), "systemctl show --property=MainPID vault"
+    process = cluster.hosts.on(active, show_process)
+    output = cluster.drill("crash", "-e", '{"vault_unseal_keys": []}')
     assert output.code not in {0, 3}, output.text
     assert "Vault needs 2 key shares, and `vault_unseal_keys` has 0" in output.unwrapped
-    assert on(vault, "n1", "systemctl show --property=MainPID vault") == process
+    assert cluster.hosts.on(active, show_process) == process
 
 
-@only_in_soak
-def test_heal_unseals_a_node_that_its_host_restarted(vault: Fleet) -> None:
-    vault.up()
-    with vault.start("drill", "crash", "-i", vault.inventory, "-e", "victim=leader") as drill:
-        assert drill.stdout is not None
-        victim = next(line.split()[0] for line in drill.stdout if " exited with " in line)
+def test_heal_unseals_a_node_that_its_host_restarted(cluster: Cluster) -> None:
+    fleet, active = cluster.fleet, cluster.leader()
+    with fleet.start("drill", "crash", "-i", fleet.inventory, "-e", "victim=leader") as drill:
+        assert any(" exited with " in line for line in drill.stdout)
         drill.send_signal(signal.SIGKILL)
-    on(vault, victim, "timeout 90 sh -c 'until systemctl is-active vault; do sleep 0.5; done'")
-    assert cli(vault, victim, "status")["sealed"]
-    output = vault.run("heal", "-i", vault.inventory)
+    cluster.hosts.until(active, "systemctl is-active vault", 90)
+    assert cluster.is_sealed(active)
+    output = fleet.run("heal", "-i", fleet.inventory)
     assert output.code == 0, output.text
-    assert not cli(vault, victim, "status")["sealed"]
+    assert not cluster.is_sealed(active)
+    cluster.check_user_data()
+
+
+def test_the_driver_writes_to_each_kind_of_secrets_engine(cluster: Cluster) -> None:
+    cluster.api("sys/mounts/versioned", {"type": "kv-v2"})
+    login = {"token": cluster.root_token, "ca_file": cluster.fleet.folder / "tls/ca.crt"}
+
+    def connect(address: str, **options: object) -> closing[VaultClient]:
+        target = Target(name="app", address=address, options=login | options, timeout=30)
+        return closing(VaultClient(target))
+
+    for address in cluster.hosts.addresses.values():
+        for path, version in (("", 1), ("/versioned/drills", 2)):
+            with connect(f"{address}:{PORT}{path}", kv_version=version) as client:
+                eventually(lambda: client.write("k", "v") == Ack(), 20)
+                assert client.read(["k", "absent"]) == {"k": "v"}
+                client.clean_up(["k"])
+                assert client.read(["k"]) == {}
+        with connect(f"{address}:{PORT}", token="wrong") as client:
+            assert isinstance(client.write("k", "v"), Refused)

@@ -1,81 +1,85 @@
-"""Audits leave no mark on Vault, and following their fixes keeps its secrets and its service."""
+"""Following the fixes of an audit keeps the secrets and the service of Vault."""
 
 from __future__ import annotations
 
-import json
-from typing import TYPE_CHECKING, Any
-
 import pytest
 
-from tests.e2e.conftest import only_in_soak
-from tests.products.brokers import eventually, hosts_in, quoted
-from tests.products.no_mark import assert_audits_leave_no_mark
-from tests.products.vault.cluster import cli, vault_fleet
-from tests.products.vault.test_proofs import FILE, Vault
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-pytestmark = pytest.mark.hosts
-
-SECRET = {"password": "made-up"}
+from tests.products.brokers import eventually, quoted
+from tests.products.vault.cluster import CONFIG, OFFLINE, PORT, SECRET, Cluster
 
 
-def send(vault: Vault, path: str, body: object = None, node: str = "n1") -> Any:
-    response = json.loads(vault.hosts.on(node, vault.request(path, body)) or "{}")
-    assert "errors" not in response
-    return response
-
-
-@pytest.fixture(scope="module")
-def vault(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Vault]:
-    with vault_fleet(tmp_path_factory.mktemp("vault")) as fleet:
-        cluster = Vault(hosts_in(fleet))
-        cluster.settle()
-        send(cluster, "sys/mounts/shop", {"type": "kv"})
-        send(cluster, "shop/database", SECRET)
-        yield cluster
-
-
-def test_audits_leave_no_mark(vault: Vault) -> None:
-    send(vault, "sys/auth/userpass", {"type": "userpass"})
-    send(vault, "sys/auth/userpass/tune", {"user_lockout_config": {"lockout_threshold": "1"}})
-    send(vault, "auth/userpass/users/app", {**SECRET, "token_type": "batch"})
-
-    def snapshot() -> object:
-        assert send(vault, "auth/userpass/login/app", SECRET)["auth"]["client_token"]
-        paths = ("shop/database", "sys/locked-users", "auth/token/lookup-self", "sys/mounts")
-        return [send(vault, path)["data"] for path in (*paths, "auth/token/accessors?list=true")]
-
-    assert_audits_leave_no_mark(vault.hosts.fleet, snapshot)
-
-
-@only_in_soak
 @pytest.mark.proves("vault", "mlock-not-configured")
-def test_secrets_survive_the_fixes(vault: Vault) -> None:
-    hosts, (active, *standbys) = vault.hosts, vault.settle()
-    for node in hosts:
-        hosts.on(node, f"sed -i '/disable_mlock/d; /node_id/a performance_multiplier = 1' {FILE}")
-    findings = vault.findings()
+def test_secrets_survive_the_fixes_that_restart_nodes(cluster: Cluster) -> None:
+    hosts, (active, first, second) = cluster.hosts, cluster.settle()
+    edit = '/^api_addr/s,//.*:,//127.0.0.1:,; 1i max_lease_ttl = "800h"'
+    hosts.on(first, f"sed -i '{edit}' {CONFIG}")
+    cluster.restart(first)
+    cluster.unseal(first)
+    cluster.on_each(lambda host: hosts.on(host, f"sed -i /disable_mlock/d {CONFIG}"))
+    cluster.on_each(lambda host: hosts.on(host, "install -d -o vault /var/log/a /var/log/b"))
+    cluster.settle()
+    cluster.enable_audit_file("a", "/var/log/a/audit.log")
+    findings = cluster.findings()
     assert findings["mlock-not-configured"].critical
-    assert "do not stop any node yet" in findings["configuration-changed"].fix
-    hosts.on(standbys[0], "! systemctl restart vault")
-    hosts.until(standbys[0], "journalctl -u vault | grep 'disable_mlock must be configured'")
-    for node in hosts:
-        setting = quoted(findings["mlock-not-configured"], "disable_mlock =")
-        hosts.put(node, FILE, f"\n{setting}\n", append=True)
+    assert "single-audit-device" in findings
+    for rule in ("configuration-changed", "api-address-loopback", "settings-differ"):
+        assert "do not stop any node yet" in findings[rule].fix
+    hosts.on(first, "! systemctl restart vault")
+    hosts.until(first, "journalctl -u vault | grep 'disable_mlock must be configured'", 20)
 
-    for node in (*standbys, active):
-        vault.restart(node)
-        vault.unseal(node)
-        vault.until_write(node)
-        vault.settle()
-    assert vault.findings().keys() <= {"manual-unseal", "certificate-expiry"}
+    edit = f"/^api_addr/s/127.0.0.1/{hosts.addresses[first]}/; /max_lease_ttl/d"
+    hosts.on(first, f"sed -i '{edit}' {CONFIG}")
+    setting = quoted(findings["mlock-not-configured"], "disable_mlock =")
+    cluster.on_each(lambda host: hosts.on(host, f"sed -i '1i {setting}' {CONFIG}"))
+    for host in (first, second, active):
+        cluster.restart(host)
+        cluster.unseal(host)
+        cluster.check_user_data()
+    assert {node["api_address"] for node in cluster.api("sys/ha-status")["data"]["nodes"]} <= {
+        f"https://{address}:{PORT}" for address in hosts.addresses.values()
+    }
+    cluster.enable_audit_file("b", "/var/log/b/audit.log")
+    cluster.check_user_data()
+    hosts.on(cluster.leader(), "grep -q shop/database /var/log/b/audit.log")
+    assert cluster.findings().keys() == {"manual-unseal"}
+    for device in "ab":
+        cluster.api(f"sys/audit/{device}", method="DELETE")
 
-    active, _, lost = vault.settle()
-    vault.lose(lost)
-    eventually(lambda: "autopilot-unhealthy" in vault.findings())
-    command = quoted(vault.findings()["autopilot-unhealthy"], "remove-peer", ID=lost)
-    cli(hosts.fleet, active, command.removeprefix("vault "), vault.token)
-    vault.until_write(active)
-    assert send(vault, "shop/database", node=active)["data"] == SECRET
+
+def start_seal_service(cluster: Cluster) -> str:
+    """Start another Vault with a transit key on n1, and return the `seal` stanza for it."""
+    address = f"{cluster.hosts.addresses['n1']}:8100"
+    options = f"-dev-listen-address={address} -dev-root-token-id=transit-token -dev-no-store-token"
+    cluster.hosts.on("n1", f"systemd-run env HOME=/root {OFFLINE} vault server -dev {options}")
+    client = f"{OFFLINE} VAULT_ADDR=http://{address} VAULT_TOKEN=transit-token vault"
+    cluster.hosts.until("n1", f"{client} secrets enable transit", 40)
+    cluster.hosts.on("n1", f"{client} write -f transit/keys/unseal")
+    key = 'token = "transit-token", mount_path = "transit/", key_name = "unseal"'
+    return f'seal "transit" {{ address = "http://{address}", {key} }}\n'
+
+
+@pytest.mark.spoils_cluster
+def test_secrets_survive_a_seal_migration_and_the_removal_of_a_lost_node(cluster: Cluster) -> None:
+    migrate = quoted(cluster.findings()["manual-unseal"], "-migrate")
+    stanza, (active, *standbys) = start_seal_service(cluster), cluster.settle()
+    for standby in standbys:
+        cluster.hosts.put(standby, CONFIG, stanza, append=True)
+        cluster.restart(standby)
+        for key in cluster.keys:
+            cluster.cli(standby, f"{migrate} {key}")
+        cluster.check_user_data()
+    cluster.api("sys/step-down", {}, active)
+    log = "journalctl -u vault | grep 'seal migration complete' || true"
+    eventually(lambda: any(cluster.hosts.on(standby, log) for standby in standbys), 60)
+    cluster.hosts.put(active, CONFIG, stanza, append=True)
+    cluster.restart(active)
+    cluster.check_user_data()  # nobody has unsealed that node
+    assert cluster.findings("auto-unseal") == {}
+
+    active, _, lost = cluster.settle()
+    cluster.lose(lost)
+    cluster.await_failure_tolerance(0, active)
+    unhealthy = cluster.findings()["autopilot-unhealthy"]
+    cluster.cli(active, quoted(unhealthy, "remove-peer", ID=unhealthy.items[0]))
+    cluster.await_write(active)
+    assert cluster.api("shop/database", host=active)["data"] == SECRET

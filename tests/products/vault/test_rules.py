@@ -137,3 +137,13 @@ def test_a_single_audit_device(files: str, *, fires: bool) -> None:
 )
 def test_recent_versions_require_disable_mlock(version: str, line: str, *, fires: bool) -> None:
     assert bool(finding_on("mlock-not-configured", node(CONFIG + line, version=version))) == fires
+
+
+@pytest.mark.parametrize(("value", "expected"), [("0", 5), ('"5"', 5), ("10", 10)])
+def test_a_performance_multiplier_of_0_is_the_default(value: str, expected: int) -> None:
+    settings = node(f"{CONFIG}performance_multiplier = {value}")["shared_settings"]
+    assert settings["performance_multiplier"] == expected
+
+
+def test_an_escaped_quotation_mark_does_not_end_a_string() -> None:
+    assert node(CONFIG + r'cluster_name = "a \" # {"')["config_error"] == ""

@@ -1,0 +1,6 @@
+# The capabilities that the manual lists for drills and audits.
+path "sys/storage/raft/configuration" { capabilities = ["read"] }
+path "sys/storage/raft/autopilot/state" { capabilities = ["read"] }
+path "sys/audit" { capabilities = ["read", "sudo"] }
+path "sys/step-down" { capabilities = ["update", "sudo"] }
+path "sys/storage/raft/snapshot" { capabilities = ["read"] }
