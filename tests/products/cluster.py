@@ -107,6 +107,15 @@ class ProductCluster(ABC):
         """Return the audit of `SYSTEM`. See `audits`."""
         return self.audits(name, *options)[self.SYSTEM]
 
+    def audit_without(self, host: str, name: str = "") -> Audit:
+        """Return the audit of a single cluster while a host is missing from its inventory."""
+        complete = self.fleet.inventory.read_text()
+        self.fleet.inventory.write_text(complete.replace(f" {self.hosts.addresses[host]}:\n", "\n"))
+        try:
+            return self.audit(name)
+        finally:
+            self.fleet.inventory.write_text(complete)
+
     def audits(self, name: str = "", *options: str) -> dict[str, Audit]:
         """Run `raftfleet audit`, and return the audits by system. With a ``name``, it is recorded."""
         path, answers = self.fleet.folder / "audit.json", self.recordings / f"{name}.json.gz"
