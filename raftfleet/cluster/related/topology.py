@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping  # noqa: TC003 - msgspec resolves it to decode a Topology
 from typing import TYPE_CHECKING
 
 from raftfleet.cluster.selection import SELECTORS, select
@@ -9,7 +10,7 @@ from raftfleet.errors import PrerequisiteError, TaskError, nearest
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Sequence
 
     from raftfleet.cluster.selection import RaftView
 
