@@ -9,88 +9,56 @@ recommendations_with_restart: [min-insync-replicas]
 facts:
   # No rule uses these two facts directly, so an audit stores only the affected topics.
   all_topics: {once: true, adapter: topics}
-  node_config: {adapter: node_config, needs: &cluster_acl "DescribeConfigs on the cluster for `kafka_user`"}
+  node_config: {adapter: node_config, needs: "DescribeConfigs on the cluster for `kafka_user`"}
 
   # An empty list is unknown if ACLs can hide a topic that belongs in it.
   unreplicated_topics:
     about: The topics that have a partition with one replica.
     once: true
-    value: >-
-      all_topics.topics | selectattr('replicas', 'eq', 1) | list
-      or ([] if all_topics.complete else undef('ACLs can hide topics or their settings'))
-    needs: &topic_acl DescribeConfigs and Describe on all topics for `kafka_user`
+    function: kafka.unreplicated_topics
   topics_without_spare:
     about: The replicated topics that have no more replicas than `min.insync.replicas`.
     once: true
-    value: >-
-      all_topics.topics | selectattr('replicas', 'gt', 1) | selectattr('spare', 'lt', 1) | list
-      or ([] if all_topics.complete else undef('ACLs can hide topics or their settings'))
-    needs: *topic_acl
+    function: kafka.topics_without_spare
   topics_in_one_zone:
     about: The topics that survive the loss of any broker, but not that of any zone.
     once: true
-    value: >-
-      all_topics.topics | selectattr('spare', 'gt', 0) | selectattr('vital_zones') | list
-      or ([] if all_topics.complete else undef('ACLs can hide topics or their settings'))
-    needs: *topic_acl
+    function: kafka.topics_in_one_zone
   under_replicated_topics:
     about: The topics with a replica that is not in sync.
     once: true
-    value: >-
-      all_topics.topics | selectattr('under_replicated') | list
-      or ([] if all_topics.complete else undef('ACLs can hide topics or their settings'))
-    needs: *topic_acl
+    function: kafka.under_replicated_topics
   unclean_topics:
     about: The names of the replicated topics that allow unclean leader elections.
     once: true
-    value: >-
-      all_topics.topics | selectattr('replicas', 'gt', 1) | selectattr('unclean') | map(attribute='name') | list
-      or ([] if all_topics.complete else undef('ACLs can hide topics or their settings'))
-    needs: *topic_acl
+    function: kafka.unclean_topics
   topics_with_one_acknowledgement:
     about: The names of the topics with three or more replicas that set `min.insync.replicas` to 1 themselves.
     once: true
-    value: >-
-      all_topics.topics | selectattr('replicas', 'gt', 2) | selectattr('overrides_min_in_sync')
-      | selectattr('min_in_sync', 'eq', 1) | map(attribute='name') | list
-      or ([] if all_topics.complete else undef('ACLs can hide topics or their settings'))
-    needs: *topic_acl
+    function: kafka.topics_with_one_acknowledgement
 
   # Kafka's protocol has no request for the release, so it is taken from the name of the server's jar.
   class_path: (options.cp | default(options.classpath) | default(options['class-path']) | default('')).split(':')
   jar_directories:
     about: The directories whose jars the class path includes with `*`. The paths of a container are not those of its host.
-    value: >-
-      [] if supervisor in ['container', 'pod'] or class_path | select('search', 'kafka_2[.]') | list
-      else class_path | select('search', '[*]$') | map('dirname') | list
+    function: kafka.jar_directories
   listed_jars:
     applies: jar_directories
-    command: "cd {{ folder | quote }}; ls -- {{ jar_directories | map('quote') | join(' ') }} | grep '^kafka_2'"
+    command: {file: kafka/list_jars.sh, with: {working_directory: folder, directories: jar_directories}}
     value: answer.split()
-  version: >-
-    (class_path + (listed_jars or [])) | join(' ') | regex_findall('kafka_2[.]\d+-(\d+[.]\d+[.]\d+)[.]jar') | first
-    | default(none) or undef('the class path has no jar that names the release of Apache Kafka')
+  version: {function: kafka.version}
 
   broker:
     about: Whether the node has the broker role.
     value: "'client' in ports"
   serves_clients: broker
   zone: node_config.effective.get('broker.rack') or none
-  shared_settings: >-
-    dict(node_config.effective | dictsort | selectattr(0, 'in', [
-      'auto.create.topics.enable', 'auto.leader.rebalance.enable', 'authorizer.class.name', 'controlled.shutdown.enable',
-      'default.replication.factor', 'log.cleanup.policy', 'log.retention.bytes', 'log.retention.hours', 'log.retention.minutes',
-      'log.retention.ms', 'message.max.bytes', 'min.insync.replicas', 'num.partitions', 'offsets.retention.minutes',
-      'offsets.topic.replication.factor', 'replica.lag.time.max.ms', 'transaction.state.log.min.isr',
-      'transaction.state.log.replication.factor', 'unclean.leader.election.enable'])) if broker else none
+  shared_settings: Kafka.shared_settings(node_config.effective) if broker else none
 
   properties:
     about: The settings of the next start, from the properties file and from `--override`.
     secret: true
-    value: >-
-      dict(text | regex_replace('(?m)^[ \t]*[#!].*', '') | regex_replace('\x5c\r?\n[ \t]*', '') | regex_replace('\x5c(?=[:=])', '')
-        | regex_findall('(?m)^[ \t]*([^\s=:]+)[ \t]*[=: \t][ \t]*(.*?)[ \t\r]*$')
-      + next_arguments | join(' ') | regex_findall('--override[ =]([^\s=]+)=(\S*)'))
+    function: kafka.properties
   # Kafka copies the node's ID between these two settings, and replaces the variables of config providers.
   incomparable_settings: "['node.id', 'broker.id'] + properties | dictsort | selectattr(1, 'search', '[$][{]') | map('first') | list"
   running_settings: dict(node_config.static | dictsort | rejectattr(0, 'in', incomparable_settings))
@@ -98,28 +66,17 @@ facts:
     dict(properties | dictsort | selectattr(0, 'in', node_config.effective) | rejectattr(0, 'in', incomparable_settings))
   settings_source: files | list | first | default('the properties file')
 
-  tls_listeners: >-
-    ['SSL', 'SASL_SSL'] + properties.get('listener.security.protocol.map', '') | upper | regex_findall('([\w-]+)\s*:\s*(?:SASL_)?SSL')
-  tls_ports: >-
-    properties.get('listeners', '') | upper | regex_findall('([\w-]+)://[^,\s]*:(\d+)')
-    | selectattr(0, 'in', tls_listeners) | map('last') | map('int') | list
+  tls_listeners: {function: kafka.tls_listeners}
+  tls_ports: {function: kafka.tls_ports}
   keystores:
     about: The settings that name the keystores and truststores of the TLS listeners.
-    value: >-
-      properties | select('match', '(listener[.]name[.][^.]+[.])?ssl[.](key|trust)store[.]location$')
-      | reject('in', incomparable_settings) | list if tls_ports else []
+    function: kafka.keystores
   formatted_directories:
     about: The directories that need the `meta.properties` of `kafka-storage.sh format`. Container images create it when they start.
-    value: >-
-      [] if supervisor in ['container', 'pod'] else
-      ([properties.get('log.dirs') or properties.get('log.dir')] * ('broker' in properties.get('process.roles', '')
-        or 'metadata.log.dir' not in properties) + [properties.get('metadata.log.dir')])
-      | select | reject('search', '[$][{]') | join(',') | regex_findall('[^,\s][^,]*') | map('trim') | list
+    function: kafka.formatted_directories
   required_files: >-
     keystores | map('extract', properties) | list + formatted_directories | map('regex_replace', '/*$', '/meta.properties', count=1) | list
-  certificate_files: >-
-    keystores | select('in', properties | dictsort | selectattr(1, 'eq', 'PEM') | map('first')
-      | map('regex_replace', 'type$', 'location') | list) | map('extract', properties) | list
+  certificate_files: {function: kafka.certificate_files}
 
 rules:
   topic-not-replicated:
@@ -200,18 +157,15 @@ rules:
     about: New topics, including the internal ones that Kafka creates on first use, would not survive the loss of one broker.
     kind: data
     applies: broker
-    for_each: >-
-      [['default.replication.factor', 'min.insync.replicas'], ['offsets.topic.replication.factor', 'min.insync.replicas'],
-       ['transaction.state.log.replication.factor', 'transaction.state.log.min.isr']]
+    for_each: Kafka.replication_defaults()
     item: item[0]
     when: shared_settings[item[0]] | int <= shared_settings[item[1]] | int
     evidence: "{{ item[0] }} is {{ shared_settings[item[0]] }}, and {{ item[1] }} is {{ shared_settings[item[1]] }}"
     consequence: a topic that is created with these defaults refuses writes while one broker is down
     fix: >-
-      {% set needed = [3, items | map('last') | map('extract', shared_settings) | map('int') | max + 1] | max %}
-      only with at least {{ needed }} brokers, set {% for pair in items %}`{{ pair[0] }}={{ needed }}`, {% endfor %}and restart the
-      brokers. With fewer brokers, creating a topic would fail. Existing topics keep their replicas. Do not raise `min.insync.replicas`
-      along with this, because it also applies to them
+      only with at least {{ Kafka.safe_replication_factor(items, shared_settings) }} brokers, set
+      {{ Kafka.safe_replication_settings(items, shared_settings) }}, and restart the brokers. With fewer brokers, creating a topic would
+      fail. Existing topics keep their replicas. Do not raise `min.insync.replicas` along with this, because it also applies to them
     fix_restarts: true
 
   broker-without-rack:

@@ -9,101 +9,37 @@ recommendations_with_restart: [poll-interval]
 facts:
   compared:
     about: The settings that are compared between nodes and with the files, each with its Erlang application and key.
-    value: >-
-      {'vm_memory_high_watermark': 'rabbit, vm_memory_high_watermark', 'disk_free_limit': 'rabbit, disk_free_limit',
-      'heartbeat': 'rabbit, heartbeat', 'channel_max': 'rabbit, channel_max', 'consumer_timeout': 'rabbit, consumer_timeout',
-      'max_message_size': 'rabbit, max_message_size', 'auth_backends': 'rabbit, auth_backends',
-      'quorum_queue.initial_cluster_size': 'rabbit, quorum_cluster_size', 'net_ticktime': 'kernel, net_ticktime',
-      'raft.adaptive_failure_detector.poll_interval': 'aten, poll_interval'}
+    function: rabbitmq.compared
   read_settings:
     about: An Erlang expression for those settings as text.
-    value: >-
-      'maps:from_list([{list_to_binary(Name), iolist_to_binary(io_lib:format("~0tp", [Value]))} || {Name, App, Key} <- [{"'
-      ~ compared | dictsort | map('join', '", ') | join('}, {"') ~ '}], {ok, Value} <- [application:get_env(App, Key)]])'
+    function: rabbitmq.read_settings
+  # A fact is inserted into a query as a quoted string, which `from_json` turns back into code.
+  application_settings:
+    about: Those settings in the environment of the running Erlang applications.
+    needs: &system_user permission to run commands as `rabbitmq_system_user`
+    ask: {erlang: "rabbit_json:encode({{ read_settings | from_json }})."}
+    value: json
 
-  # A fact is inserted into a query as a quoted string, which `from_json` turns back into code. `InEffect` has the limits
-  # that `rabbitmqctl` can change until the next restart.
   broker:
     about: The node's resource limits, alarms, feature flags, plugins, TLS listeners and cookie file.
-    needs: &system_user permission to run commands as `rabbitmq_system_user`
-    ask:
-      erlang: >-
-        Text = fun unicode:characters_to_binary/1,
-        Number = fun(Value) when is_number(Value) -> Value; (_) -> null end,
-        Context = rabbit_prelaunch:get_context(),
-        {MemoryUsed, MemoryLimit} = vm_memory_monitor:get_memory_use(bytes),
-        {ok, [[Home] | _]} = init:get_argument(home),
-        CookieFile = filename:join(Home, ".erlang.cookie"),
-        Cookie = atom_to_binary(erlang:get_cookie()),
-        CookieProblem = case {init:get_argument(setcookie), file:read_file(CookieFile), file:read_file_info(CookieFile)} of
-          {error, {ok, Stored}, {ok, Info}} when element(8, Info) band 8#077 == 0 ->
-            case string:trim(Stored) of Cookie -> ""; _ -> "differs from the cookie of the running node" end;
-          {error, {ok, _}, _} -> "is accessible to other users than its owner";
-          {error, {error, Reason}, _} ->
-            case filelib:is_file(filename:join(filename:basedir(user_config, "erlang"), ".erlang.cookie")) of
-              true -> ""; false -> ["cannot be read: ", file:format_error(Reason)] end;
-          _ -> "" end,
-        InEffect = [{atom_to_binary(Setting), Text(io_lib:format("~0tp", [Limit]))} || {Setting, Limit} <- [
-            {disk_free_limit, rabbit_disk_monitor:get_disk_free_limit()},
-            {vm_memory_high_watermark, vm_memory_monitor:get_vm_memory_high_watermark()}],
-          is_number(application:get_env(rabbit, Setting, none))],
-        rabbit_json:encode(#{
-          node => node(),
-          alarms => [Resource || { {resource_limit, Resource, Node}, _} <- rabbit_alarm:get_local_alarms(), Node == node()],
-          drained => rabbit_maintenance:is_being_drained_local_read(node()),
-          memory_used => Number(MemoryUsed), memory_limit => Number(MemoryLimit),
-          memory_total => Number(vm_memory_monitor:get_total_memory()),
-          disk_free => Number(rabbit_disk_monitor:get_disk_free()), disk_limit => Number(rabbit_disk_monitor:get_disk_free_limit()),
-          open_files => proplists:get_value(max_fds, lists:flatten(erlang:system_info(check_io))),
-          disabled_flags => maps:keys(rabbit_feature_flags:list(disabled, stable)),
-          new_queue_members => application:get_env(rabbit, quorum_cluster_size, 3),
-          plugins => lists:sort(rabbit_plugins:read_enabled(rabbit_plugins:enabled_plugins_file())),
-          tls_ports => lists:usort([element(6, L) || L <- rabbit_networking:node_listeners(node()),
-            re:run(atom_to_list(element(3, L)), "ssl|https") /= nomatch]),
-          libraries => Text(maps:get(plugins_path, Context)), advanced_file => Text(maps:get(advanced_config_file, Context)),
-          cookie_path => Text(CookieFile), start_problem => Text(CookieProblem),
-          overridden => [Text(Key) || App <- [rabbit, kernel, aten], {ok, Given} <- [init:get_argument(App)], [Key | _] <- Given],
-          settings => maps:merge({{ read_settings | from_json }}, maps:from_list(InEffect))}).
-    value: json
+    needs: *system_user
+    ask: {erlang: {file: rabbitmq/broker.erl}}
+    value: dict(json, settings=application_settings | combine(json.settings))
   erlang_node: broker.node
 
-  # The functions that run once for each queue are compiled ones, because interpreted code is too slow for thousands.
   queues:
     about: >-
       The durable queues and streams of all virtual hosts. `fragile` lists those that cannot lose a node, and `placements`
       describes each set of nodes that holds the other queues.
     once: true
     needs: *system_user
-    ask:
-      erlang: >-
-        Durable = lists:filter(fun amqqueue:is_durable/1, rabbit_amqqueue:list()),
-        {_, Kept} = lists:partition(fun amqqueue:is_auto_delete/1, lists:filter(fun rabbit_amqqueue:is_not_exclusive/1, Durable)),
-        ByType = maps:groups_from_list(fun amqqueue:get_type/1, Kept),
-        Placed = [{Kind, Members, [Node || Node <- Members, lists:member(Node, [node() | nodes()])], lists:map(fun amqqueue:get_name/1, Queues)}
-          || {Type, Kind, NodesOf} <- [{rabbit_classic_queue, 'classic queue', fun amqqueue:qnode/1},
-              {rabbit_quorum_queue, 'quorum queue', fun rabbit_amqqueue:get_quorum_nodes/1},
-              {rabbit_stream_queue, stream, fun rabbit_amqqueue:get_quorum_nodes/1}],
-            {Nodes, Queues} <- maps:to_list(maps:groups_from_list(NodesOf, maps:get(Type, ByType, []))),
-            Members <- [lists:flatten([Nodes])]],
-        {Fragile, Others} = lists:partition(fun({_, Members, Running, _}) -> length(Running) - 1 =< length(Members) div 2 end, Placed),
-        rabbit_json:encode(#{
-          fragile => [#{name => Name, vhost => Vhost, kind => Kind, members => Members, online => Running}
-            || {Kind, Members, Running, Names} <- Fragile, {_, Vhost, _, Name} <- Names],
-          placements => [#{name => Name, vhost => Vhost, count => length(Names), members => Members}
-            || {_, Members, _, Names} <- Others, {_, Vhost, _, Name} <- [lists:min(Names)]]}).
+    ask: {erlang: {file: rabbitmq/queues.erl}}
     value: json
 
   transient_messages:
     about: The node's classic queues that hold messages which are not persistent. Exclusive and auto-delete queues are ignored.
     needs: *system_user
-    ask:
-      erlang: >-
-        Local = maps:get(node(), maps:groups_from_list(fun amqqueue:qnode/1, rabbit_amqqueue:list()), []),
-        Classic = maps:get(rabbit_classic_queue, maps:groups_from_list(fun amqqueue:get_type/1, Local), []),
-        {_, Kept} = lists:partition(fun amqqueue:is_auto_delete/1, lists:filter(fun rabbit_amqqueue:is_not_exclusive/1, Classic)),
-        rabbit_json:encode([#{name => Name, vhost => Vhost, count => All - Persistent} || Queue <- Kept,
-          [{_, {_, Vhost, _, Name}}, {_, All}, {_, Persistent}] <- [catch rabbit_amqqueue:info(Queue, [name, messages, messages_persistent])],
-          All > Persistent]).
+    ask: {erlang: {file: rabbitmq/transient_messages.erl}}
     value: json | rejectattr('name', 'match', 'raftfleet') | list
 
   next_start:
@@ -119,16 +55,14 @@ facts:
         advanced_file: broker.advanced_file
         conf_files: files | reject('search', 'env[^/]*$') | list
         read_settings: read_settings
-    value: "{'error': json.error, 'settings': json.settings | default(none)}"
+    value: Rabbitmq.check_result(json)
   config_error: next_start.error if next_start else none
 
   # RabbitMQ itself sets some keys while it starts, such as the poll interval.
   # A key is therefore compared only if the files or the defaults of `rabbit` and `kernel` have it.
   next_settings:
     applies: next_start and next_start.settings
-    value: >-
-      dict(next_start.settings | dictsort | rejectattr(0, 'in',
-      compared | dictsort | selectattr(1, 'search', ', (' ~ broker.overridden | map('regex_escape') | join('|') ~ ')$') | map('first') | list))
+    function: rabbitmq.next_settings
   running_settings:
     applies: next_settings is not none
     value: dict(broker.settings | dictsort | selectattr(0, 'in', next_settings))
@@ -143,11 +77,11 @@ rules:
     about: A durable classic queue is stored on one node. RabbitMQ 4 ignores mirroring policies.
     kind: data
     for_each: queues.fragile
-    item: &queue_name "item.name if item.vhost == '/' else item.vhost ~ '/' ~ item.name"
+    item: Rabbitmq.queue_name(item)
     when: item.kind == 'classic queue'
     nodes: &queue_nodes nodes | selectattr('erlang_node', 'in', items | map(attribute='online') | flatten | unique | list) | map(attribute='node')
     critical: true
-    evidence: the classic queue {{ '' if item.vhost == '/' else item.vhost ~ '/' }}{{ item.name }} is stored only on {{ item.members[0] }}
+    evidence: the classic queue {{ Rabbitmq.queue_name(item) }} is stored only on {{ item.members[0] }}
     consequence: while that node is down, the queue accepts and delivers no messages. If its disk is lost, so are the messages
     fix: >-
       a queue's type cannot be changed, so declare a new queue with `x-queue-type: quorum`. Give it the same bindings before you remove
@@ -158,9 +92,9 @@ rules:
     about: A classic queue holds messages that are transient, or the queue itself is not durable.
     kind: restart
     for_each: transient_messages
-    item: *queue_name
+    item: Rabbitmq.queue_name(item)
     critical: true
-    evidence: the queue {{ '' if item.vhost == '/' else item.vhost ~ '/' }}{{ item.name }} does not persist {{ item.count }} of its messages
+    evidence: the queue {{ Rabbitmq.queue_name(item) }} does not persist {{ item.count }} of its messages
     consequence: a restart or a crash of the node deletes those messages
     fix: publish persistent messages (delivery mode 2) to durable queues, and wait until the consumers have processed the transient messages
     refuses: [restart]
@@ -169,12 +103,12 @@ rules:
     about: A quorum queue or a stream would lose its majority with one node, for example because it was declared before the other nodes joined.
     kind: data
     for_each: queues.fragile
-    item: *queue_name
+    item: Rabbitmq.queue_name(item)
     when: item.kind != 'classic queue'
     nodes: *queue_nodes
     critical: true
     evidence: >-
-      the {{ item.kind }} {{ '' if item.vhost == '/' else item.vhost ~ '/' }}{{ item.name }}
+      the {{ item.kind }} {{ Rabbitmq.queue_name(item) }}
       {% if item.members | length == 1 %}has only one member, {{ item.members[0] }}
       {% else %}needs {{ item.members | length // 2 + 1 }} of its {{ item.members | length }} members, and runs on
       {{ item.online | join(', ') or 'no node' }}{% endif %}
@@ -192,13 +126,11 @@ rules:
     kind: placement
     applies: nodes | selectattr('declared_zone') | list and not single_points
     for_each: queues.placements
-    item: *queue_name
-    when: >-
-      2 * (nodes | selectattr('erlang_node', 'in', item.members) | selectattr('declared_zone') | groupby('declared_zone')
-      | map('last') | map('length') | max | default(0)) >= item.members | length
+    item: Rabbitmq.queue_name(item)
+    when: 2 * Rabbitmq.most_in_one_zone(item.members, nodes | items2dict('erlang_node', 'declared_zone')) >= item.members | length
     nodes: nodes | selectattr('erlang_node', 'in', items | map(attribute='members') | flatten) | map(attribute='node')
     evidence: >-
-      the members of {{ '' if item.vhost == '/' else item.vhost ~ '/' }}{{ item.name }}
+      the members of {{ Rabbitmq.queue_name(item) }}
       {%- if item.count > 1 %} and {{ item.count - 1 }} more{% endif %} are {{ item.members | join(', ') }}
     consequence: while that zone is down, those queues accept and deliver no messages
     fix: >-
@@ -232,9 +164,9 @@ rules:
   near-resource-alarm:
     about: A node uses over 80% of its memory limit, or has less than 1.5 times its `disk_free_limit` free.
     kind: headroom
-    when: not broker.alarms and (broker.memory_used > 0.8 * broker.memory_limit or broker.disk_free < 1.5 * broker.disk_limit)
+    when: not broker.alarms and (Rabbitmq.is_low_on_memory(broker) or Rabbitmq.is_low_on_disk(broker))
     evidence: >-
-      {% if broker.memory_used > 0.8 * broker.memory_limit -%}
+      {% if Rabbitmq.is_low_on_memory(broker) -%}
       the node uses {{ broker.memory_used | human_readable }} of memory, and its limit is {{ broker.memory_limit | human_readable }}
       {%- else %}{{ broker.disk_free | human_readable }} of disk space are free, and the limit is {{ broker.disk_limit | human_readable }}{% endif %}
     consequence: the connections and the backlog of a failed node can raise an alarm here, which blocks the publishers of all nodes
@@ -243,33 +175,32 @@ rules:
   disk-free-limit:
     about: "`disk_free_limit` is below both 2 GB and the memory limit. The default of 50 MB is meant for development."
     kind: headroom
-    when: broker.disk_limit < [broker.memory_limit, 2000000000] | min
+    when: Rabbitmq.amount(broker, 'disk_limit') < Rabbitmq.safe_disk_limit([broker])
     evidence: "`disk_free_limit` is {{ broker.disk_limit | human_readable }}"
     consequence: the disk can fill up before the alarm blocks the publishers, and the node then crashes
     fix: >-
-      {% set limit = [nodes | map(attribute='broker.memory_limit') | max, 2000000000] | min %}
-      {% if nodes | map(attribute='broker.disk_free') | map('int') | min < 2 * limit %}
-      first add disk space until every node has {{ (2 * limit) | human_readable }} free, and repeat the audit. Do not raise the limit yet.
+      {% if Rabbitmq.has_room_for_disk_limit(nodes | map(attribute='broker') | list) %}
+      run `rabbitmqctl set_disk_free_limit {{ Rabbitmq.safe_disk_limit(nodes | map(attribute='broker')) }}` on each of these nodes, and set
+      `disk_free_limit.absolute = {{ Rabbitmq.safe_disk_limit(nodes | map(attribute='broker')) }}` in rabbitmq.conf.
       {% else %}
-      run `rabbitmqctl set_disk_free_limit {{ limit }}` on each of these nodes, and set `disk_free_limit.absolute = {{ limit }}` in
-      rabbitmq.conf.
+      first add disk space until every node has {{ (2 * Rabbitmq.safe_disk_limit(nodes | map(attribute='broker'))) | human_readable }} free,
+      and repeat the audit. Do not raise the limit yet.
       {% endif %}
       All publishers are blocked while any node has less free space than its limit
 
   memory-watermark:
     about: The memory limit is above 70% of the host's memory.
     kind: headroom
-    when: broker.memory_limit > 0.701 * broker.memory_total
+    when: Rabbitmq.amount(broker, 'memory_limit') > 0.701 * Rabbitmq.amount(broker, 'memory_total')
     evidence: the memory limit is {{ broker.memory_limit | human_readable }} of {{ broker.memory_total | human_readable }}
     consequence: the kernel can kill the node for lack of memory before the alarm blocks the publishers
     fix: >-
-      {% for peer in nodes if peer.node in affected and peer.broker.memory_used > 0.45 * peer.broker.memory_total %}
-      {% if loop.first %}do not lower the limit yet. First add memory until each node uses less than 45% of it, and repeat the
-      audit.{% endif %}
+      {% if Rabbitmq.highest_memory_share(nodes | selectattr('node', 'in', affected) | map(attribute='broker')) > 0.45 %}
+      do not lower the limit yet. First add memory until each node uses less than 45% of it, and repeat the audit.
       {% else %}
       if the memory use stays well below 60% at peak load too, run `rabbitmqctl set_vm_memory_high_watermark 0.6` on each of these nodes.
       Replace the limit in rabbitmq.conf with `vm_memory_high_watermark.relative = 0.6`.
-      {% endfor %}
+      {% endif %}
       All publishers are blocked while any node uses more memory than its limit
 
   open-files-limit:

@@ -10,6 +10,7 @@ from raftfleet.errors import UsageError
 from raftfleet.systems.described.config_formats import options_in
 
 from .connection import CLIENT, CONTROLLER, MECHANISMS
+from .properties import parse_properties
 from .variables import TIMEOUTS, variables_in
 
 if TYPE_CHECKING:
@@ -20,7 +21,6 @@ if TYPE_CHECKING:
 __all__ = ["Discovery"]
 
 _MAIN_CLASS: Final = "kafka.Kafka"
-_PROPERTY: Final = re.compile(r"^[ \t]*([^\s=:#!]+)[ \t]*[=: \t][ \t]*(.*?)[ \t\r]*$", re.MULTILINE)
 _LISTENER: Final = re.compile(r"([\w-]+)://\[?([^,\s\]]*)\]?:(\d+)")
 _LOOPBACK: Final = re.compile(r"localhost|127\..*|::1")
 
@@ -49,7 +49,7 @@ class Discovery:
         """Return inventory variables for the node's ID, roles, listeners, directories and timeouts."""
         if not process.files:
             return {}
-        settings = _settings(process)
+        settings = parse_properties("\n".join(process.files.values()), process.arguments)
         roles = ",".join(sorted(_words(settings.get("process.roles", ""))))
         if not roles:
             raise UsageError(
@@ -72,15 +72,6 @@ class Discovery:
         if directory := options_in(process.arguments).get("Dkafka.logs.dir"):
             variables["kafka_logs"] = _path(process.folder, directory, "server.log")
         return {name: value for name, value in variables.items() if value}
-
-
-def _settings(process: RunningProcess) -> dict[str, str]:
-    """Return the settings in a node's properties file, overridden by its `--override` options."""
-    text = re.sub(r"^[ \t]*[#!].*", "", "\n".join(process.files.values()), flags=re.MULTILINE)
-    text = re.sub(r"\\\r?\n[ \t]*", "", text)
-    settings = {key: re.sub(r"\\([:=])", r"\1", value) for key, value in _PROPERTY.findall(text)}
-    overrides = re.findall(r"\0--override[\0=]([^=\0]+)=([^\0]*)", "\0".join(process.arguments))
-    return settings | dict(overrides)
 
 
 def _data_dirs(settings: Mapping[str, str]) -> list[str]:

@@ -8,18 +8,24 @@ from typing import Any
 import pytest
 
 from raftfleet.audit import load_rules
-from raftfleet.playbook.templating import Scope, TemplatingError
+from raftfleet.audit.expressions import value_of
+from raftfleet.playbook.templating import Scope
 from raftfleet.systems import system_named
+from raftfleet.systems.facts import kafka
+from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.systems.kafka.audit import read_topics
 from raftfleet.systems.kafka.encoding import array, pack, string
 from tests.audit.helpers import check_rule
 
 RULES = load_rules(system_named("kafka", ()))
-TOPIC_FACTS = [name for name, fact in RULES.facts.items() if fact.once and not fact.source]
+TOPIC_FACTS = [name for name, fact in RULES.facts.items() if fact.once and fact.function]
 
 
 def fact(name: str, **facts: Any) -> Any:
-    return Scope((facts,)).evaluate(RULES.facts[name].value, of_file=True)
+    definition = RULES.facts[name]
+    if definition.function:
+        return definition.function(*(facts[parameter] for parameter in definition.parameters))
+    return value_of(Scope((facts,)), definition.value)
 
 
 def topic_facts(
@@ -81,7 +87,7 @@ def test_topic_rules(topic: dict[str, Any], expected: dict[str, bool]) -> None:
 
 
 def test_hidden_settings_are_unknown_but_do_not_hide_a_single_replica() -> None:
-    with pytest.raises(TemplatingError, match="ACLs can hide"):
+    with pytest.raises(UnknownFactError, match="ACLs can hide"):
         topic_facts((1, 2), None, names=["topics_without_spare"])
     facts = topic_facts((1,), None, names=["unreplicated_topics"])
     assert findings(facts) == {"topic-not-replicated": True}
@@ -113,6 +119,23 @@ def test_defaults_for_new_topics(default: str, items: tuple[str] | None) -> None
     assert not finding or "set `default.replication.factor=3`, and restart" in finding.fix
 
 
+def test_the_advised_replication_factor_exceeds_the_highest_minimum() -> None:
+    settings = {name: "3" for pair in kafka.replication_defaults() for name in pair}
+    broker = {"broker": True, "shared_settings": settings}
+    finding = check_rule("kafka", "fragile-topic-defaults", broker)
+    assert finding
+    assert "at least 4 brokers, set `default.replication.factor=4`, `offsets." in finding.fix
+
+
+@pytest.mark.parametrize(
+    ("roles", "supervisor", "directories"),
+    [("broker", "systemd", ["/a", "/m"]), ("controller", "systemd", ["/m"]), ("broker", "pod", [])],
+)
+def test_directories_that_have_to_be_formatted(roles, supervisor, directories) -> None:
+    properties = {"process.roles": roles, "log.dir": "/a", "metadata.log.dir": "/m"}
+    assert kafka.formatted_directories(properties, supervisor) == directories
+
+
 def test_a_controller_needs_no_rack() -> None:
     nodes = [(True, "a"), (True, None), (False, None)]
     finding = check_rule(
@@ -131,7 +154,7 @@ def test_tls_ports_and_keystores_come_from_the_properties() -> None:
     facts: dict[str, Any] = {
         "text": text + "process.roles=broker\nlog.dirs=/a/, /b\nmetadata.log.dir=${env:DIR}\n",
         "supervisor": "systemd",
-        "next_arguments": ["--override", "ssl.truststore.location=/ca.pem"],
+        "next_arguments": ["kafka.Kafka", "--override", "ssl.truststore.location=/ca.pem"],
     }
     names = ("properties", "incomparable_settings", "tls_listeners", "tls_ports", "keystores")
     for name in (*names, "formatted_directories"):
@@ -150,7 +173,7 @@ def test_the_version_comes_from_the_name_of_the_jar() -> None:
     listed = ["/k/bin/../libs/kafka-clients-3.9.1.jar", "/k/bin/../libs/kafka_2.13-3.9.1.jar"]
     assert fact("version", class_path=listed, listed_jars=None) == "3.9.1"
     assert fact("version", class_path=["/k/*"], listed_jars=["kafka_2.13-4.1.0.jar"]) == "4.1.0"
-    with pytest.raises(TemplatingError, match="no jar that names the release"):
+    with pytest.raises(UnknownFactError, match="no jar that names the release"):
         fact("version", class_path=["/k/*"], listed_jars=["kafka_2.13-7.4.0-ccs.jar"])
 
 

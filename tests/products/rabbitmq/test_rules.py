@@ -6,7 +6,10 @@ from typing import Any
 
 import pytest
 
-from tests.audit.helpers import check_rule
+from raftfleet.audit import evaluate
+from raftfleet.systems.facts import rabbitmq
+from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.audit.helpers import check_rule, cluster_facts, rules_of
 
 GB = 10**9
 BROKER: dict[str, Any] = {
@@ -41,6 +44,7 @@ MEMBERS = [f"rabbit@n{number}" for number in range(1, 6)]
         ("new-queues-not-replicated", {"new_queue_members": 1}, False),
     ],
 )
+@pytest.mark.covers("open-files-limit")  # a sandbox host cannot exceed the machine's hard limit
 def test_a_weakness_of_two_nodes(rule: str, weakness: dict[str, Any], critical: bool) -> None:
     healthy, weak = {"broker": BROKER}, {"broker": BROKER | weakness}
     assert check_rule("rabbitmq", rule, healthy, healthy, healthy) is None
@@ -95,3 +99,28 @@ def test_a_limit_is_advised_only_if_every_node_has_room_for_it(
         finding = check_rule("rabbitmq", rule, roomy, roomy, last_node)
         assert finding
         assert ("`rabbitmqctl set_" in finding.fix) == (last_node is roomy)
+
+
+@pytest.mark.parametrize(
+    ("amount", "rules"),
+    [
+        ("disk_free", {"near-resource-alarm"}),
+        ("memory_limit", {"near-resource-alarm", "disk-free-limit", "memory-watermark"}),
+    ],
+)
+def test_an_amount_that_the_node_does_not_report_is_unknown(amount: str, rules: set[str]) -> None:
+    facts = cluster_facts("rabbitmq", {"broker": BROKER | {amount: None}})
+    audit = evaluate(facts, rules_of("rabbitmq").only(lambda rule: rule.kind == "headroom"))
+    assert not audit.internal_errors
+    assert {entry.rule for entry in audit.unchecked if amount in entry.reason} == rules
+
+
+def test_a_configuration_check_that_crashes_is_unknown() -> None:
+    with pytest.raises(UnknownFactError):
+        rabbitmq.check_result("the configuration check itself failed")
+
+
+def test_a_setting_from_the_command_line_is_not_compared_with_the_files() -> None:
+    next_start = {"settings": {"heartbeat": "7", "quorum_queue.initial_cluster_size": "3"}}
+    broker = {"overridden": ["quorum_cluster_size"]}
+    assert rabbitmq.next_settings(next_start, rabbitmq.compared(), broker) == {"heartbeat": "7"}

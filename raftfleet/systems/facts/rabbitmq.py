@@ -1,0 +1,130 @@
+"""Computes the facts and conditions of RabbitMQ's audit (`config/audit/rabbitmq.yml`)."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, Final
+
+from .unknown import UnknownFactError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+__all__ = [
+    "amount",
+    "check_result",
+    "compared",
+    "has_room_for_disk_limit",
+    "highest_memory_share",
+    "is_low_on_disk",
+    "is_low_on_memory",
+    "most_in_one_zone",
+    "next_settings",
+    "queue_name",
+    "read_settings",
+    "safe_disk_limit",
+]
+
+_Broker = Mapping[str, Any]
+
+_AMPLE_DISK_LIMIT: Final = 2_000_000_000
+
+
+# --- settings ----------------------------------------------------------------------------------
+
+
+def compared() -> dict[str, str]:
+    """Map the compared settings of `rabbitmq.conf` to their Erlang application and key."""
+    return {
+        "vm_memory_high_watermark": "rabbit, vm_memory_high_watermark",
+        "disk_free_limit": "rabbit, disk_free_limit",
+        "heartbeat": "rabbit, heartbeat",
+        "channel_max": "rabbit, channel_max",
+        "consumer_timeout": "rabbit, consumer_timeout",
+        "max_message_size": "rabbit, max_message_size",
+        "auth_backends": "rabbit, auth_backends",
+        "quorum_queue.initial_cluster_size": "rabbit, quorum_cluster_size",
+        "net_ticktime": "kernel, net_ticktime",
+        "raft.adaptive_failure_detector.poll_interval": "aten, poll_interval",
+    }
+
+
+def read_settings(compared: Mapping[str, str]) -> str:
+    """Return an Erlang expression that maps the compared settings to their values as text."""
+    settings = ", ".join(f'{{"{name}", {key}}}' for name, key in sorted(compared.items()))
+    return (
+        'maps:from_list([{list_to_binary(Name), iolist_to_binary(io_lib:format("~0tp", [Value]))}'
+        f" || {{Name, App, Key}} <- [{settings}],"
+        " {ok, Value} <- [application:get_env(App, Key)]])"
+    )
+
+
+def check_result(output: object) -> dict[str, Any]:
+    """Return the `error` and the `settings` that `check_configuration.sh` printed."""
+    if not isinstance(output, Mapping):
+        raise UnknownFactError("the configuration check itself failed")
+    return {"error": output["error"], "settings": output.get("settings")}
+
+
+def next_settings(
+    next_start: Mapping[str, Any], compared: Mapping[str, str], broker: _Broker
+) -> dict[str, str]:
+    """Return the settings in the files, except for those that the command line overrides."""
+    overridden = {name for name, key in compared.items() if key.split()[-1] in broker["overridden"]}
+    settings = sorted(next_start["settings"].items())
+    return {name: value for name, value in settings if name not in overridden}
+
+
+# --- queues ------------------------------------------------------------------------------------
+
+
+def queue_name(queue: Mapping[str, str]) -> str:
+    """Return a queue's name. Outside the default virtual host, it is VHOST/QUEUE."""
+    return queue["name"] if queue["vhost"] == "/" else f"{queue['vhost']}/{queue['name']}"
+
+
+def most_in_one_zone(members: Sequence[str], zones: Mapping[str, str]) -> int:
+    """Return the highest number of a queue's members that share a zone."""
+    return max(Counter(filter(None, map(zones.get, members))).values(), default=0)
+
+
+# --- memory and disk space ---------------------------------------------------------------------
+
+
+def amount(broker: _Broker, name: str) -> float:
+    """Return a number of bytes from the fact `broker`.
+
+    A node reports no free space if its disk monitor has failed, and no memory limit if its
+    watermark is 0.
+    """
+    value: float | None = broker[name]
+    if value is None:
+        raise UnknownFactError(f"the node reports no number for `{name}`")
+    return value
+
+
+def is_low_on_memory(broker: _Broker) -> bool:
+    """Return whether a node uses over 80% of its memory limit."""
+    return amount(broker, "memory_used") > 0.8 * amount(broker, "memory_limit")
+
+
+def is_low_on_disk(broker: _Broker) -> bool:
+    """Return whether a node has less than 1.5 times its `disk_free_limit` free."""
+    return amount(broker, "disk_free") < 1.5 * amount(broker, "disk_limit")
+
+
+def safe_disk_limit(brokers: Iterable[_Broker]) -> float:
+    """Return a `disk_free_limit` for these nodes: their highest memory limit, or at most 2 GB."""
+    highest = max(amount(broker, "memory_limit") for broker in brokers)
+    return min(highest, _AMPLE_DISK_LIMIT)
+
+
+def has_room_for_disk_limit(brokers: Sequence[_Broker]) -> bool:
+    """Return whether every node is known to have twice the safe `disk_free_limit` free."""
+    return min(broker["disk_free"] or 0 for broker in brokers) >= 2 * safe_disk_limit(brokers)
+
+
+def highest_memory_share(brokers: Iterable[_Broker]) -> float:
+    """Return the highest fraction of its host's memory that one of these nodes uses."""
+    return max(amount(broker, "memory_used") / amount(broker, "memory_total") for broker in brokers)
