@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 import threading
 import time
@@ -11,50 +12,176 @@ from contextlib import contextmanager
 from ctypes import c_int32
 from functools import reduce
 from itertools import pairwise
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-import pytest
 import yaml
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from raftfleet import sandbox
 from raftfleet.errors import RaftfleetError
 from raftfleet.systems.drivers.kafka import KafkaClient
 from raftfleet.systems.messaging import Confirmed
 from tests.e2e.conftest import REPOSITORY, sandbox_hosts
+from tests.products.brokers import eventually
+from tests.products.cluster import ProductCluster
 from tests.published import releases
-from tests.requirements import need
+from tests.requirements import need, unavailable
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
-    from pathlib import Path
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from raftfleet.systems.protocol import Refused, Unknown
+    from tests.e2e.by_hand.hosts import Hosts
     from tests.e2e.conftest import Fleet
 
-VERSION = os.environ.get("RAFTFLEET_KAFKA_VERSION", "4.1.0")
+VERSION = "4.4.0"
+OLDEST = "3.7.0"
+PROPERTIES = "/etc/kafka/server.properties"
+USER_TOPIC = "invoices"
+_INVOICES = [b"invoice %d" % number for number in range(12)]
+_FILES = Path(__file__).with_name("files")
+_JAVA = (
+    "java -Xmx256m -Xmn96m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp '/opt/kafka/libs/*' "
+    "-Dkafka.logs.dir=/opt/kafka/bin/../logs -Dlog4j.configuration=file:/opt/kafka/log4j.properties"
+)
+_FORMAT = f"{_JAVA} kafka.tools.StorageTool format -t MkU3OEVBNTcwNTJENDM2Qg"
+_SCRIPT_UNIT = """\
+[Service]
+ExecStart=/opt/kafka/bin/kafka-server-start.sh /opt/kafka/config/server.properties
+Restart=on-abnormal
+[Install]
+WantedBy=multi-user.target
+"""
 PARTITIONS = range(3)
 _OFFSETS_PARTITIONS = 3
-"""The value of `offsets.topic.num.partitions` that the role sets."""
+"""The value of `offsets.topic.num.partitions` in all test clusters."""
 _INVENTORY = yaml.safe_load((REPOSITORY / "inventory/kafka-sandbox.yml").read_text())
 SETTINGS = _INVENTORY["all"]["children"]["raft"]["vars"]
 TIMEOUTS = SETTINGS["raft_messaging"]["kafka"]
 
 
+class Cluster(ProductCluster):
+    """Three nodes that are both broker and controller, each in its own rack."""
+
+    SYSTEM = "kafka"
+    RELEASES = (VERSION, OLDEST)
+    LEADER_GROUP = "controller"
+
+    @property
+    def config(self) -> dict[str, Any]:
+        return client_config(self.fleet)
+
+    def install(self) -> None:
+        kafka_jars(self.release)
+
+    def start(self) -> None:
+        self.hosts.give_certificates("/etc/kafka/tls", "root", days=365)
+        self.on_each(self._set_up)
+        self.on_each(self.start_node)
+        await_in_sync(self.config)
+        self.hosts.credentials(raft_messaging={"kafka": TIMEOUTS})
+
+    def _set_up(self, host: str) -> None:
+        install_jars(self.fleet, [host], self.release)
+        self.configure(host)
+        self.hosts.put(host, "/opt/kafka/log4j.properties", _file("log4j.properties"))
+        unit = _file("kafka.service").format(java=_JAVA)
+        self.hosts.put(host, "/etc/systemd/system/kafka.service", unit)
+        self.hosts.on(
+            host,
+            "set -e; useradd --system kafka; mkdir /opt/kafka/bin /opt/kafka/logs; "
+            f"cd /etc/kafka/tls; cat server.key server.crt >server.pem; {_FORMAT} -c {PROPERTIES}; "
+            "chown -R kafka . /var/lib/kafka /opt/kafka/logs; systemctl enable -q kafka",
+        )
+
+    def configure(self, host: str, *settings: str) -> None:
+        """Write a node's properties file. ``settings`` override those of the healthy cluster."""
+        addresses = self.hosts.addresses
+        voters = ",".join(f"{name[1]}@{address}:9093" for name, address in addresses.items())
+        values = {"number": host[1], "address": addresses[host], "voters": voters}
+        text = _file("server.properties").format(**values)
+        self.hosts.put(host, PROPERTIES, "\n".join([text, *settings, ""]))
+
+    def start_node(self, host: str) -> None:
+        """Start or restart a node, and wait until its broker is ready."""
+        log = "/opt/kafka/logs/server.log"
+        self.hosts.on(host, f"systemctl stop kafka; rm -f {log}; systemctl start kafka")
+        self.hosts.until(host, f"grep 'Kafka Server started' {log} || ! tail -n 30 {log}")
+
+    def versions(self) -> dict[str, str]:
+        line = self.hosts.on("n1", "grep -m1 'Kafka version:' /opt/kafka/logs/server.log")
+        return {"Kafka": re.findall(r"version: (\S+)", line)[0]}
+
+    def leader(self) -> str:
+        return f"n{active_controller(self.hosts, '/var/lib/kafka')}"
+
+    def write_user_data(self) -> None:
+        create_topics(self.config, {USER_TOPIC: ([1, 2, 3], {})})
+        send(self.config, [USER_TOPIC], *_INVOICES)
+
+    def check_user_data(self) -> None:
+        send(self.config, [USER_TOPIC], b"new")
+        assert stored_payloads(self.config, USER_TOPIC) == {*_INVOICES, b"new"}
+
+    def snapshot(self) -> object:
+        payloads = stored_payloads(self.config, USER_TOPIC)
+        return payloads, topics(self.config) - {"__consumer_offsets"}
+
+
+def _file(name: str) -> str:
+    return (_FILES / name).read_text()
+
+
+def active_controller(hosts: Hosts, data_directory: str) -> int:
+    """Return the ID of the active controller, from the file in which Kafka stores its elections."""
+    state = hosts.on("n1", f"cat {data_directory}/__cluster_metadata-0/quorum-state")
+    return int(json.loads(state)["leaderId"])
+
+
+def start_secured(hosts: Hosts, password: str) -> None:
+    """Start the nodes 101 to 103 with a dynamic controller quorum, TLS, SASL and a start script."""
+    listeners = {host: f"{address}:9095" for host, address in hosts.addresses.items()}
+    voters = ",".join(f"10{h[1]}@{at}:{h[1] * 21}A" for h, at in listeners.items())
+    install_jars(hosts.fleet, hosts)
+    hosts.give_certificates("/opt/kafka/tls", "root", days=365)
+    for host, address in hosts.addresses.items():
+        values = {"number": host[1], "address": address, "password": password}
+        text = _file("secured.properties").format(
+            **values, controllers=",".join(listeners.values())
+        )
+        hosts.put(host, "/opt/kafka/config/server.properties", text)
+        hosts.put(host, "/opt/kafka/log4j.properties", _file("log4j.properties"))
+        script = f'#!/bin/sh\nexec {_JAVA} kafka.Kafka "$@"\n'
+        hosts.put(host, "/opt/kafka/bin/kafka-server-start.sh", script)
+        hosts.put(host, "/etc/systemd/system/broker.service", _SCRIPT_UNIT)
+        hosts.on(
+            host,
+            "cd /opt/kafka && chmod +x bin/* && cat tls/server.key tls/server.crt >tls/server.pem && "
+            f"{_FORMAT} -c config/server.properties --initial-controllers {voters} "
+            f"--add-scram 'SCRAM-SHA-256=[name=admin,password={password}]'",
+        )
+    for host in hosts:
+        hosts.on(host, "systemctl daemon-reload; systemctl enable -q --now broker")
+    for host in hosts:
+        hosts.until(host, "grep 'Kafka Server started' /opt/kafka/logs/server.log")
+
+
 def kafka_jars(version: str = VERSION) -> str:
-    """Return the directory with Kafka's jars. Skip the test if they cannot be downloaded."""
+    """Return the directory with Kafka's jars. Maven downloads them once."""
     need("mvn")
     try:
         return releases.kafka(version)["kafka_jars"]
     except RaftfleetError as error:
-        pytest.skip(str(error))
+        unavailable(str(error))
 
 
 def install_jars(fleet: Fleet, hosts: Iterable[str], version: str = VERSION) -> None:
     """Put Kafka's jars on sandbox hosts. One stream per host is ten times faster than the role."""
     archive = subprocess.check_output(["tar", "-cC", kafka_jars(version), "."])
     for host in hosts:
-        line = "mkdir -p /opt/kafka/libs && tar -xC /opt/kafka/libs && sync"
+        line = "mkdir -p /opt/kafka/libs && tar -xC /opt/kafka/libs && sync -f /opt"
         argv = fleet.argv("sandbox", "ssh", "--name", fleet.name, host, line)
         subprocess.run(argv, input=archive, env=fleet.environment, check=True)
 
@@ -85,9 +212,15 @@ def kafka_fleet(
         yield fleet
 
 
+def declare_zones(fleet: Fleet, zones: Mapping[str, str]) -> None:
+    """Set `raft_zone` for each named node, in the directory `host_vars`."""
+    (fleet.folder / "host_vars").mkdir()
+    for node, zone in zones.items():
+        fleet.write(f"host_vars/{node}.yml", f"raft_zone: {zone}\n")
+
+
 def client_config(fleet: Fleet) -> dict[str, Any]:
-    hosts = yaml.safe_load(fleet.inventory.read_text())["all"]["children"]["raft"]["hosts"]
-    servers = ",".join(f"{host['ansible_host']}:9092" for host in hosts.values())
+    servers = ",".join(f"{host.address}:9092" for host in sandbox.load(fleet.name).hosts)
     return {"bootstrap.servers": servers, "log_level": 0, **TIMEOUTS}
 
 
@@ -98,6 +231,48 @@ def client_options(**options: object) -> str:
 
 def topics(config: dict[str, Any]) -> set[str]:
     return set(AdminClient(config).list_topics(timeout=60).topics)
+
+
+def await_in_sync(config: dict[str, Any], brokers: int = 3) -> None:
+    """Wait until all brokers are registered, and no partition is under-replicated."""
+    admin = AdminClient(config)
+
+    def is_in_sync() -> bool:
+        metadata = admin.list_topics(timeout=60)
+        partitions = (p for topic in metadata.topics.values() for p in topic.partitions.values())
+        complete = all(len(p.isrs) == len(p.replicas) for p in partitions)
+        return complete and len(metadata.brokers) == brokers
+
+    eventually(is_in_sync)
+
+
+def create_topics(
+    config: dict[str, Any], layouts: Mapping[str, tuple[list[int], dict[str, str]]]
+) -> None:
+    """Create topics, each on the given brokers and with the given settings."""
+    admin, count = AdminClient(config), len(PARTITIONS)
+    wanted = [
+        NewTopic(name, count, replica_assignment=[brokers] * count, config=settings)
+        for name, (brokers, settings) in layouts.items()
+    ]
+    for future in admin.create_topics(wanted).values():
+        future.result()
+
+
+def send(config: dict[str, Any], names: Iterable[str], *payloads: bytes, age: float = 0) -> None:
+    """Send each payload to each topic with acks=all. ``age`` backdates the messages, in seconds."""
+    producer, errors = Producer({**config, "acks": "all"}), []
+    for topic in names:
+        for number, payload in enumerate(payloads):
+            producer.produce(
+                topic,
+                payload,
+                partition=number % len(PARTITIONS),
+                timestamp=int(1000 * (time.time() - age)),
+                on_delivery=lambda error, _: errors.append(error),
+            )
+    assert producer.flush(90) == 0
+    assert {*errors} == {None}
 
 
 def delete_topic(config: dict[str, Any], topic: str) -> None:

@@ -1,4 +1,4 @@
-"""Apache Kafka from Maven's jars, set up by its role."""
+"""Drills on Kafka, whose measurements are compared with those of independent clients."""
 
 from __future__ import annotations
 
@@ -10,24 +10,21 @@ from raftfleet.errors import ExitCode
 from raftfleet.features.messaging.events import MessagingDescribed
 from raftfleet.journal import read_journal
 from tests.e2e.clean_drills import check_clean_drills
-from tests.e2e.conftest import REPOSITORY, only_in_soak
 from tests.products.kafka.cluster import (
+    USER_TOPIC,
     Application,
-    client_config,
+    Cluster,
     client_options,
     delete_topic,
-    kafka_fleet,
     offsets_partition,
     stored_payloads,
     topics,
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
+    from collections.abc import Collection
 
     from tests.e2e.conftest import Fleet
-
-pytestmark = [pytest.mark.hosts, only_in_soak]
 
 CLEAN_DRILLS = (
     "freeze-leader",
@@ -58,30 +55,18 @@ def messages(
     return result
 
 
-@pytest.fixture(scope="module")
-def kafka(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
-    with kafka_fleet(tmp_path_factory.mktemp("kafka")) as fleet:
-        yield fleet
-
-
-def test_a_crash_moves_the_controller_and_the_partitions(kafka: Fleet) -> None:
-    result = messages(kafka, "crash")
-    assert (result["lost"], result["lost_as_configured"], result["drain"]) == (0, 0, "complete")
-    moved = {failover["group"] for failover in kafka.summary()["failovers"]}
-    assert "controller" in moved
-    assert moved & {partition["name"] for partition in result["partitions"]}
-
-
-def test_lost_messages_are_those_that_an_independent_consumer_misses(kafka: Fleet) -> None:
+def test_lost_messages_are_those_that_an_independent_consumer_misses(cluster: Cluster) -> None:
     # The old leader keeps acknowledging, so its producer never moves and delivery does not recover.
     options = {
         "acks": 1,
         "client": "tests.products.kafka.cluster:KeepingClient",
         "recovery_timeout": "12s",
     }
-    result = messages(kafka, "isolate-leader", violated={"message-flow"}, **options)
-    lines = [line.split() for line in (kafka.folder / "acknowledged").read_text().splitlines()]
-    (topic,), config = {topic for topic, _ in lines}, client_config(kafka)
+    result = messages(cluster.fleet, "isolate-leader", violated={"message-flow"}, **options)
+    lines = [
+        line.split() for line in (cluster.fleet.folder / "acknowledged").read_text().splitlines()
+    ]
+    (topic,), config = {topic for topic, _ in lines}, cluster.config
     missing = {bytes.fromhex(payload) for _, payload in lines} - stored_payloads(config, topic)
     delete_topic(config, topic)
     print(f"an independent consumer misses {len(missing)} of {len(lines)}")  # noqa: T201
@@ -91,14 +76,18 @@ def test_lost_messages_are_those_that_an_independent_consumer_misses(kafka: Flee
 
 @pytest.mark.parametrize(("drill", "refresh"), [("crash", {}), ("isolate-leader", FAST_REFRESH)])
 def test_stalls_agree_with_an_independent_client(
-    kafka: Fleet, drill: str, refresh: dict[str, int]
+    cluster: Cluster, drill: str, refresh: dict[str, int]
 ) -> None:
-    config = client_config(kafka)
+    config = cluster.config
     application = Application(config | refresh, f"orders-{drill}")
     with application.running():
-        result = messages(kafka, drill, **refresh)
+        result = messages(cluster.fleet, drill, **refresh)
     assert (result["lost"], result["lost_as_configured"], result["undelivered"]) == (0, 0, 0)
-    (described,) = read_journal((kafka.runs / "latest").resolve()).of(MessagingDescribed)
+    assert result["drain"] == "complete"
+    moved = {failover["group"] for failover in cluster.fleet.summary()["failovers"]}
+    assert "controller" in moved
+    assert moved & {partition["name"] for partition in result["partitions"]}
+    (described,) = read_journal((cluster.fleet.runs / "latest").resolve()).of(MessagingDescribed)
     coordinator = offsets_partition(described.prefix + described.subscriptions[0])
     stalls = {
         n: round(application.longest_stall(name), 1) for n, name in application.groups.items()
@@ -109,13 +98,10 @@ def test_stalls_agree_with_an_independent_client(
         print(f"{side}: {lo:.1f}-{hi:.1f} s, independently {measured:.1f} s")  # noqa: T201
         # The library looks for a new leader about once a second, with a random delay.
         assert lo - 2 < measured < hi + 2
-    assert topics(config) == {"__consumer_offsets"}
+    assert topics(config) == {"__consumer_offsets", USER_TOPIC}
 
 
-def test_clean_drills_raise_no_alarm(kafka: Fleet) -> None:
-    check_clean_drills(kafka, drills=CLEAN_DRILLS)
-
-
-def test_the_role_is_idempotent(kafka: Fleet) -> None:
-    output = kafka.run("play", REPOSITORY / "playbooks/set-up.yml", "-i", kafka.inventory)
-    assert output.text.count("changed=0") == 3, output.text
+@pytest.mark.parametrize("drill", CLEAN_DRILLS)
+def test_clean_drills_raise_no_alarm(cluster: Cluster, drill: str) -> None:
+    check_clean_drills(cluster.fleet, drills=[drill])
+    cluster.check_user_data()

@@ -1,4 +1,4 @@
-"""Kafka with a dynamic controller quorum, TLS and SASL, set up as in its documentation."""
+"""Kafka in other set-ups: the bundled role, separate controllers, TLS, SASL and ACLs."""
 
 from __future__ import annotations
 
@@ -6,97 +6,83 @@ import json
 from typing import TYPE_CHECKING
 
 import pytest
+from confluent_kafka.admin import (
+    AclBinding,
+    AclOperation,
+    AclPermissionType,
+    AdminClient,
+    NewTopic,
+    ResourcePatternType,
+    ResourceType,
+)
 
 from tests.audit.helpers import stored_audits
 from tests.e2e.by_hand.hosts import empty_hosts
-from tests.e2e.conftest import only_in_soak
-from tests.products.kafka.cluster import install_jars, kafka_jars
+from tests.e2e.conftest import REPOSITORY
+from tests.e2e.observe.independent_client import check_outage
+from tests.e2e.observe.workstation import Workstation
+from tests.products.kafka.cluster import (
+    OLDEST,
+    TIMEOUTS,
+    Application,
+    active_controller,
+    client_config,
+    kafka_fleet,
+    kafka_jars,
+    start_secured,
+)
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from pathlib import Path
 
-    from tests.e2e.by_hand.hosts import Hosts
-
-pytestmark = [pytest.mark.hosts, only_in_soak]
+    from tests.e2e.conftest import Fleet
 
 PASSWORD = "kafka-Secret-7"
-JAVA = (
-    "java -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dkafka.logs.dir=/opt/kafka/bin/../logs"
-    " -Dlog4j.configuration=file:/opt/kafka/config/log4j.properties -cp '/opt/kafka/libs/*'"
-)
-LOGGING = """\
-log4j.rootLogger=INFO, file
-log4j.appender.file=org.apache.log4j.FileAppender
-log4j.appender.file.File=${kafka.logs.dir}/server.log
-log4j.appender.file.layout=org.apache.log4j.PatternLayout
-log4j.appender.file.layout.ConversionPattern=[%d] %p %m (%c)%n
+SHORT_BACKOFF = {"retry.backoff.max.ms": 100, "reconnect.backoff.max.ms": 100}
+"""By default, the backoff alone makes the stalls of two producers differ by a second or more."""
+AWAIT_IN_SYNC = """\
+import json, sys, time
+from confluent_kafka.admin import AdminClient
+admin = AdminClient(json.load(sys.stdin))
+while True:
+    cluster = admin.list_topics(timeout=60)
+    partitions = [each for topic in cluster.topics.values() for each in topic.partitions.values()]
+    if len(cluster.brokers) == 3 and all(len(p.isrs) == len(p.replicas) for p in partitions):
+        break
+    time.sleep(0.5)
 """
-UNIT = """\
-[Service]
-ExecStart=/opt/kafka/bin/kafka-server-start.sh /opt/kafka/config/server.properties
-Restart=on-abnormal
-[Install]
-WantedBy=multi-user.target
+CAREFUL = """
+for host in n1 n2 n3; do
+  ssh $host systemctl restart kafka; python await_in_sync.py <client.json; sleep 3
+done"""
+HASTY = "for host in n1 n2; do ssh $host systemctl restart kafka; done"
+LOGIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_ops="made-up-7";'
+CONFIG = {
+    "metadata.log.dir": "/opt/kafka-metadata",
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS",
+    "allow.everyone.if.no.acl.found": "true",
+    "listeners": "PLAINTEXT://:9092,CONTROLLER://{{ ansible_host }}:9093,APP://:9094",
+    "advertised.listeners": "PLAINTEXT://{{ ansible_host }}:9092,APP://{{ ansible_host }}:9094",
+    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,APP:SASL_PLAINTEXT",
+    "sasl.enabled.mechanisms": "PLAIN",
+    "listener.name.app.plain.sasl.jaas.config": LOGIN,
+}
+DISKS = """
+- hosts: n2
+  gather_facts: false
+  tasks:
+    - raft_power_off: {node: n2}
+    - shell: "! touch /opt/written && ! touch /var/lib/written"
+    - raft_start: {node: n2}
 """
-PROPERTIES = """\
-process.roles=controller,broker
-node.id=10{number}
-controller.quorum.bootstrap.servers={controllers}
-listeners=CLIENTS://:9096,BROKERS://:9094,QUORUM://:9095
-advertised.listeners=CLIENTS://{address}:9096,BROKERS://{address}:9094,QUORUM://{address}:9095
-listener.security.protocol.map=CLIENTS:SASL_SSL,BROKERS:PLAINTEXT,QUORUM:SASL_PLAINTEXT
-inter.broker.listener.name=BROKERS
-controller.listener.names=QUORUM
-sasl.enabled.mechanisms=SCRAM-SHA-256
-sasl.mechanism.controller.protocol=PLAIN
-listener.name.clients.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
-listener.name.quorum.sasl.enabled.mechanisms=PLAIN
-listener.name.quorum.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \\
-  username="admin" password="{password}" user_admin="{password}";
-ssl.keystore.type=PEM
-ssl.keystore.location=/opt/kafka/tls/server.pem
-ssl.truststore.type=PEM
-ssl.truststore.location=/opt/kafka/tls/ca.crt
-log.dirs=/var/lib/kraft-logs
-default.replication.factor=3
-min.insync.replicas=2
-broker.rack=rack{number}
-broker.session.timeout.ms=6000
-broker.heartbeat.interval.ms=1000
-offsets.topic.num.partitions=3
-log.cleaner.dedupe.buffer.size=2097152
-"""
-
-
-def start(hosts: Hosts) -> None:
-    listeners = {host: f"{address}:9095" for host, address in hosts.addresses.items()}
-    voters = ",".join(f"10{h[1]}@{at}:{h[1] * 21}A" for h, at in listeners.items())
-    hosts.give_certificates("/opt/kafka/tls", "root", days=365)
-    for host, address in hosts.addresses.items():
-        settings = {"number": host[1], "address": address, "password": PASSWORD}
-        properties = PROPERTIES.format(**settings, controllers=",".join(listeners.values()))
-        hosts.put(host, "/opt/kafka/config/server.properties", properties)
-        hosts.put(host, "/opt/kafka/config/log4j.properties", LOGGING)
-        script = f'#!/bin/sh\nexec {JAVA} kafka.Kafka "$@"\n'
-        hosts.put(host, "/opt/kafka/bin/kafka-server-start.sh", script)
-        hosts.put(host, "/etc/systemd/system/broker.service", UNIT)
-        hosts.on(
-            host,
-            "cd /opt/kafka && chmod +x bin/* && cat tls/server.key tls/server.crt >tls/server.pem && "
-            f"{JAVA} kafka.tools.StorageTool format -t MkU3OEVBNTcwNTJENDM2Qg -c config/server.properties "
-            f"--initial-controllers {voters} --add-scram 'SCRAM-SHA-256=[name=admin,password={PASSWORD}]'",
-        )
-    for host in hosts:
-        hosts.on(host, "systemctl daemon-reload; systemctl enable -q --now broker")
-    for host in hosts:
-        hosts.until(host, "grep 'Kafka Server started' /opt/kafka/logs/server.log")
 
 
 def test_a_cluster_with_tls_and_sasl(tmp_path: Path) -> None:
     kafka_jars()
     with empty_hosts(tmp_path, "kafka") as hosts:
-        install_jars(hosts.fleet, hosts)
-        start(hosts)
+        start_secured(hosts, PASSWORD)
         for password, message in ((None, "requires a SASL login"), ("wrong", "rejected the login")):
             if password:
                 hosts.credentials(kafka_user="admin", kafka_password=password)
@@ -117,11 +103,106 @@ def test_a_cluster_with_tls_and_sasl(tmp_path: Path) -> None:
         assert PASSWORD not in (tmp_path / "a.json").read_text()
 
         def leader() -> str:
-            state = hosts.on("n1", "cat /var/lib/kraft-logs/__cluster_metadata-0/quorum-state")
-            return f"n{json.loads(state)['leaderId'] - 100}"
+            return f"n{active_controller(hosts, '/var/lib/kraft-logs') - 100}"
 
         summary = hosts.crash(leader, "controller")
         assert summary["drills"][0]["messaging"][0]["drain"] == "complete"
         hosts.validate()
         stored = [path for path in hosts.fleet.runs.rglob("*") if path.is_file()]
         assert not [path for path in stored if PASSWORD.encode() in path.read_bytes()]
+
+
+def test_controllers_and_brokers_fail_over_independently(tmp_path: Path) -> None:
+    with kafka_fleet(tmp_path, ["controller"] * 3 + ["broker"] * 3) as fleet:
+        for victim, is_controller in (("leader", True), ("n4", False)):
+            output = fleet.run("drill", "crash", "-e", f"victim={victim}", "-i", fleet.inventory)
+            assert output.code == 0, output.text
+            moved = {failover["group"] == "controller" for failover in fleet.summary()["failovers"]}
+            assert moved == {is_controller}
+        output = fleet.run("down", "-i", fleet.inventory)
+        assert output.code == 0, output.text
+        assert "killed" not in output.text
+
+
+@pytest.fixture(scope="class")
+def fleet(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
+    messaging = {"kafka": TIMEOUTS | SHORT_BACKOFF}
+    with kafka_fleet(tmp_path_factory.mktemp("kafka"), raft_messaging=messaging) as made:
+        yield made
+
+
+class TestRole:
+    def test_the_role_is_idempotent(self, fleet: Fleet) -> None:
+        output = fleet.run("play", REPOSITORY / "playbooks/set-up.yml", "-i", fleet.inventory)
+        assert output.text.count("changed=0") == 3, output.text
+
+    def test_a_careful_rolling_restart_passes_and_a_hasty_one_does_not(self, fleet: Fleet) -> None:
+        """The margin that `raftfleet observe` reports also depends on the in-sync replicas."""
+        station, config = Workstation(fleet), client_config(fleet) | SHORT_BACKOFF
+        fleet.write("await_in_sync.py", AWAIT_IN_SYNC)
+        fleet.write("client.json", json.dumps(config))
+        careful = station.observe_script(CAREFUL)
+        assert careful.nodes("restarted") == ["n1", "n2", "n3"]
+        assert careful.was_careful
+        application = Application(config, "orders")
+        with application.running():
+            hasty = station.observe_script(HASTY, "--max-outage 2s", code=3)
+        assert hasty.margin["spare_nodes"] < 0
+        stall = hasty.drill["messaging"][0]["producer_stall"]
+        check_outage(stall, application.longest_stall("producer"))
+
+
+@pytest.fixture(scope="class")
+def kafka(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
+    login = {"kafka_user": "ops", "kafka_password": "made-up-7"}
+    folder, roles = tmp_path_factory.mktemp("kafka"), ("broker,controller",) * 3
+    with kafka_fleet(folder, roles, OLDEST, kafka_config=CONFIG, **login) as fleet:
+        yield fleet
+
+
+class TestRestricted:
+    """The oldest release on combined nodes with SASL, ACLs and a separate disk for the metadata log."""
+
+    def test_a_listener_with_sasl_is_recognized_without_the_properties_file(
+        self, kafka: Fleet
+    ) -> None:
+        output = kafka.run(
+            "drill", "crash", "-i", kafka.inventory, "-e", '{"kafka_client_sasl": ""}'
+        )
+        assert output.code
+        assert (
+            "set `kafka_user`, `kafka_password` and `kafka_client_sasl: PLAIN`" in output.unwrapped
+        )
+
+    def test_a_topic_without_describe_configs_has_an_unknown_minimum(self, kafka: Fleet) -> None:
+        admin = AdminClient(client_config(kafka))
+        admin.create_topics([NewTopic("orders", 1, 3)])["orders"].result()
+        topic = (ResourceType.TOPIC, "orders", ResourcePatternType.LITERAL)
+        rule = AclBinding(*topic, "User:ops", "*", AclOperation.DESCRIBE, AclPermissionType.ALLOW)
+        admin.create_acls([rule])[rule].result()
+        kafka.up()
+        journal = (kafka.runs / "latest/journal.jsonl").read_text()
+        assert '"min_in_sync_unknown":"cannot read `min.insync.replicas`' in journal
+        kafka.run("audit", "-i", kafka.inventory, "--json", kafka.folder / "audit.json")
+        audit = stored_audits(kafka.folder / "audit.json")["kafka"]
+        needs = {unchecked.rule: unchecked.needs for unchecked in audit.unchecked}
+        assert "DescribeConfigs" in needs["topic-needs-all-replicas"]
+
+    def test_a_power_loss_affects_both_file_systems(self, kafka: Fleet) -> None:
+        output = kafka.run(
+            "play", kafka.write("disks.yml", DISKS), "-i", kafka.inventory, timeout=300
+        )
+        assert output.code == 0, output.text
+
+    def test_down_stops_combined_nodes(self, kafka: Fleet) -> None:
+        kafka.up()
+        output = kafka.run("down", "-i", kafka.inventory)
+        assert output.code == 0, output.text
+        assert "killed" not in output.text
+
+    def test_down_kills_a_node_that_waits_for_a_lost_quorum(self, kafka: Fleet) -> None:
+        kafka.up()
+        for options in (["--limit", "n1,n2"], []):
+            output = kafka.run("down", "-i", kafka.inventory, *options)
+            assert output.code == 0, output.text
+        assert "n3 is still running after 30.0 s n3 exited with status -9" in output.unwrapped

@@ -5,19 +5,15 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 import pytest
-import yaml
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from tests.audit.helpers import findings_of, stored_audits
-from tests.e2e.conftest import only_in_soak
 from tests.e2e.test_existing_cluster import on
-from tests.products.kafka.cluster import VERSION, client_config, kafka_fleet
+from tests.products.kafka.cluster import VERSION, client_config, declare_zones, kafka_fleet
 
 if TYPE_CHECKING:
     from pathlib import Path
-
-pytestmark = [pytest.mark.hosts, only_in_soak]
 
 # n1 is the controller. n2 is in zone a, and n3 and n4 are in zone b.
 TOPICS = {
@@ -47,11 +43,7 @@ def refusing(config: dict[str, Any], *topics: str) -> set[str]:
 )
 def test_fragile_topics_refuse_writes(tmp_path: Path) -> None:
     with kafka_fleet(tmp_path, ("controller", "broker", "broker", "broker")) as kafka:
-        inventory = yaml.safe_load(kafka.inventory.read_text())
-        hosts = inventory["all"]["children"]["raft"]["hosts"]
-        for name, zone in {"n2": "a", "n3": "b", "n4": "b"}.items():
-            hosts[name]["raft_zone"] = zone
-        kafka.inventory.write_text(yaml.safe_dump(inventory))
+        declare_zones(kafka, {"n2": "a", "n3": "b", "n4": "b"})
         config = client_config(kafka)
         admin = AdminClient(config)
 

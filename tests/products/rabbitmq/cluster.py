@@ -2,26 +2,194 @@
 
 from __future__ import annotations
 
+import shlex
+import warnings
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
+
+import pika
 
 from tests.conda_forge import from_conda_forge
 from tests.e2e.conftest import shipped_fleet
+from tests.products.brokers import eventually
+from tests.products.cluster import ProductCluster
 from tests.requirements import need_hosts
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from tests.e2e.by_hand.hosts import Hosts
     from tests.e2e.conftest import Fleet
 
 VERSION = "4.2.5"
+CONF = "/etc/rabbitmq/rabbitmq.conf"
+COOKIE = "/var/lib/rabbitmq/.erlang.cookie"
+USER_QUEUE = "invoices"
+QUORUM = {"x-queue-type": "quorum"}
+ONE_NODE: dict[str, dict[str, Any]] = {
+    "tasks": {"x-queue-type": "classic"},
+    "payments": {"x-queue-type": "quorum", "x-quorum-initial-group-size": 1},
+    "events": {"x-queue-type": "stream", "x-initial-cluster-size": 1},
+}
+"""A queue of each type that is stored only on the node through which it is declared."""
+_INVOICES = [b"invoice %d" % number for number in range(5)]
+_FILES = Path(__file__).with_name("files")
 _CACHE = Path("/var/cache/raftfleet-tests")
 """Sandbox hosts see this directory of the machine, but not the usual cache in the home directory."""
 
 
+class Cluster(ProductCluster):
+    """The nodes rabbit@n1, rabbit@n2 and so on, with Khepri and an additional TLS listener."""
+
+    SYSTEM = "rabbitmq"
+    RELEASES = (VERSION, "4.1.3")
+    HOST_OPTIONS = ("--disk-mb", "1500")
+    WARNINGS = ("known-defects", "open-files-limit")  # hosts inherit the machine's hard limit
+    LEADER_GROUP = "metadata"
+
+    def install(self) -> None:
+        self.prefix = rabbitmq_prefix(self.release)
+
+    def start(self) -> None:
+        self.hosts.give_certificates("/etc/rabbitmq/tls", "root", days=365)
+        self.on_each(self._set_up)
+        self.on_each(
+            lambda host: self.hosts.until(host, "systemctl is-active rabbitmq-server", 170)
+        )
+        size = str(len(self.hosts.addresses))
+        eventually(lambda: self.evaluate("n1", "length(rabbit_nodes:list_running())") == size, 30)
+        self.hosts.credentials(rabbitmq_user="drills", rabbitmq_password="sandbox-password")
+
+    def _set_up(self, host: str) -> None:
+        self.configure(host)
+        self.hosts.put(host, "/etc/rabbitmq/rabbitmq-env.conf", _file("rabbitmq-env.conf"))
+        for unit in ("epmd.service", "rabbitmq-server.service"):
+            self.hosts.put(
+                host, f"/etc/systemd/system/{unit}", _file(unit).format(prefix=self.prefix)
+            )
+        _start_node(self.hosts, host, "rabbitmq", "rabbitmq-server")
+
+    def configure(self, host: str, *settings: str) -> None:
+        """Write a node's rabbitmq.conf. ``settings`` override those of the healthy cluster."""
+        peers = [f"cluster_formation.classic_config.nodes.{n[1]} = rabbit@{n}" for n in self.hosts]
+        self.hosts.put(host, CONF, "\n".join([_file("rabbitmq.conf"), *peers, *settings, ""]))
+
+    def evaluate(self, host: str, expression: str) -> str:
+        """Do the same as `rabbitmqctl eval`, without the seconds that its Erlang VM takes to start."""
+        call = f"{self.prefix}/lib/erlang/bin/erl_call -sname rabbit@{host} -c BYHAND -e"
+        result = self.hosts.on(host, f"echo {shlex.quote(expression)}. | {call}")
+        assert result.startswith("{ok, "), result
+        return result.removeprefix("{ok, ").removesuffix("}").strip("'\"")
+
+    def set_limits(self, host: str, disk: int = 600_000_000, memory: float = 0.6) -> None:
+        """Change the limits of a running node. The defaults are those of the healthy cluster."""
+        self.evaluate(
+            host,
+            f"rabbit_disk_monitor:set_disk_free_limit({disk}), "
+            f"vm_memory_monitor:set_vm_memory_high_watermark({memory})",
+        )
+
+    def await_alarms(self, count: int) -> None:
+        query = "length(rabbit_alarm:get_alarms())"
+        eventually(lambda: {self.evaluate(host, query) for host in self.hosts} == {str(count)}, 30)
+
+    def versions(self) -> dict[str, str]:
+        return {"RabbitMQ": self.evaluate("n1", "rabbit_misc:version()")}
+
+    def leader(self) -> str:
+        query = "{ok, _, {_, Leader}} = ra:members({rabbitmq_metadata, node()}, 30000), Leader"
+        return self.evaluate("n1", query).partition("@")[2]
+
+    def write_user_data(self) -> None:
+        self.declare(
+            {USER_QUEUE: QUORUM | {"x-quorum-initial-group-size": len(self.hosts.addresses)}}
+        )
+        self.publish(USER_QUEUE, *_INVOICES)
+
+    def check_user_data(self) -> None:
+        # Messages that are only requeued would reach the queue's delivery limit.
+        assert self.consume(USER_QUEUE) == _INVOICES
+        self.publish(USER_QUEUE, *_INVOICES)
+
+    def snapshot(self) -> object:
+        files = self.hosts.on("n1", "stat -c %y /var/log/rabbitmq /var/lib/rabbitmq; ls -A /root")
+        return self.count(USER_QUEUE), self.evaluate("n1", "rabbit_amqqueue:count()"), files
+
+    @contextmanager
+    def channel(self, host: str = "n2") -> Iterator[Any]:
+        address = self.hosts.addresses[host]
+        url = f"amqp://drills:sandbox-password@{address}?blocked_connection_timeout=2"
+        with warnings.catch_warnings():
+            warnings.filterwarnings("ignore", "BlockingConnection is deprecated")
+            with pika.BlockingConnection(pika.URLParameters(url)) as connection:
+                yield connection.channel()
+
+    def declare(self, queues: dict[str, dict[str, Any]]) -> None:
+        """Create durable queues through n1, with these arguments."""
+        with self.channel("n1") as channel:
+            for name, arguments in queues.items():
+                channel.queue_declare(name, durable=True, arguments=arguments)
+
+    def delete(self, *queues: str) -> None:
+        with self.channel() as channel:
+            for name in queues:
+                channel.queue_delete(name)
+
+    def publish(
+        self, key: str, *bodies: bytes, exchange: str = "", persistent: bool = True
+    ) -> None:
+        """Publish through n2, and wait for each confirmation."""
+        properties = pika.BasicProperties(delivery_mode=2 if persistent else 1)
+        with self.channel() as channel:
+            channel.confirm_delivery()
+            for body in bodies:
+                channel.basic_publish(exchange, key, body, properties, mandatory=True)
+
+    def consume(self, queue: str) -> list[bytes]:
+        """Remove and return all messages of a queue."""
+        with self.channel() as channel:
+            return list(iter(lambda: channel.basic_get(queue, auto_ack=True)[2], None))
+
+    def count(self, queue: str) -> int:
+        with self.channel("n1") as channel:
+            return int(channel.queue_declare(queue, passive=True).method.message_count)
+
+
+def _file(name: str) -> str:
+    return (_FILES / name).read_text()
+
+
+def _start_node(hosts: Hosts, host: str, user: str, unit: str) -> None:
+    """Give a host the names of its peers, the node's user and the cookie, and begin to start it."""
+    names = "".join(f"{address} {name}\n" for name, address in hosts.addresses.items())
+    hosts.put(host, "/etc/hosts", f"127.0.0.1 localhost\n{names}")
+    directories = "/var/lib/rabbitmq /var/log/rabbitmq /etc/rabbitmq/tls"
+    hosts.on(
+        host,
+        f"set -e; id {user} || useradd --system --home /var/lib/rabbitmq {user}; "
+        f"mkdir -p {directories}; printf BYHAND >{COOKIE}; chmod 400 {COOKIE}; "
+        f"chown -R {user} {directories}; systemctl enable -q --now --no-block {unit}",
+    )
+
+
+def start_customized(hosts: Hosts) -> None:
+    """Start nodes with only TLS and with other names and ports, and join them with `rabbitmqctl`."""
+    unit = _file("customized/mq.service").format(prefix=rabbitmq_prefix())
+    hosts.give_certificates("/var/lib/rabbitmq/tls", "root", addresses=False)
+    for host in hosts:
+        hosts.put(host, "/etc/rabbitmq/conf.d/10-tls.conf", _file("customized/10-tls.conf"))
+        hosts.put(host, "/etc/rabbitmq/rabbitmq-env.conf", _file("customized/rabbitmq-env.conf"))
+        hosts.put(host, "/etc/systemd/system/mq.service", unit)
+        _start_node(hosts, host, "mq", "mq")
+    for host in hosts:
+        hosts.until(host, "systemctl is-active mq")
+    for host in ("n2", "n3"):
+        hosts.on(host, command_line("rabbitmqctl join_cluster bunny@n1"))
+
+
 def rabbitmq_prefix(version: str = VERSION) -> str:
-    """Return the directory with RabbitMQ and Erlang. Skip the test if they are unavailable."""
+    """Return the directory with RabbitMQ and Erlang. They are downloaded once."""
     need_hosts()
     name, package = f"rabbitmq-{version}", f"rabbitmq-server={version}"
     return str(from_conda_forge(name, package, program="rabbitmq-server", cache=_CACHE).parents[1])
@@ -40,5 +208,6 @@ def command_line(command: str) -> str:
     prefix = rabbitmq_prefix()
     return (
         f"HOME=/var/lib/rabbitmq PATH={prefix}/lib/rabbitmq/sbin:{prefix}/bin:$PATH LANG=C.UTF-8 "
+        "RABBITMQ_CTL_ERL_ARGS='+S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none' "
         f"RABBITMQ_CONF_ENV_FILE=/etc/rabbitmq/rabbitmq-env.conf {command}"
     )

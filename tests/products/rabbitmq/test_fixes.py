@@ -1,143 +1,150 @@
-"""Audits leave no mark on RabbitMQ, and following their fixes keeps its messages and its service."""
+"""Following the fixes for RabbitMQ keeps its messages and its service."""
 
 from __future__ import annotations
 
+import resource
+import shutil
 from typing import TYPE_CHECKING
 
-import pika
-import pytest
-
-from tests.e2e.conftest import only_in_soak
-from tests.products.brokers import certificate_for_new_hosts, eventually, hosts_in, quoted
-from tests.products.no_mark import assert_audits_leave_no_mark
-from tests.products.rabbitmq.cluster import command_line, rabbitmq_fleet
-from tests.products.rabbitmq.test_proofs import CONF, DROP_IN, ONE_NODE, audit, connect, declare
+from tests.audit.helpers import findings_of
+from tests.e2e.by_hand.hosts import empty_hosts
+from tests.products.brokers import eventually, quoted
+from tests.products.rabbitmq.cluster import CONF, ONE_NODE, QUORUM, VERSION, Cluster, command_line
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from pathlib import Path
+
+    import pytest
 
     from raftfleet.journal.audit import AuditFinding
-    from tests.e2e.by_hand.hosts import Hosts
 
-pytestmark = [
-    pytest.mark.hosts,
-    pytest.mark.filterwarnings("ignore:BlockingConnection is deprecated"),
-]
-
-WEAK_SETTINGS = {
-    "quorum_queue.initial_cluster_size": 1,
-    # The disk of a sandbox host has to hold twice the memory limit.
-    "total_memory_available_override_value": 600_000_000,
-    "vm_memory_high_watermark.relative": 0.9,
-}
-# Makes the broker create a directory through the next client of raftfleet.
-CALL_BACK = """
-spawn(fun() ->
-  net_kernel:monitor_nodes(true, [{node_type, hidden}]),
-  receive {nodeup, Node, _} when Node > raftfleet -> rpc:call(Node, file, make_dir, ["/var/tmp/called-back"]) end
-end).
-"""
-# The names of the nodes that have ever connected, from the end of the atom table.
-CLIENT_NAMES = """
-Count = erlang:system_info(atom_count),
-length([x || N <- lists:seq(Count - 9000, Count - 1),
-  <<"raftfleet-", _/binary>> <- [atom_to_binary(binary_to_term(<<131, 75, N:24>>))]]).
-"""
+DROP_IN = "/etc/systemd/system/rabbitmq-server.service.d/test.conf"
 
 
-@pytest.fixture(scope="module")
-def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
-    with certificate_for_new_hosts() as pem:
-        tls = {f"ssl_options.{name}file": pem for name in ("cacert", "cert", "key")}
-        conf = {
-            **WEAK_SETTINGS,
-            **tls,
-            "listeners.ssl.default": 5671,
-            "log.dir": "/var/log/rabbitmq",
-        }
-        folder = tmp_path_factory.mktemp("rabbitmq")
-        with rabbitmq_fleet(folder, "--disk-mb", "1024", rabbitmq_conf=conf) as fleet:
-            cluster = hosts_in(fleet)
-            declare(cluster, ONE_NODE)
-            for queue in ONE_NODE:
-                send(cluster, queue)
-            yield cluster
+def run(cluster: Cluster, finding: AuditFinding, part: str, host="n1", then="", **values) -> None:
+    """Repeat a command from a fix until it succeeds."""
+    cluster.hosts.until(host, command_line(quoted(finding, part, VHOST="/", **values)) + then, 60)
 
 
-def send(hosts: Hosts, queue: str, *, persistent: bool = True) -> None:
-    with connect(hosts, "n2") as connection:
-        channel = connection.channel()
-        channel.confirm_delivery()
-        properties = pika.BasicProperties(delivery_mode=2 if persistent else 1)
-        channel.basic_publish("", queue, b"x", properties, mandatory=True)
+def add_member(cluster: Cluster, finding: AuditFinding, host: str, voters: int) -> None:
+    run(cluster, finding, "add_member", QUEUE="payments", NODE=f"rabbit@{host}")
+    has_voters = f" | grep -cw voter | grep -x {voters}"
+    run(cluster, finding, "quorum_status", then=has_voters, QUEUE="payments")
 
 
-def messages(hosts: Hosts, queue: str) -> int:
-    with connect(hosts, "n1") as connection:
-        return int(connection.channel().queue_declare(queue, passive=True).method.message_count)
-
-
-def restart(hosts: Hosts, host: str, finding: AuditFinding) -> None:
-    hosts.until(host, command_line(quoted(finding, "quorum_critical")))
-    # The sandbox's systemd can miss the exit of epmd, and then waits for this timeout.
-    hosts.put(host, DROP_IN, "[Service]\nTimeoutStopSec=20\n")
-    hosts.on(host, "systemctl daemon-reload; systemctl restart rabbitmq-server")
-    hosts.until(host, "ss -ltn | grep -q :5672")
+def restart(cluster: Cluster, finding: AuditFinding, host: str) -> None:
+    run(cluster, finding, "quorum_critical", host)
+    cluster.hosts.on(host, "systemctl daemon-reload; systemctl restart rabbitmq-server")
     for check in ("await_startup", "check_alarms"):
-        hosts.on(host, command_line(quoted(finding, check)))
+        run(cluster, finding, check, host)
+    cluster.check_user_data()
 
 
-def test_audits_leave_no_mark(hosts: Hosts) -> None:
-    hosts.on("n1", command_line(f"rabbitmqctl eval '{CALL_BACK}'"))
-    hosts.put("n1", "/var/lib/rabbitmq/.erlang", 'file:make_dir("/var/log/rabbitmq/startup").\n')
-    files = "stat -c %y /var/log/rabbitmq /var/lib/rabbitmq; ls -A /root"
-    assert_audits_leave_no_mark(
-        hosts.fleet,
-        lambda: (messages(hosts, "tasks"), messages(hosts, "payments"), hosts.on("n1", files)),
-    )
-    hosts.on("n1", "rm /var/lib/rabbitmq/.erlang")
-    assert hosts.on("n1", "stat -c %U /var/tmp/called-back") == "rabbitmq"
-    names = hosts.on("n2", command_line(f"rabbitmqctl eval '{CLIENT_NAMES}'"))
-    assert 1 <= int(names) <= 3  # one name for each client that ran at the same time
+def test_a_classic_queue_is_replaced_without_losing_a_message(cluster: Cluster) -> None:
+    def publish(body: bytes) -> None:
+        cluster.publish("task", body, exchange="amq.direct")
+
+    cluster.declare({"tasks": ONE_NODE["tasks"]})
+    with cluster.channel() as channel:
+        channel.queue_bind("tasks", "amq.direct", "task")
+    publish(b"old")
+    finding = findings_of(cluster.audit())["classic-queues"]
+
+    argument, value = quoted(finding, "x-queue-type").split(": ")
+    cluster.declare({"new-tasks": {argument: value}})
+    with cluster.channel() as channel:
+        channel.queue_bind("new-tasks", "amq.direct", "task")
+        publish(b"both")
+        channel.queue_unbind("tasks", "amq.direct", "task")
+    run(cluster, finding, "delete_queue", then="; [ $? != 0 ]", QUEUE="tasks")  # it is not empty
+    assert cluster.consume("tasks") == [b"old", b"both"]
+    run(cluster, finding, "delete_queue", QUEUE="tasks")
+    publish(b"new")
+
+    assert cluster.consume("new-tasks") == [b"both", b"new"]
+    assert "classic-queues" in cluster.audit().passed
+    cluster.delete("new-tasks")
 
 
-@only_in_soak
-@pytest.mark.proves("rabbitmq", "messages-lost-at-restart")
-def test_messages_survive_the_fixes(hosts: Hosts) -> None:
-    def run(rule: str, part: str, host: str = "n1", then: str = "", **values: str) -> None:
-        hosts.until(host, command_line(quoted(findings[rule], part, VHOST="/", **values)) + then)
+def test_messages_survive_new_members_new_limits_and_a_rolling_restart(cluster: Cluster) -> None:
+    hosts, queues = cluster.hosts, ("payments", "events")
+    cluster.declare({name: ONE_NODE[name] for name in queues})
+    for name in queues:
+        cluster.publish(name, b"x")
+    for host in hosts:
+        cluster.set_limits(host, disk=50_000_000, memory=0.9)
+        cluster.evaluate(host, "application:set_env(rabbit, quorum_cluster_size, 1)")
+        cluster.configure(host, "quorum_queue.initial_cluster_size = 1")
 
-    findings = audit(hosts)
+    findings = findings_of(cluster.audit())
     assert "do not stop any node yet" in findings["new-queues-not-replicated"].fix
-    for count, host in ((2, "n2"), (3, "n3")):
-        rule, node = "too-few-queue-members", f"rabbit@{hosts.addresses[host]}"
-        run(rule, "add_member", QUEUE="payments", NODE=node)
-        run(rule, "quorum_status", then=f" | grep -cw voter | grep -x {count}", QUEUE="payments")
-        run(rule, "add_replica", STREAM="events", NODE=node)
-
-    run("classic-queues", "delete_queue", then="; [ $? != 0 ]", QUEUE="tasks")
-    with connect(hosts, "n1") as connection:
-        assert connection.channel().basic_get("tasks", auto_ack=True)[2] == b"x"
-    run("classic-queues", "delete_queue", QUEUE="tasks")
+    for voters, host in ((2, "n2"), (3, "n3")):
+        finding = findings["too-few-queue-members"]
+        add_member(cluster, finding, host, voters)
+        run(cluster, finding, "add_replica", STREAM="events", NODE=f"rabbit@{host}")
 
     for rule, setting in (("memory-watermark", "relative ="), ("disk-free-limit", "absolute =")):
-        for host in findings[rule].nodes:
-            run(rule, "rabbitmqctl set_", host)
-            hosts.put(host, CONF, f"\n{quoted(findings[rule], setting)}\n", append=True)
-        send(hosts, "payments")
-        findings = audit(hosts)
-        assert findings.keys().isdisjoint({rule, "resource-alarm", "pending-changes"})
+        for host in hosts:
+            run(cluster, findings[rule], "rabbitmqctl set_", host)
+            hosts.put(host, CONF, f"{quoted(findings[rule], setting)}\n", append=True)
+        cluster.check_user_data()
+        findings = findings_of(cluster.audit())
+        assert findings.keys().isdisjoint({rule, "resource-alarm"})
+    assert "pending-changes" not in findings
 
-    declare(hosts, {"cache": ONE_NODE["tasks"]})
-    for persistent in (True, False):
-        send(hosts, "cache", persistent=persistent)
-    assert audit(hosts)["messages-lost-at-restart"].items == ("cache",)
-
+    # The file of n3 has the more permissive limit of the other nodes, so a restart fixes both.
+    cluster.evaluate("n3", "application:set_env(rabbit, channel_max, 10)")
+    findings = findings_of(cluster.audit())
+    assert (
+        findings["settings-differ"].items == findings["pending-changes"].items == ("channel_max",)
+    )
     finding = findings["new-queues-not-replicated"]
-    lines = f"{quoted(finding, 'size')}\nraft.adaptive_failure_detector.poll_interval = 1000\n"
-    for host in finding.nodes:
-        hosts.put(host, CONF, lines, append=True)
-        restart(hosts, host, finding)
-        send(hosts, "payments")
-    eventually(lambda: [messages(hosts, q) for q in ("payments", "events", "cache")] == [6, 1, 1])
-    assert audit(hosts).keys() <= {"classic-queues", "known-defects", "open-files-limit"}
+    for host in hosts:
+        hosts.put(host, CONF, f"{quoted(finding, 'size')}\n", append=True)
+        restart(cluster, finding, host)
+        cluster.publish("payments", b"x")
+    eventually(lambda: [*map(cluster.count, queues)] == [4, 1], 60)
+    assert findings_of(cluster.audit()).keys() <= {*cluster.WARNINGS}
+    cluster.delete(*queues)
+
+
+def test_messages_survive_a_move_between_zones_new_feature_flags_and_more_open_files(
+    tmp_path: Path, request: pytest.FixtureRequest
+) -> None:
+    """A zone can hold two nodes only in a cluster of five, and only a new cluster can omit a flag."""
+    cluster, flag = Cluster(VERSION), "rabbitmq_4.2.0"
+    cluster.install()
+    with empty_hosts(tmp_path, "rabbitmq", "--hosts", "5", *cluster.HOST_OPTIONS) as hosts:
+        cluster.hosts = hosts
+        for host in hosts:
+            flags = f"Environment=RABBITMQ_FEATURE_FLAGS=+khepri_db,-{flag}"
+            hosts.put(host, DROP_IN, f"[Service]\n{flags}\nLimitNOFILE=1024\n")
+        cluster.start()
+        cluster.write_user_data()
+        cluster.init()
+        cluster.declare({"payments": QUORUM})
+        cluster.publish("payments", b"before")
+        members = cluster.evaluate("n1", "ra_leaderboard:lookup_members('%2F_payments')")
+        ordered = sorted(hosts, key=lambda host: f"rabbit@{host}" not in members)
+        (tmp_path / "host_vars").mkdir()
+        for host, zone in zip(ordered, "aabbc", strict=True):
+            hosts.fleet.write(f"host_vars/{hosts.addresses[host]}.yml", f"raft_zone: {zone}\n")
+
+        findings = findings_of(cluster.audit("queue-in-one-zone"))
+        zonal, limit = findings["queue-majority-in-one-zone"], findings["open-files-limit"]
+        assert (zonal.items, findings["feature-flags-disabled"].items) == (("payments",), (flag,))
+        add_member(cluster, zonal, ordered[-1], voters=4)
+        run(cluster, zonal, "delete_member", QUEUE="payments", NODE=f"rabbit@{ordered[0]}")
+        run(cluster, findings["feature-flags-disabled"], "enable_feature_flag")
+        hosts.put("n2", DROP_IN, f"{quoted(limit, 'LimitNOFILE')}\n", append=True)
+        restart(cluster, limit, "n2")
+
+        cluster.publish("payments", b"after")
+        assert cluster.consume("payments") == [b"before", b"after"]
+        audit = cluster.audit("queue-in-three-zones")
+        assert findings_of(audit).keys() <= {*cluster.WARNINGS}
+        open_files = audit.facts.nodes[hosts.addresses["n2"]].values["broker"]["open_files"]
+        assert open_files >= min(65536, resource.getrlimit(resource.RLIMIT_NOFILE)[1])
+    if request.config.option.record:
+        target = request.path.parent / "recordings" / VERSION
+        shutil.copytree(cluster.recordings, target, dirs_exist_ok=True)

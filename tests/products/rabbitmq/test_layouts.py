@@ -1,4 +1,4 @@
-"""RabbitMQ from conda-forge, clustered with `rabbitmqctl` as in its clustering guide."""
+"""RabbitMQ in other set-ups: the bundled role, and only TLS with other names and ports."""
 
 from __future__ import annotations
 
@@ -7,68 +7,30 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.audit.helpers import findings_of, stored_audits
 from tests.e2e.by_hand.hosts import empty_hosts
-from tests.e2e.conftest import only_in_soak
-from tests.products.rabbitmq.cluster import command_line, rabbitmq_prefix
+from tests.e2e.conftest import REPOSITORY
+from tests.e2e.test_existing_cluster import on
+from tests.e2e.test_idempotence import changed
+from tests.e2e.test_recommendations import Drill, apply_recommendation
+from tests.products.rabbitmq.cluster import (
+    command_line,
+    rabbitmq_fleet,
+    rabbitmq_prefix,
+    start_customized,
+)
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from pathlib import Path
 
-pytestmark = [pytest.mark.hosts, only_in_soak]
-
-UNIT = """\
-[Service]
-Type=notify
-NotifyAccess=all
-User=mq
-Environment=PATH={prefix}/bin:/usr/bin:/bin RABBITMQ_CONF_ENV_FILE=/etc/rabbitmq/rabbitmq-env.conf
-WorkingDirectory=/var/lib/rabbitmq
-ExecStart={prefix}/lib/rabbitmq/sbin/rabbitmq-server
-ExecStop={prefix}/lib/rabbitmq/sbin/rabbitmqctl shutdown
-TimeoutStartSec=300
-TimeoutStopSec=40
-Restart=on-failure
-RestartSec=10
-"""
-ENVIRONMENT = """\
-NODENAME=bunny
-DIST_PORT=25673
-CONFIG_FILES=/etc/rabbitmq/conf.d
-MNESIA_BASE=/var/lib/rabbitmq/data
-LOG_BASE=/var/lib/rabbitmq/log
-ENABLED_PLUGINS_FILE=/var/lib/rabbitmq/enabled_plugins
-SERVER_ADDITIONAL_ERL_ARGS="+S 1:1 +stbt u"
-"""
-TLS_ONLY = """\
-listeners.tcp = none
-listeners.ssl.default = 5673
-ssl_options.cacertfile = /var/lib/rabbitmq/tls/ca.crt
-ssl_options.certfile = /var/lib/rabbitmq/tls/server.crt
-ssl_options.keyfile = /var/lib/rabbitmq/tls/server.key
-"""
+    from tests.e2e.conftest import Fleet
 
 
 def test_a_cluster_with_tls_other_names_and_a_restricted_user(tmp_path: Path) -> None:
-    unit = UNIT.format(prefix=rabbitmq_prefix())
+    rabbitmq_prefix()
     with empty_hosts(tmp_path, "rabbitmq") as hosts:
-        names = "".join(f"{address} {host}\n" for host, address in hosts.addresses.items())
-        hosts.give_certificates("/var/lib/rabbitmq/tls", "root", addresses=False)
-        for host in hosts:
-            hosts.put(host, "/etc/rabbitmq/conf.d/10-tls.conf", TLS_ONLY)
-            hosts.put(host, "/etc/hosts", f"127.0.0.1 localhost\n{names}")
-            hosts.put(host, "/etc/systemd/system/mq.service", unit)
-            hosts.put(host, "/etc/rabbitmq/rabbitmq-env.conf", ENVIRONMENT)
-            hosts.put(host, "/var/lib/rabbitmq/.erlang.cookie", "BYHAND")
-            hosts.on(
-                host,
-                "useradd --system --home /var/lib/rabbitmq mq; chown -R mq /var/lib/rabbitmq; "
-                "chmod 400 /var/lib/rabbitmq/.erlang.cookie; systemctl daemon-reload; "
-                "systemctl start --no-block mq",
-            )
-        for host in hosts:
-            hosts.until(host, "systemctl is-active mq")
-        for host in ("n2", "n3"):
-            hosts.on(host, command_line("rabbitmqctl join_cluster bunny@n1"))
+        start_customized(hosts)
 
         def refusal() -> str:
             output = hosts.init()
@@ -98,3 +60,49 @@ def test_a_cluster_with_tls_other_names_and_a_restricted_user(tmp_path: Path) ->
 
         (result,) = hosts.crash(leader, "metadata")["drills"][0]["messaging"]
         assert result["acknowledged"] > 0
+
+
+@pytest.fixture(scope="class")
+def rabbitmq(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
+    with rabbitmq_fleet(tmp_path_factory.mktemp("rabbitmq"), rabbitmq_conf={}) as fleet:
+        yield fleet
+
+
+class TestRole:
+    @pytest.mark.in_ci
+    def test_the_role_passes_the_audit(self, rabbitmq: Fleet) -> None:
+        path = rabbitmq.folder / "audit.json"
+        output = rabbitmq.run("audit", "-i", rabbitmq.inventory, "--json", path)
+        audit = stored_audits(path)["rabbitmq"]
+        assert (output.code, audit.unchecked) == (0, ()), output.text
+        # The defaults of a node differ from those of its Erlang applications, but are no pending change.
+        assert findings_of(audit).keys() <= {
+            "disk-free-limit",
+            "known-defects",
+            "open-files-limit",
+        }, output.text
+
+    def test_the_role_is_idempotent_and_leaves_no_process_after_a_stop(
+        self, rabbitmq: Fleet
+    ) -> None:
+        role = REPOSITORY / "roles/rabbitmq"
+        book = rabbitmq.write(
+            "role.yml", f"- hosts: raft\n  gather_facts: false\n  roles: [{role}]\n"
+        )
+        output = rabbitmq.run("play", book, "-i", rabbitmq.inventory, "-v", "--diff")
+        assert output.code == 0, output.text
+        assert changed(output.text) == {"n1": 0, "n2": 0, "n3": 0}
+        assert "sandbox-cookie" not in output.text
+        assert "epmd" in on(rabbitmq, "n1", "ps -eo comm")
+        processes = on(rabbitmq, "n1", "systemctl stop rabbitmq-server; ps -eo comm").split()
+        assert not {"epmd", "beam.smp"} & {*processes}
+        rabbitmq.up()
+
+    def test_the_recommended_poll_interval_shortens_the_failover(self, rabbitmq: Fleet) -> None:
+        setting = "raft.adaptive_failure_detector.poll_interval"
+        before = Drill(rabbitmq, "freeze-leader --max-failover 4s")
+        assert before.recommended == {setting: ("5000", "1000")}
+        apply_recommendation(rabbitmq, rabbitmq_conf={setting: 1000})
+        after = Drill(rabbitmq, "freeze-leader --max-failover 4s")
+        assert after.failover[1] < before.failover[0]
+        assert after.recommended == {}
