@@ -8,9 +8,7 @@ restart_procedure: >-
 facts:
   # --- Patroni's configuration -----------------------------------------------------------------------------------------
   config_files: files | select('search', '[.]ya?ml$') | list
-  document:
-    secret: true
-    value: config if config_files else next_environment.PATRONI_CONFIGURATION | default('{}') | from_yaml
+  document: {secret: true, function: patroni.document}
   configured: document | length > 0 or 'PATRONI_SCOPE' in patroni_variables
   local:
     secret: true
@@ -22,11 +20,11 @@ facts:
     value: json if status == 200 else undef('the request failed')
   postgresql:
     secret: true
-    value: dynamic.postgresql | default({}, true) | combine(local.postgresql | default({}, true), recursive=true)
+    value: Patroni.section(dynamic, 'postgresql') | combine(Patroni.section(local, 'postgresql'), recursive=true)
   logins:
     secret: true
     value: >-
-      {'superuser': {}, 'replication': {}, 'rewind': {}} | combine(local.postgresql.authentication | default({}, true), recursive=true)
+      {'superuser': {}, 'replication': {}, 'rewind': {}} | combine(Patroni.section(local, 'postgresql.authentication'), recursive=true)
   patroni_variables:
     secret: true
     value: dict(next_environment | dictsort | selectattr(0, 'match', 'PATRONI_'))
@@ -35,7 +33,7 @@ facts:
   members:
     once: true
     ask: {api: /cluster}
-    value: json.members
+    value: json.members if status == 200 else undef('the request failed')
   status_page:
     applies: running
     ask: {api: /patroni}
@@ -43,168 +41,63 @@ facts:
   server:
     about: PostgreSQL's settings, apart from commands, with the files that its configuration names.
     needs: &superuser a PostgreSQL superuser as `patroni_user`, and permission to run psql as that user
-    ask:
-      sql: >-
-        SELECT json_object_agg(name, current_setting(name))::jsonb
-        || jsonb_build_object('libraries', (SELECT setting FROM pg_config WHERE name = 'PKGLIBDIR'))
-        FROM pg_settings WHERE name !~ '_command$|conninfo|pass|[.]';
-    value: json
+    ask: {sql: {file: patroni/server.sql}}
+    value: json if json.data_directory is defined else undef('the role cannot read all settings')
 
   # --- the next restart ------------------------------------------------------------------------------------------------
-  # Reading pg_file_settings sets `pending_restart` in this session. That separates a value that needs a restart from an
-  # invalid value, because both have the same error.
   file_settings:
     secret: true
     needs: *superuser
-    ask:
-      sql: |-
-        SELECT count(*) FROM pg_file_settings \gset
-        WITH files AS (SELECT f.*, s.pending_restart, s.setting AS raw, s.vartype, s.source,
-          CASE WHEN s.name IS NOT NULL THEN current_setting(s.name) END AS running
-          FROM pg_file_settings f LEFT JOIN pg_settings s ON lower(s.name) = lower(f.name)),
-        changed AS (
-          SELECT name, current_setting(name) AS running, coalesce(
-            (SELECT setting FROM files WHERE lower(files.name) = lower(s.name) ORDER BY seqno DESC LIMIT 1), 'the default') AS next
-          FROM pg_settings s WHERE pending_restart
-          UNION ALL
-          SELECT name, running, setting FROM files
-          WHERE applied AND source IN ('default', 'configuration file') AND lower(setting) NOT IN (lower(raw), lower(running))
-          AND (vartype <> 'bool' OR (setting ~* '^(on|t|y|1)') <> (raw = 'on'))
-          AND (pg_stat_file(sourcefile)).modification > pg_conf_load_time())
-        SELECT json_build_object(
-          'running', (SELECT coalesce(json_object_agg(name, CASE WHEN name ~ 'command|conninfo|pass|secret|key$|token'
-            THEN 'different' ELSE coalesce(nullif(running, ''), 'empty') END), '{}') FROM changed),
-          'next', (SELECT coalesce(json_object_agg(name, CASE WHEN name ~ 'command|conninfo|pass|secret|key$|token'
-            THEN 'changed' ELSE coalesce(nullif(next, ''), 'empty') END), '{}') FROM changed),
-          'values', (SELECT json_object_agg(name, setting ORDER BY seqno) FROM files WHERE name IS NOT NULL),
-          'written', (SELECT json_object_agg(name, setting) FROM files WHERE sourcefile = current_setting('config_file') AND raw IS NOT NULL),
-          'errors', (SELECT coalesce(json_agg(errors), '[]') FROM (
-            SELECT concat(sourcefile, ' line ', sourceline, ': ', name || ': ', error) AS text,
-              sourcefile = current_setting('config_file') AS generated, NULL AS line
-            FROM files WHERE error IS NOT NULL AND pending_restart IS NOT TRUE AND error !~ 'without restarting'
-            UNION ALL
-            SELECT concat(current_setting('hba_file'), ' line ', line_number, ': ', error), false,
-              split_part(pg_read_file(current_setting('hba_file')), chr(10), line_number)
-            FROM pg_hba_file_rules WHERE error IS NOT NULL AND error !~ 'cannot match') errors));
+    ask: {sql: {file: patroni/file_settings.sql}}
     value: json
-  # Before each start, Patroni writes postgresql.conf again, and also pg_hba.conf if its own configuration has the lines.
-  fatal_errors: >-
-    (file_settings.errors | rejectattr('generated') | selectattr('line', 'none') | list
-    + (file_settings.errors | selectattr('line', 'in', postgresql.pg_hba) | list
-    if postgresql.pg_hba | default([]) and postgresql.parameters.hba_file is undefined
-    else file_settings.errors | selectattr('line') | list)) | map(attribute='text') | list
+  fatal_errors: {function: patroni.fatal_errors}
   overwritten_errors:
     about: The errors in files that Patroni writes again before it starts PostgreSQL.
     value: file_settings.errors | map(attribute='text') | reject('in', fatal_errors) | list
   # `patroni --validate-config` cannot be used. It rejects the ports of a running node, and settings that are optional.
-  missing_settings: >-
-    [['restapi.listen', local.restapi.listen is defined or 'PATRONI_RESTAPI_LISTEN' in patroni_variables],
-    ['scope', local.scope is defined or 'PATRONI_SCOPE' in patroni_variables],
-    ['postgresql.listen', local.postgresql.listen is defined or 'PATRONI_POSTGRESQL_LISTEN' in patroni_variables],
-    ['postgresql.data_dir', local.postgresql.data_dir is defined or 'PATRONI_POSTGRESQL_DATA_DIR' in patroni_variables],
-    ['a DCS', dcs_kind]] | rejectattr(1) | map('first') | list
+  missing_settings: {function: patroni.missing_settings}
   content_error:
     applies: configured or not config_files
     value: >-
       "Patroni's configuration does not set " ~ missing_settings | join(', ') if missing_settings else fatal_errors | join('; ')
   config_error: config_files | join(', ') ~ ' is empty or not valid YAML' if content_error is none else content_error
 
-  # Patroni reports only some of its running settings. It takes the parameters below from the DCS alone.
-  local_parameters: >-
-    dict(local.postgresql.parameters | default({}, true) | dictsort | selectattr(0, 'in', server)
-    | rejectattr(0, 'search', 'command|conninfo|pass|secret|key$|token|^(listen_addresses|port|cluster_name|wal_level|hot_standby|'
-    ~ 'wal_log_hints|track_commit_timestamp|wal_keep_\w+|max_(connections|wal_senders|prepared_transactions|locks_per_transaction|'
-    ~ 'replication_slots|worker_processes)|synchronous_standby_names|hot_standby_feedback)$') | rejectattr(1, 'none'))
-  running_settings: >-
-    dict(local_parameters | zip(local_parameters | map('extract', server | combine(file_settings.written or {})) | map('lower')))
-    | combine({'scope': status_page.patroni.scope, 'postgresql.data_dir': server.data_directory | normpath, 'port': server.port | int,
-    'tags.nofailover': status_page.tags.nofailover | default(false) | bool, 'tags.nosync': status_page.tags.nosync | default(false) | bool},
-    file_settings.running)
-  next_settings: >-
-    dict(local_parameters | zip(local_parameters.values() | map('lower')))
-    | combine({'scope': patroni_variables.PATRONI_SCOPE | default(local.scope) | string,
-    'postgresql.data_dir': next_data_directory | normpath if next_data_directory is match('/') else server.data_directory | normpath,
-    'port': patroni_variables.PATRONI_POSTGRESQL_LISTEN | default(local.postgresql.listen) | string | regex_search('(?<=:)\d+$') | int or 5432,
-    'tags.nofailover': local.tags.nofailover | default(running_settings['tags.nofailover'] and local.tags.failover_priority is defined) | bool,
-    'tags.nosync': local.tags.nosync | default(false) | bool}, file_settings.next)
-  next_data_directory: patroni_variables.PATRONI_POSTGRESQL_DATA_DIR | default(local.postgresql.data_dir)
+  local_parameters: {function: patroni.local_parameters}
+  running_settings: {function: patroni.running_settings}
+  next_settings: {function: patroni.next_settings}
+  next_data_directory: {function: patroni.next_data_directory}
   settings_source: "'the configuration of Patroni or PostgreSQL'"
 
   next_server:
     secret: true
     value: server | combine(file_settings['values'] or {})
-  patroni_tls_files:
-    secret: true
-    value: >-
-      local | dictsort | selectattr(0, 'in', ['restapi', dcs_kind]) | map('last') | select('mapping') | map('dictsort') | flatten(levels=1)
-      | list + logins.values() | select('mapping') | map('dictsort') | flatten(levels=1) | list
-      + patroni_variables | dictsort | rejectattr(0, 'match', 'PATRONI_CTL_') | list
+  patroni_tls_files: {secret: true, function: patroni.patroni_tls_files}
   postgresql_tls_files: >-
     next_server | dictsort | selectattr(0, 'match', 'ssl_(cert|key|ca|crl)_file$') | selectattr(1) | list
     if next_server.ssl | bool else []
-  certificate_files: >-
-    (patroni_tls_files | selectattr(0, 'search', '(?i)(certfile|cafile|cert)$') | map('last') | select('string') | select | list
-    + [server.data_directory] | product(postgresql_tls_files | selectattr(0, 'search', 'cert|ca') | map('last')) | map('path_join') | list)
-    | unique | list
-  required_files: >-
-    (certificate_files
-    + patroni_tls_files | selectattr(0, 'search', '(?i)(keyfile|(^|_|ssl)key)$') | map('last') | select('string') | select | list
-    + [server.data_directory] | product(postgresql_tls_files | map('last')) | map('path_join') | list
-    + ([bin_directory ~ '/postgres'] if bin_directory else [])
-    + [server.libraries] | product(preloaded_libraries) | map('path_join') | list) | unique | list
-  preloaded_libraries: >-
-    next_server.shared_preload_libraries | regex_findall('[^\s,"]+') | map('regex_replace', '^[$]libdir/|[.]so$', '')
-    | map('regex_replace', '$', '.so') | list if next_server.dynamic_library_path == '$libdir' else []
-  tls_ports: >-
-    ([ports.api] if local.restapi.certfile is defined or 'PATRONI_RESTAPI_CERTFILE' in patroni_variables else [])
-    + ([{'port': server.port, 'starttls': 'postgres'}] if server.ssl == 'on' else [])
+  certificate_files: {function: patroni.certificate_files}
+  required_files: {function: patroni.required_files}
+  preloaded_libraries: {function: patroni.preloaded_libraries}
+  tls_ports: {function: patroni.tls_ports}
 
   shared_settings:
     needs: *superuser
-    ask:
-      sql: >-
-        SELECT json_object_agg(name, CASE WHEN name LIKE '%command' AND setting NOT IN ('', '(disabled)')
-        THEN 'a command with the checksum ' || left(encode(sha256(convert_to(setting, 'UTF8')), 'hex'), 4) ELSE current_setting(name) END)
-        FROM pg_settings WHERE name IN ('archive_mode', 'archive_command', 'archive_library', 'archive_timeout', 'fsync',
-        'full_page_writes', 'synchronous_commit', 'wal_level', 'wal_log_hints', 'wal_keep_size', 'max_slot_wal_keep_size',
-        'max_connections', 'max_wal_senders', 'max_replication_slots', 'max_prepared_transactions', 'max_locks_per_transaction',
-        'max_worker_processes', 'shared_preload_libraries', 'shared_buffers', 'work_mem', 'ssl', 'TimeZone',
-        'statement_timeout', 'default_transaction_isolation', 'default_transaction_read_only', 'autovacuum');
+    ask: {sql: {file: patroni/shared_settings.sql}}
     value: json
 
   competing_units:
     about: The distribution's own PostgreSQL units that start at boot, with the data directory or the port of this node.
     applies: supervisor == 'systemd'
-    command: |-
-      directory=$(readlink -m -- {{ data_directories[0] | quote }})
-      enabled() { [ "$(systemctl is-enabled "$1" 2>/dev/null)" = enabled ]; }
-      setting() { sed -n "s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*'\{0,1\}\([^'#[:space:]]*\).*/\1/p" "$2" | tail -n 1; }
-      for file in /etc/postgresql/*/*/postgresql.conf; do
-        [ -r "$file" ] || continue
-        cluster=${file#/etc/postgresql/}
-        unit=postgresql@$(echo "${cluster%/*}" | tr / -).service
-        enabled "$unit" || { enabled postgresql.service && ! grep -Eqs '^[[:space:]]*(manual|disabled)' "${file%/*}/start.conf" &&
-          [ "$(systemctl is-enabled "$unit" 2>/dev/null)" != masked ]; } || continue
-        data=$(setting data_directory "$file")
-        if [ "$(readlink -m -- "$data")" = "$directory" ]; then echo "$unit: data directory"
-        elif [ "$(setting port "$file")" = {{ patroni_postgresql_port | int }} ] && [ -d "$data" ]; then echo "$unit: port"; fi
-      done
-      for unit in /etc/systemd/system/*.wants/postgresql*.service; do
-        data=$(systemctl show --property=Environment "${unit##*/}" 2>/dev/null | sed -n 's/.*PGDATA=\([^ ]*\).*/\1/p')
-        [ -z "$data" ] || [ "$(readlink -m -- "$data")" != "$directory" ] || echo "${unit##*/}: data directory"
-      done
+    command:
+      file: patroni/competing_units.sh
+      with: {data_directory: data_directories | first, port: patroni_postgresql_port | int}
     value: answer | regex_findall('(?m)^(\S+[.]service):.(data directory|port)$')
 
   # --- what a failover loses -------------------------------------------------------------------------------------------
   slots:
     about: The node's replication slots, with the bytes of WAL that each retains.
     needs: &psql permission to run psql as `patroni_user`
-    ask:
-      sql: >-
-        SELECT coalesce(json_agg(slots), '[]') FROM (SELECT slot_name AS name, slot_type AS type, plugin, active,
-        coalesce(pg_wal_lsn_diff(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END,
-        restart_lsn), 0) AS retained, pg_size_bytes(current_setting('max_wal_size')) AS max_wal_size
-        FROM pg_replication_slots WHERE NOT temporary) slots;
+    ask: {sql: {file: patroni/slots.sql}}
     value: json
   slot_names: slots | map(attribute='name') | list
   promotable:
@@ -213,9 +106,7 @@ facts:
   recreated_slots:
     about: The physical slots that Patroni creates on a new primary, for its members and from `slots`.
     once: true
-    value: >-
-      members | map(attribute='name') | map('lower') | map('regex_replace', '[-.]', '_') | list
-      + dynamic.slots | default({}, true) | dictsort | selectattr('1.plugin', 'undefined') | map('first') | list
+    function: patroni.recreated_slots
   database_catalogs:
     about: The unlogged tables and the C functions of the first 50 databases. psql connects to each through the local socket, read-only.
     once: true
@@ -228,18 +119,14 @@ facts:
   catalog:
     about: The unlogged tables that hold data, and the libraries of C functions, in the first 50 databases.
     once: true
-    value: >-
-      {'unlogged': database_catalogs | map(attribute='unlogged') | flatten | sort,
-      'libraries': database_catalogs | map(attribute='libraries') | flatten | unique | list}
+    function: patroni.catalog
   primary_plugins:
     once: true
     value: slots | map(attribute='plugin') | select | unique | list
   needed_libraries:
     about: The libraries of the databases' extensions and of the primary's logical slots.
     applies: server.dynamic_library_path == '$libdir'
-    paths: >-
-      [server.libraries] | product((catalog.libraries + primary_plugins) | map('regex_replace', '^[$]libdir/|[.]so$', '')
-      | map('regex_replace', '$', '.so')) | map('path_join') | list
+    paths: Patroni.library_paths(catalog.libraries + primary_plugins, server.libraries)
 
   # --- candidates for promotion ----------------------------------------------------------------------------------------
   # The primary's position is read first, so that ongoing writes do not appear as lag.
@@ -249,27 +136,17 @@ facts:
   lag:
     about: The bytes of WAL that a replica has not received.
     applies: running
-    value: >-
-      [(primary_position or 0) - [status_page.xlog.received_location | default(0, true), status_page.xlog.replayed_location | default(0, true)] | max, 0] | max
+    function: patroni.lag
   running_obstacle:
     applies: running
-    value: >-
-      'is the leader' if leader or status_page.role == 'standby_leader'
-      else 'cannot be promoted: ' ~ state.cannot_lead if state.cannot_lead
-      else 'has PostgreSQL in the state ' ~ status_page.state if status_page.state != 'running'
-      else 'is ' ~ lag | human_readable ~ ' behind, more than maximum_lag_on_failover' if lag > patroni_maximum_lag_on_failover | int
-      else 'is not a synchronous standby' if patroni_mode != 'asynchronous' and primary_position
-      and not members | selectattr('role', 'in', ['sync_standby', 'quorum_standby']) | list else ''
+    function: patroni.running_obstacle
   obstacle:
     about: Why the node would not be promoted now, or an empty string.
     value: "'is not running' if running_obstacle is none else running_obstacle"
   receiver:
     about: The status of a replica's WAL receiver. It is `primary` on the primary.
     needs: *superuser
-    ask:
-      sql: >-
-        SELECT to_json(CASE WHEN NOT pg_is_in_recovery() THEN 'primary' WHEN pg_is_wal_replay_paused() THEN 'paused in its replay'
-        ELSE coalesce((SELECT coalesce(status, 'streaming') FROM pg_stat_wal_receiver), 'not connected') END);
+    ask: {sql: {file: patroni/receiver.sql}}
     value: json
   fixed_standbys:
     about: >-
@@ -277,12 +154,7 @@ facts:
       listed standbys are connected.
     applies: leader and patroni_mode == 'asynchronous' and patroni_synchronous_commit not in ['local', 'off', false]
     needs: *superuser
-    ask:
-      sql: >-
-        SELECT json_build_object('names', names,
-        'required', CASE WHEN names = '' THEN 0 ELSE coalesce(substring(names FROM '(\d+)\s*[(]')::int, 1) END,
-        'connected', (SELECT count(*) FROM pg_stat_replication WHERE sync_priority > 0))
-        FROM current_setting('synchronous_standby_names') names WHERE pg_has_role('pg_read_all_stats', 'usage');
+    ask: {sql: {file: patroni/fixed_standbys.sql}}
     value: json
   retains_wal:
     about: Whether a replica that was down can get the WAL that it missed, from a replication slot or from the archive.
@@ -298,123 +170,65 @@ facts:
   # --- the DCS ---------------------------------------------------------------------------------------------------------
   dcs_kind:
     about: The DCS's section in Patroni's configuration.
-    value: >-
-      (local | list + patroni_variables | map('lower') | map('regex_replace', '^patroni_|_.*', '') | list)
-      | select('in', ['etcd3', 'etcd', 'consul', 'zookeeper', 'exhibitor', 'kubernetes', 'raft']) | first | default('')
+    function: patroni.dcs_kind
   dcs_endpoints:
     about: The addresses of etcd or ZooKeeper in Patroni's configuration.
-    value: >-
-      (patroni_variables | dictsort | selectattr(0, 'match', '(?i)PATRONI_' ~ dcs_kind ~ '_(HOSTS?|URL)$') | map('last') | list
-      or local[dcs_kind] | default({}, true) | dictsort | selectattr(0, 'in', ['hosts', 'host', 'url']) | map('last') | flatten)
-      | join(',') | regex_replace('\w+://([^@/,]*@)?', '') | regex_findall('(?:\[[\da-fA-F:]+\]|[\w.-]+)(?::\d+)?') | unique | list
-      if dcs_kind in ['etcd', 'etcd3', 'zookeeper'] else []
+    function: patroni.dcs_endpoints
 
   # --- the other role --------------------------------------------------------------------------------------------------
   archiving:
     secret: true
     needs: *superuser
-    ask:
-      sql: >-
-        SELECT json_build_object('on', current_setting('archive_mode') <> 'off' AND coalesce(current_setting('archive_library', true), '') = '',
-        'library', current_setting('archive_mode') <> 'off' AND current_setting('archive_library', true) <> '',
-        'command', current_setting('archive_command'));
+    ask: {sql: {file: patroni/archiving.sql}}
     value: json
   archives:
     about: Whether the node is configured to archive WAL as the primary. A placeholder such as `/bin/true` does not count.
     value: archiving.library or archiving.on and archiving.command is not match('\s*((/usr)?(/bin/)?true|:|cd [.]|exit 0)?\s*(#|$)')
-  # The commands run only on the primary, so they are inspected instead. Quoted text can be meant for another host.
-  archive_programs: >-
-    archiving.command | regex_replace('"[^"]*"|\x27[^\x27]*\x27|#.*|[$][(][^)]*[)]', '""')
-    | regex_findall('(?:^|&&|[;|])\s*(?:\w+=\S*\s+)*([\w./-]+)(?=[\s;]|$)') | unique | list
-  archive_directories: >-
-    [] if archiving.command is search('\b(ssh|mkdir|install|docker|podman|hdfs|hadoop)\b') else
-    (archiving.command | regex_findall('(?:^|[\s>])["\x27]?(/[\w./@+-]*)/[\w.-]*%f')
-    + archiving.command | regex_findall('\b(?:cp|rsync)\s[^;&|]*%p["\x27]?\s+["\x27]?(/[\w./@+-]*?)/?["\x27]?\s*(?:$|[;&|])')) | unique | list
-  scripts:
-    secret: true
-    value: >-
-      (postgresql.callbacks | default({}, true) | dictsort
-      + postgresql | dictsort | selectattr(0, 'in', ['pre_promote', 'before_stop']) | list
-      + postgresql.recovery_conf | default({}, true) | dictsort | selectattr(0, 'search', '_command$') | list
-      + postgresql | dictsort | selectattr(0, 'in', postgresql.create_replica_methods | default([], true))
-      | selectattr('1.command', 'defined') | map('first') | zip(postgresql | dictsort
-      | selectattr(0, 'in', postgresql.create_replica_methods | default([], true)) | selectattr('1.command', 'defined') | map(attribute='1.command')) | list)
-      | selectattr(1) | list
+  # The commands run only on the primary, so they are inspected instead.
+  archive_programs: {function: patroni.archive_programs}
+  archive_directories: {function: patroni.archive_directories}
+  scripts: {secret: true, function: patroni.scripts}
   unusable:
     about: The programs and directories of the node's commands that it cannot use, as pairs of a setting and the problem.
     as_node: true
-    command: |-
-      PATH={{ environment.PATH | default('/usr/local/bin:/usr/bin:/bin') | quote }}
-      program() {
-        case $2 in
-          */*) [ -e "$2" ] || { echo "$1: $2 does not exist"; return; }; [ -f "$2" ] && [ -x "$2" ] || echo "$1: $2 is not executable" ;;
-          *) command -v "$2" >/dev/null || echo "$1: $2 is not installed" ;;
-        esac
-      }
-      directory() { if [ ! -d "$2" ]; then echo "$1: the directory $2 does not exist"; elif [ ! -w "$2" ]; then echo "$1: the directory $2 is not writable"; fi; }
-      {% for name, command in scripts %}
-      program {{ name | quote }} {{ command | string | regex_search('(?<!\S)["\x27]?[^\s="\x27]+(?![^\s"\x27])') | default('true', true) | regex_replace('^["\x27]', '') | quote }}
-      {% endfor %}
-      program use_pg_rewind {{ (bin_directory ~ '/pg_rewind' if bin_directory else 'pg_rewind') | quote }}
-      {% if archiving.on %}
-      cd {{ data_directories[0] | quote }} || exit
-      {% if not archiving.command | trim %}
-      echo "archive_command: it is empty, although archive_mode is on"
-      {% endif %}
-      {% for name in archive_programs %}
-      program archive_command {{ name | quote }}
-      {% endfor %}
-      {% for path in archive_directories %}
-      directory archive_command {{ path | quote }}
-      {% endfor %}
-      {% endif %}
-      true
+    command:
+      file: patroni/unusable.sh
+      with:
+        search_path: environment.PATH | default('/usr/local/bin:/usr/bin:/bin')
+        required_programs: Patroni.required_programs(scripts, bin_directory)
+        archive_command: "'unused' if not archiving.on else 'set' if archiving.command | trim else 'empty'"
+        archive_programs: archive_programs
+        archive_directories: archive_directories
+        data_directory: data_directories | first
     value: answer | regex_findall('(?m)^(\S+):.(.+)') if status == 0 else undef('the request failed')
-  # A failure counts only while its file still waits. If the shell cannot run the command, the archiver exits without counting
-  # a failure. pg_stat_activity lists the archiver since PostgreSQL 14.
   archiver_problem:
     about: How the archiver is failing now, or an empty string.
     needs: *superuser
-    ask:
-      sql: >-
-        WITH ready AS (SELECT left(name, -6) AS name, modification FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'),
-        waiting AS (SELECT count(*) AS files, min(modification) AS since FROM ready),
-        archiver AS (SELECT max(backend_start) AS started FROM pg_stat_activity WHERE backend_type = 'archiver')
-        SELECT to_json(CASE
-        WHEN current_setting('archive_mode') = 'off' OR (pg_is_in_recovery() AND current_setting('archive_mode') = 'on') OR files = 0 THEN ''
-        WHEN last_failed_time > greatest(last_archived_time, pg_postmaster_start_time()) AND last_failed_wal IN (SELECT name FROM ready)
-        THEN 'the last attempt to archive ' || last_failed_wal || ' failed'
-        WHEN started IS NULL AND current_setting('server_version_num')::int >= 140000 AND since < now() - interval '2 s'
-        THEN 'the archiver has failed and exited, as it does if the program of archive_command is missing'
-        WHEN greatest(since, last_archived_time, started, pg_postmaster_start_time()) < now() - interval '1 min' AND started IS NOT NULL
-        THEN 'the archiver has failed to archive any file for more than a minute'
-        ELSE '' END) FROM pg_stat_archiver, waiting, archiver;
+    ask: {sql: {file: patroni/archiver_problem.sql}}
     value: json
   rewinds:
     about: Whether `use_pg_rewind` is set.
     value: postgresql.use_pg_rewind | default(false) | bool
   rewind_problem:
     about: Why a former primary with diverged WAL could not rejoin, or an empty string.
-    value: >-
-      '' if postgresql.remove_data_directory_on_diverged_timelines | default(false) | bool and not rewinds
-      else 'use_pg_rewind is not set' if not rewinds
-      else 'pg_rewind needs data checksums or wal_log_hints, and both are off' if 'on' not in [server.data_checksums, server.wal_log_hints]
-      else 'pg_rewind needs full_page_writes, which is off' if server.full_page_writes == 'off'
-      else unusable | selectattr(0, 'equalto', 'use_pg_rewind') | map('last') | first | default('')
+    function: patroni.rewind_problem
   peer_credentials: {secret: true, function: patroni.peer_credentials}
   peer_roles: peer_credentials.values() | map(attribute='PGUSER') | list
-  login_policy:
-    about: The password verifiers of the roles for replication and pg_rewind, and the settings with which failed logins can lock a role out.
+  password_verifiers:
+    about: The password verifiers of the roles for replication and pg_rewind.
     secret: true
     needs: *superuser
     ask:
       sql: >-
-        SELECT jsonb_build_object('max_auth_failure', current_setting('credcheck.max_auth_failure', true),
-        'external', ARRAY(SELECT to_jsonb(entries) FROM (SELECT database, user_name, auth_method FROM pg_hba_file_rules
-        WHERE type <> 'local' AND auth_method IN ('ldap', 'pam', 'radius', 'bsd')) entries),
-        'verifiers', (SELECT coalesce(json_object_agg(rolname, rolpassword), '{}') FROM pg_authid
-        WHERE rolname IN ({{ peer_roles | join(', ') }}) AND coalesce(rolvaliduntil > now(), true)));
-    value: json
+        SELECT json_object_agg(rolname, rolpassword) FROM pg_authid
+        WHERE rolname IN ({{ peer_roles | join(', ') }}) AND coalesce(rolvaliduntil > now(), true);
+    value: json if answer else {}
+  login_policy:
+    about: The settings with which failed logins can lock a role out, together with `password_verifiers`.
+    secret: true
+    needs: *superuser
+    ask: {sql: {file: patroni/lockout_settings.sql}}
+    value: dict(json, verifiers=password_verifiers)
   login_plan: {secret: true, function: patroni.login_plan}
   # A standby accepts the same logins as a primary.
   login_results:

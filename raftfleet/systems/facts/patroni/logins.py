@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.systems.facts.unknown import UnknownFactError
 
+from .configuration import section
+
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
-
-__all__ = ["login_plan", "peer_credentials", "refused_logins"]
 
 _LIBPQ_VARIABLES: Final = {
     "username": "PGUSER",
@@ -49,7 +49,7 @@ def peer_credentials(
     for purpose, role in roles.items():
         credentials[purpose] = {"PGUSER": "postgres" if role == "superuser" else "replicator"}
         for key, variable in _LIBPQ_VARIABLES.items():
-            in_file = (logins[role] or {}).get(key)
+            in_file = section(logins, role).get(key)
             if value := patroni_variables.get(f"PATRONI_{role}_{key}".upper(), in_file):
                 credentials[purpose][variable] = str(value)
     return credentials

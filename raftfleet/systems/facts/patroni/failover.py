@@ -1,0 +1,82 @@
+"""Determines which nodes can be promoted or can rejoin, and which objects a failover affects."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Any
+
+from jinja2.filters import do_int
+
+from raftfleet.playbook.templating.filters.numbers import FILTERS, to_bool
+
+from .configuration import lookup, section
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+
+def recreated_slots(members: Sequence[Mapping[str, Any]], dynamic: Mapping[str, Any]) -> list[str]:
+    """Return the physical slots that Patroni creates on a new primary."""
+    of_members = [re.sub("[-.]", "_", member["name"].lower()) for member in members]
+    declared = section(dynamic, "slots")
+    return of_members + [name for name, slot in declared.items() if not lookup(slot, "plugin")]
+
+
+def catalog(database_catalogs: Sequence[Mapping[str, Sequence[str]]]) -> dict[str, list[str]]:
+    """Merge the unlogged tables and the libraries of all databases."""
+    tables = [table for database in database_catalogs for table in database["unlogged"]]
+    libraries = [library for database in database_catalogs for library in database["libraries"]]
+    return {"unlogged": sorted(tables, key=str.lower), "libraries": [*dict.fromkeys(libraries)]}
+
+
+def lag(primary_position: int | None, status_page: Mapping[str, Any]) -> int:
+    """Return the bytes of WAL that a replica has neither received nor replayed from the archive."""
+    received: int = lookup(status_page, "xlog.received_location") or 0
+    replayed: int = lookup(status_page, "xlog.replayed_location") or 0
+    return max((primary_position or 0) - max(received, replayed), 0)
+
+
+def running_obstacle(
+    *,
+    leader: bool,
+    state: Mapping[str, Any],
+    status_page: Mapping[str, Any],
+    lag: int,
+    members: Sequence[Mapping[str, Any]],
+    primary_position: int | None,
+    patroni_mode: str,
+    patroni_maximum_lag_on_failover: int | str,
+) -> str:
+    """Return why Patroni would not promote a running node, or ""."""
+    if leader or status_page.get("role") == "standby_leader":
+        return "is the leader"
+    if state["cannot_lead"]:
+        return f"cannot be promoted: {state['cannot_lead']}"
+    if (postgresql_state := status_page.get("state", "unknown")) != "running":
+        return f"has PostgreSQL in the state {postgresql_state}"
+    if lag > do_int(patroni_maximum_lag_on_failover):
+        return f"is {FILTERS['human_readable'](lag)} behind, more than maximum_lag_on_failover"
+    has_standby = any(
+        member.get("role") in {"sync_standby", "quorum_standby"} for member in members
+    )
+    if patroni_mode != "asynchronous" and primary_position and not has_standby:
+        return "is not a synchronous standby"
+    return ""
+
+
+def rewind_problem(
+    postgresql: Mapping[str, Any],
+    server: Mapping[str, Any],
+    unusable: Sequence[Sequence[str]],
+    *,
+    rewinds: bool,
+) -> str:
+    """Return why a former primary with diverged WAL could not rejoin, or ""."""
+    if not rewinds:
+        copies_again = to_bool(postgresql.get("remove_data_directory_on_diverged_timelines"))
+        return "" if copies_again else "use_pg_rewind is not set"
+    if "on" not in {server["data_checksums"], server["wal_log_hints"]}:
+        return "pg_rewind needs data checksums or wal_log_hints, and both are off"
+    if server["full_page_writes"] == "off":
+        return "pg_rewind needs full_page_writes, which is off"
+    return next((problem for setting, problem in unusable if setting == "use_pg_rewind"), "")
