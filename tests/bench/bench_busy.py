@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import ExitCode
 from tests.e2e.conftest import shipped_fleet
-from tests.products.patroni.test_drills import patroni_fleet
+from tests.products.patroni.cluster import patroni_fleet
 from tests.products.rabbitmq.cluster import rabbitmq_fleet
 
 from .busy_loops import busy_loops

@@ -26,7 +26,7 @@ from redis.retry import Retry
 
 from raftfleet import sandbox
 from raftfleet.testing.running_cluster import free_ports
-from tests.products.patroni.test_drills import patroni_fleet
+from tests.products.patroni.cluster import patroni_fleet
 from tests.products.redis.cluster import redis_from_role
 from tests.requirements import need
 from tests.systems.drivers.servers import eventually

@@ -16,7 +16,7 @@ import requests
 import yaml
 
 from raftfleet import sandbox
-from tests.products.patroni.test_drills import patroni_fleet
+from tests.products.patroni.cluster import patroni_fleet
 from tests.products.vault.cluster import vault_hosts
 from tests.published.releases import go_installed
 from tests.requirements import need

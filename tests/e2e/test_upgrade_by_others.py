@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.products.patroni.test_drills import patroni_fleet
+from tests.products.patroni.cluster import patroni_fleet
 from tests.published.releases import go_program, wheels
 from tests.requirements import need
 from tests.systems.etcd.versions import SOURCES

@@ -1,4 +1,4 @@
-"""Audits leave no mark on PostgreSQL under Patroni, and its data and service survive their fixes."""
+"""Audits borrow no privileges in PostgreSQL, and its data and service survive their fixes."""
 
 from __future__ import annotations
 
@@ -6,45 +6,29 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.audit.helpers import findings_of
-from tests.e2e.conftest import only_in_soak
 from tests.products.no_mark import assert_audits_leave_no_mark
-from tests.products.patroni.test_proofs import (
-    CURL,
-    DATA,
-    FILE,
-    HAS_SLOT,
-    cluster,
-    configure,
-    leader,
-    psql,
-    settled,
-    switch_over,
-    until_true,
-)
 from tests.products.quoted import quoted
-from tests.products.sql import audit_of, findings, recommended
+from tests.products.sql import recommended
+
+from .cluster import (
+    CREATE_SLOT,
+    CREATE_WATCHDOG,
+    DATA,
+    DECLARED_SLOT,
+    FILES,
+    HAS_SLOT,
+    MISTYPED,
+    TLS,
+    WATCHDOG,
+    separate_cluster,
+    until,
+)
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from tests.e2e.by_hand.hosts import Hosts
+    from .cluster import Cluster
 
-pytestmark = pytest.mark.hosts
-
-# An ordinary role owns the database, and its functions log each call.
-SHOP = r"""
-CREATE ROLE shop; ALTER DATABASE postgres OWNER TO shop;
-CREATE DATABASE U&"port=1 \000A'";
-SET ROLE shop;
-CREATE UNLOGGED TABLE carts AS SELECT 1 AS id;
-CREATE FUNCTION current_setting(text) RETURNS text LANGUAGE plpgsql AS $$ BEGIN RAISE LOG 'borrowed'; RETURN ''; END $$;
-CREATE FUNCTION current_database() RETURNS text RETURN public.current_setting('');
-CREATE FUNCTION has_function_privilege(text, text) RETURNS boolean RETURN public.current_setting('') = '';
-CREATE TABLE raftfleet (key text PRIMARY KEY, value text CHECK (public.current_setting('') = ''));
-ALTER DATABASE postgres SET search_path = public, pg_catalog;
-"""
-TLS = {"ssl": "on", "ssl_cert_file": "/etc/tls/server.crt", "ssl_key_file": "/etc/tls/server.key"}
 MARKS = "journalctl -u patroni | grep -E 'borrowed|authentication failed' || true"
 WRITING_FACT = """\
 facts: {emptied: {once: true, ask: {sql: DELETE FROM public.carts;}}}
@@ -53,103 +37,149 @@ rules: {writes: {about: x, kind: data, when: emptied != '', evidence: "{{ emptie
 CHANGES = "SELECT count(*) > 0 FROM pg_logical_slot_peek_changes('cdc', NULL, NULL)"
 
 
-def test_audits_leave_no_mark_and_run_no_code_of_other_roles(tmp_path: Path) -> None:
-    with cluster(tmp_path, size=2) as hosts:
-        primary = leader(hosts)
-        hosts.give_certificates("/etc/tls", "postgres")
-        configure(hosts, postgresql={"parameters": TLS})
-        for host in hosts:
-            until_true(hosts, host, "SELECT current_setting('ssl') = 'on'")
-        hosts.put(primary, "/opt/shop.sql", SHOP)
-        hosts.on(primary, "runuser -u postgres -- psql -Xv ON_ERROR_STOP=1 </opt/shop.sql")
-        hosts.on(primary, f"sed -i '/replicator, password/s/madeup/mistyped/' {FILE}")
+@pytest.mark.in_ci
+@pytest.mark.spoils_cluster
+def test_audits_leave_no_mark_and_run_no_code_of_other_roles(cluster: Cluster) -> None:
+    hosts, primary = cluster.hosts, cluster.settled()[0]
+    hosts.give_certificates("/etc/tls", "postgres")
+    cluster.set_parameters(**TLS)
+    cluster.until_all("SELECT current_setting('ssl') = 'on'")
+    hosts.put(primary, "/opt/owner.sql", (FILES / "untrusted-owner.sql").read_text())
+    hosts.on(primary, f"{cluster.psql()} </opt/owner.sql")
+    cluster.write_config(primary, postgresql=MISTYPED)
 
-        def snapshot() -> object:
-            return hosts.on(primary, psql("SELECT xmin, * FROM carts")), [
-                hosts.on(h, MARKS) for h in hosts
-            ]
+    def snapshot() -> object:
+        marks = cluster.on_each(lambda host: hosts.on(host, MARKS))
+        return cluster.sql(primary, "SELECT xmin, * FROM carts"), marks
 
-        assert_audits_leave_no_mark(hosts.fleet, snapshot)
-        before = snapshot()
-        (tmp_path / "audit").mkdir()
-        hosts.fleet.write("audit/patroni.yml", WRITING_FACT)
-        audit = findings(hosts, "patroni")
-        assert "read-only transaction" in audit["writes"].evidence[0].text
-        assert audit["unlogged-tables"].items == ("postgres.carts",)
-        (refused,) = audit["peer-login-fails"].evidence
-        assert "the password of replicator is wrong" in refused.text
-        output = hosts.drill("switchover", "--ignore-finding", "unlogged-tables")
-        assert "belongs to another role" in output.text, output.text
-        assert snapshot() == before
-        hosts.on(primary, psql("SELECT current_database()"))
-        hosts.until(primary, f"({MARKS}) | grep borrowed")  # the log would have shown a call
-
-
-def patronictl(hosts: Hosts, command: str) -> None:
-    hosts.on("n1", f"PATRONICTL_CONFIG_FILE={FILE} {command} --force")
+    before = snapshot()
+    assert_audits_leave_no_mark(cluster.fleet, snapshot)
+    (cluster.fleet.folder / "audit").mkdir()
+    cluster.fleet.write("audit/patroni.yml", WRITING_FACT)
+    findings = cluster.findings()
+    assert "read-only transaction" in findings["writes"].evidence[0].text
+    assert findings["unlogged-tables"].items == ("postgres.carts",)
+    refused = findings["peer-login-fails"].evidence
+    assert ["the password of replicator is wrong" in login.text for login in refused] == [True] * 2
+    output = cluster.drill("switchover", "--ignore-finding", "unlogged-tables")
+    assert "belongs to another role" in output.text, output.text
+    assert snapshot() == before
+    cluster.sql(primary, "SELECT current_database()")
+    hosts.until(primary, f"({MARKS}) | grep borrowed")  # the log would have shown a call
 
 
-def fix_slots_and_settings(hosts: Hosts, primary: str) -> None:
+def follow_restart_procedure(cluster: Cluster, *, is_synchronous: bool) -> None:
+    primary, *replicas = cluster.settled()
+    for host in (*replicas, primary):
+        if host == primary:
+            cluster.switch_over(
+                until(cluster.synchronous_standby, "a standby") if is_synchronous else replicas[0]
+            )
+        cluster.restart(host)
+        cluster.check_user_data()
+
+
+def test_a_replica_that_does_not_stream_is_reinitialized(cluster: Cluster) -> None:
+    primary, replica, _ = cluster.settled()
+    with cluster.replication_refused(primary):
+        fix = cluster.findings()["replica-not-streaming"].fix
+    cluster.hosts.on(replica, f"touch {DATA}/original")
+    cluster.patronictl(f"{quoted(fix, 'patronictl reinit')} orders {replica}")
+    cluster.hosts.until(replica, f"[ ! -e {DATA}/original ]")
+    cluster.check_user_data()
+
+
+def test_inactive_slots_are_consumed_or_dropped_before_their_wal_is_limited(
+    cluster: Cluster,
+) -> None:
+    primary = cluster.settled()[0]
+
+    def consume() -> str:
+        changes = "pg_logical_slot_get_changes('cdc', NULL, NULL)"
+        return cluster.sql(
+            primary, f"SELECT count(*) FROM {changes} WHERE left(data, 20) ~ 'visits'"
+        )
+
+    def has_caught_up() -> bool:
+        """A logical slot releases WAL only after its consumer has passed a checkpoint."""
+        cluster.sql(primary, "CHECKPOINT")
+        consume()
+        return (
+            cluster.sql(primary, f"{HAS_SLOT} AND pg_current_wal_lsn() - restart_lsn < 4e6") == "t"
+        )
+
+    # The limit does not apply to the WAL that wal_keep_size retains.
+    small = {"parameters": {"wal_keep_size": "16MB"}}
+    with cluster.configured(ignore_slots=[{"name": "cdc"}, {"name": "retired"}], postgresql=small):
+        cluster.sql(
+            primary, CREATE_SLOT, "SELECT pg_create_physical_replication_slot('retired', true)"
+        )
+        cluster.write_wal(primary, 33)
+        cluster.check_user_data()
+        finding = cluster.findings()["inactive-slot"]
+        assert sorted(finding.items) == ["cdc", "retired"]
+
+        assert consume() == "1"
+        until(has_caught_up, "the slot's consumer")
+        cluster.sql(primary, "SELECT pg_drop_replication_slot('retired')")
+        cluster.set_parameters(**{quoted(finding.fix, "max_slot"): "16MB"})
+        cluster.sql(primary, "CHECKPOINT")
+        cluster.check_user_data()
+        assert consume() == "1"
+        assert "inactive-slot" not in cluster.findings()
+        cluster.sql(primary, "SELECT pg_drop_replication_slot('cdc')")
+
+
+@pytest.mark.spoils_cluster
+def test_a_slot_and_a_table_survive_the_fixes_of_settings_and_a_restart(cluster: Cluster) -> None:
+    primary = cluster.settled()[0]
     weak = {"use_slots": False, "use_pg_rewind": False, "parameters": {"fsync": "off"}}
-    configure(hosts, ttl=30, retry_timeout=15, postgresql=weak, ignore_slots=[{"name": "cdc"}])
-    until_true(hosts, primary, "SELECT current_setting('fsync') = 'off'")
-    hosts.on(primary, psql("CREATE UNLOGGED TABLE orders AS SELECT 1 AS id"))
-    hosts.on(primary, psql("SELECT pg_create_logical_replication_slot('cdc', 'test_decoding')"))
-    audit = findings(hosts, "patroni", "-e", "max_data_loss=0")
-    assert audit["no-watchdog"].fix.startswith("do not stop any node yet")
-    hosts.on(
-        primary,
-        psql(quoted(audit["unlogged-tables"].fix, "ALTER").replace("...", "orders")),
-    )
-    hosts.on(primary, psql("INSERT INTO orders VALUES (2)"))
+    cluster.configure(ttl=30, retry_timeout=15, postgresql=weak, ignore_slots=[{"name": "cdc"}])
+    cluster.sql(primary, "CREATE UNLOGGED TABLE orders AS SELECT 1 AS id", CREATE_SLOT)
+    findings = cluster.findings("", "-e", "max_data_loss=0")
+    assert findings["no-watchdog"].fix.startswith("do not stop any node yet")
+    set_logged = quoted(findings["unlogged-tables"].fix, "ALTER").replace("...", "orders")
+    cluster.sql(primary, set_logged, "INSERT INTO orders VALUES (2)")
     rules = ("wal-not-retained", "fsync-off", "cannot-rewind", "ttl-too-short")
-    fixes = [audit[rule].fix for rule in (*rules, "asynchronous-replication")]
+    fixes = [findings[rule].fix for rule in (*rules, "asynchronous-replication")]
     proposals = recommended("patroni", patroni_ttl=31, patroni_failsafe_mode=False)
     for fix in (*fixes, proposals["ttl"].how, proposals["failsafe-mode"].how):
-        patronictl(hosts, quoted(fix, "patronictl edit-config"))
-    hosts.until(primary, f"{CURL}/cluster | grep sync_standby")
+        cluster.patronictl(quoted(fix, "patronictl edit-config"))
+    cluster.until_applied()
 
-    assert "restarts all replicas" in findings(hosts, "patroni")["slot-lost-in-failover"].fix
-    configure(
-        hosts, slots={"cdc": {"type": "logical", "database": "postgres", "plugin": "test_decoding"}}
-    )
-    for host in hosts:
-        until_true(hosts, host, HAS_SLOT)
+    assert "restarts all replicas" in cluster.findings()["slot-lost-in-failover"].fix
+    cluster.configure(slots=DECLARED_SLOT)
+    cluster.until_all(HAS_SLOT)
+    cluster.settled()
+    cluster.set_parameters(shared_buffers="40MB")
+    assert "patronictl switchover" in cluster.findings()["pending-changes"].fix
+    follow_restart_procedure(cluster, is_synchronous=True)
+
+    cluster.until_all("SELECT count(*) = 2 FROM orders")
+    assert cluster.sql(cluster.leader(), f"{CHANGES} WHERE data LIKE '%id[integer]:2'") == "t"
+    assert cluster.findings().keys() <= {*cluster.WARNINGS}
 
 
-@only_in_soak
-def test_the_data_and_the_service_survive_the_fixes(tmp_path: Path) -> None:
-    with cluster(tmp_path) as hosts:
-        primary, *replicas = settled(hosts)
-        hosts.on(primary, psql("ALTER ROLE replicator NOLOGIN"))
-        hosts.on(primary, psql("SELECT pg_terminate_backend(pid) FROM pg_stat_replication"))
-        hosts.on(primary, psql("CREATE TABLE customers AS SELECT 1 AS id"))
-        fix = findings_of(audit_of(hosts.fleet, "patroni"))["replica-not-streaming"].fix
-        hosts.on(primary, psql("ALTER ROLE replicator LOGIN"))
-        hosts.on(replicas[0], f"touch {DATA}/original")
-        patronictl(hosts, f"{quoted(fix, 'patronictl reinit')} orders {replicas[0]}")
-        hosts.until(replicas[0], f"[ ! -e {DATA}/original ]")
-        hosts.on(primary, psql("CHECKPOINT"))  # pg_basebackup waits for one
-        until_true(hosts, replicas[0], "SELECT count(*) = 1 FROM customers")
-        fix_slots_and_settings(hosts, settled(hosts)[0])
+def test_one_restart_adds_a_watchdog_dcs_endpoints_and_wal_log_hints(tmp_path: Path) -> None:
+    """Patroni 3.0 always turns wal_log_hints on, so this test needs a later release."""
+    bootstrap = {
+        "initdb": ["no-data-checksums", {"wal-segsize": "2"}],
+        "dcs": {"postgresql": {"parameters": {"wal_log_hints": "off"}}},
+    }
+    with separate_cluster(
+        tmp_path, "4.1", bootstrap=bootstrap, etcd3={"hosts": "n1:2379"}
+    ) as cluster:
+        findings = cluster.findings()
+        for rule in ("no-watchdog", "single-dcs-endpoint", "cannot-rewind"):
+            assert "patronictl switchover" in findings[rule].fix
+        fix = findings["cannot-rewind"].fix
+        cluster.patronictl(quoted(fix, "patronictl edit-config"))
+        cluster.set_parameters(**{quoted(fix, "wal_log"): "on"})
+        cluster.on_each(lambda host: cluster.hosts.on(host, CREATE_WATCHDOG))
+        cluster.on_each(
+            lambda host: cluster.write_config(host, watchdog=WATCHDOG)
+        )  # with all endpoints
+        follow_restart_procedure(cluster, is_synchronous=False)
 
-        settled(hosts)
-        configure(hosts, postgresql={"parameters": {"shared_buffers": "40MB"}})
-        for host in hosts:
-            hosts.until(host, f"{CURL}/patroni | grep pending_restart")
-        assert "patronictl switchover" in findings(hosts, "patroni")["pending-changes"].fix
-        for host in (*replicas, primary):
-            if host == primary:
-                standby = psql(
-                    "SELECT application_name FROM pg_stat_replication WHERE sync_state = 'sync'"
-                )
-                hosts.until(primary, f"{standby} | grep .")
-                switch_over(hosts, primary, hosts.on(primary, standby))
-            hosts.on(host, "systemctl restart patroni")
-            hosts.until(host, f"{CURL}/replica")
-            hosts.on(settled(hosts)[0], psql("INSERT INTO orders VALUES (3)"))
-
-        for host in hosts:
-            until_true(hosts, host, "SELECT count(*) = 5 FROM orders, customers")
-        assert hosts.on(leader(hosts), psql(f"{CHANGES} WHERE data LIKE '%id[integer]:2'")) == "t"
-        assert findings(hosts, "patroni").keys() <= {"known-defects", "no-watchdog"}
+        assert cluster.findings().keys() <= {"known-defects"}
+        assert "timeout=" in cluster.hosts.on(cluster.leader(), f"cat {WATCHDOG['device']}")
