@@ -12,14 +12,10 @@ facts:
   # A configuration file replaces all other options. Without one, they come from flags and from ETCD_ variables.
   process_options:
     secret: true
-    value: >-
-      dict(environment | select('match', 'ETCD_') | map('regex_replace', '^ETCD_', '') | map('lower') | map('replace', '_', '-')
-      | zip(environment | select('match', 'ETCD_') | map('extract', environment)) | selectattr(1)) | combine(options)
+    value: Etcd.options_in_environment(environment) | combine(options)
   next_variables:
     secret: true
-    value: >-
-      dict(next_environment | select('match', 'ETCD_') | map('regex_replace', '^ETCD_', '') | map('lower') | map('replace', '_', '-')
-      | zip(next_environment | select('match', 'ETCD_') | map('extract', next_environment)) | selectattr(1))
+    value: Etcd.options_in_environment(next_environment)
   started_directly:
     about: Whether the supervisor starts etcd itself. The options that a start script adds are assumed to stay the same.
     value: >-
@@ -36,34 +32,19 @@ facts:
   peer_security:
     secret: true
     value: config['peer-transport-security'] | default({}, true)
-  given_options:
-    secret: true
-    value: >-
-      start_options if not config_file
-      else undef(config_file ~ ' does not exist') if missing_files
-      else dict(config | combine(config['client-transport-security'] | default({}, true),
-      dict(peer_security | map('regex_replace', '^', 'peer-') | zip(peer_security.values()))) | dictsort | rejectattr(1, 'in', [none, '']))
-  default_options: >-
-    {'name': 'default', 'heartbeat-interval': '100', 'election-timeout': '1000', 'quota-backend-bytes': '0',
-     'auto-compaction-mode': 'periodic', 'auto-compaction-retention': '0', 'max-request-bytes': '1572864', 'max-txn-ops': '128',
-     'client-cert-auth': 'false', 'peer-client-cert-auth': 'false', 'unsafe-no-fsync': 'false'}
+  given_options: {secret: true, function: etcd.given_options}
+  default_options: {function: etcd.default_options}
   # These can hold secrets, or etcd reads them only until the member has data. `force-new-cluster` has its own rule,
   # because a restart is the wrong way to resolve that difference.
   omitted_options: "'pass|secret|token$|^discovery|^initial-(cluster|advertise)|transport-security$|^force-new'"
-  next_settings: >-
-    default_options | combine(dict(given_options | zip(given_options.values() | map('string')
-    | map('regex_replace', '^(True|TRUE)$', 'true') | map('regex_replace', '^(False|FALSE)$', 'false'))
-    | rejectattr(0, 'search', omitted_options)))
+  next_settings: Etcd.settings(given_options, default_options, omitted_options)
   # etcd does not report the options that it read from a file. The rule `config-file-changed` covers that case.
   running_settings:
     applies: running and not config_file
-    value: >-
-      default_options | combine(dict(process_options | zip(process_options.values()
-      | map('regex_replace', '^(True|TRUE)$', 'true') | map('regex_replace', '^(False|FALSE)$', 'false'))
-      | rejectattr(0, 'search', omitted_options)))
+    value: Etcd.settings(process_options, default_options, omitted_options)
   environment_files:
     applies: supervisor == 'systemd' and not deployed and not config_file
-    command: systemctl show --property=EnvironmentFiles --value -- {{ service | quote }} | sed 's/ (.*//' | xargs -r ls -d 2>/dev/null
+    command: {file: etcd/environment_files.sh, with: {service: service}}
     value: answer.split()
   settings_source: >-
     config_file or (environment_files or []) | join(' or ')
@@ -77,11 +58,8 @@ facts:
     | rejectattr(0, 'in', ['name', 'unsafe-no-fsync']))
 
   # --- files and certificates ------------------------------------------------------------------------------------------
-  # etcd ignores the files for clients unless it listens for them with TLS.
-  client_tls: next_settings | dictsort | selectattr(0, 'match', 'listen-(client|metrics)') | selectattr(1, 'search', 'https://|unixs://') | list != []
-  tls_files: >-
-    next_settings | dictsort | selectattr(0, 'match', ('(peer-)?' if client_tls else 'peer-') ~ '(client-)?(cert|key|trusted-ca|crl)-file$')
-    | list
+  client_tls: {function: etcd.client_tls}
+  tls_files: {function: etcd.tls_files}
   certificate_files: tls_files | selectattr(0, 'search', '(cert|ca)-file$') | map('last') | unique | list
   required_files: >-
     tls_files | map('last') | list + given_options['auth-token'] | default('') | regex_findall('(?:pub|priv)-key=([^,]+)')
@@ -92,35 +70,15 @@ facts:
 
   # --- what etcd would reject at the next start ------------------------------------------------------------------------
   shadowed_variables: next_options | select('in', next_variables) | list if started_directly else []
-  malformed_options: >-
-    next_settings | dictsort | selectattr(0, 'match', '(heartbeat-interval|election-timeout|.*-bytes|snapshot-count|max-(txn-ops|wals|snapshots))$')
-    | rejectattr(1, 'match', '-?\d+$') | list
-    + next_settings | dictsort | selectattr(0, 'match', '(pre-vote|enable-(v2|pprof)|(peer-)?(auto-tls|client-cert-auth))$')
-    | rejectattr(1, 'in', ['true', 't', 'T', '1', 'false', 'f', 'F', '0']) | list
-    + next_settings | dictsort | selectattr(0, 'eq', 'auto-compaction-retention')
-    | rejectattr(1, 'match', '(\d+|([\d.]+([nuµm]?s|m|h))+)$') | list
-    + next_settings | dictsort | selectattr(0, 'eq', 'auto-compaction-mode') | rejectattr(1, 'in', ['periodic', 'revision']) | list
-    + next_settings | dictsort | selectattr(0, 'match', '(listen|advertise)-(client|peer)-urls$')
-    | rejectattr(1, 'match', '(\s*(https?://[^,/]*:\d+|unixs?://[^,]+)\s*(,|$))+$') | list
-  option_error: >-
-    '--%s is set both as a flag and as an environment variable' % shadowed_variables[0] if shadowed_variables
-    else 'invalid value in %s: %s' % (settings_source, malformed_options[0] | join('=')) if malformed_options
-    else 'election-timeout in %s must be at least five times heartbeat-interval, and at most 50000' % settings_source
-    if not 0 < 5 * next_settings['heartbeat-interval'] | int <= next_settings['election-timeout'] | int <= 50000
-    else '%s has an https URL for clients, but no cert-file and key-file' % settings_source
-    if client_tls and next_settings['auto-tls'] | default('') not in ['true', 't', 'T', '1']
-    and not ('cert-file' in next_settings and 'key-file' in next_settings)
-    else '%s has an https URL for peers, but no peer-cert-file and peer-key-file' % settings_source
-    if 'https://' in next_settings['listen-peer-urls'] | default('') and next_settings['peer-auto-tls'] | default('') not in ['true', 't', 'T', '1']
-    and not ('peer-cert-file' in next_settings and 'peer-key-file' in next_settings)
-    else ''
+  malformed_options: {function: etcd.malformed_options}
+  option_error: {function: etcd.option_error}
   # --version comes last, because a later --version=false would start a second member.
   flag_error:
     about: The error in the flags of the next start. With `--version`, etcd parses its flags and exits before it opens a file or a port.
     applies: supervisor == 'systemd' and started_directly and next_options and not option_error
     binary: next_arguments[0]
     command: >-
-      "$binary"{% for name, value in next_options.items() %} {{ ('--' ~ name ~ '=' ~ value) | quote }}{% endfor %} --version
+      "$binary" {{ Etcd.flags(next_options) | map('quote') | join(' ') }} --version
     value: answer | regex_search('(?m)^(flag provided but|invalid ).*') or ''
   config_error: option_error or flag_error or ''
   forces_new_cluster: given_options['force-new-cluster'] | default('') | string | lower in ['true', 't', '1']
@@ -134,25 +92,18 @@ facts:
   metrics:
     applies: running
     http: {client: /metrics}
-    value: >-
-      dict(answer | regex_findall('(?m)^(etcd_(?:server_(?:id|quota)|network_active_peers|mvcc_db_total|debugging_mvcc_\w+_revision)\S*) (\S+)$'))
+    value: Etcd.metrics(answer)
   database:
     about: The size of the member's database, the part that is in use and the quota in bytes, and its uncompacted revisions.
     applies: running
-    value: >-
-      {'size': metrics.etcd_mvcc_db_total_size_in_bytes | float | int,
-       'in_use': metrics.etcd_mvcc_db_total_size_in_use_in_bytes | float | int,
-       'quota': metrics.etcd_server_quota_backend_bytes | float | int,
-       'revision': metrics.etcd_debugging_mvcc_current_revision | float | int,
-       'compacted': metrics.etcd_debugging_mvcc_compact_revision | float | int}
-  member_id: metrics | join(' ') | regex_search('server_id="(\w+)"', '\1') | first
+    function: etcd.database
+  member_id: {function: etcd.member_id}
   next_quota: next_settings['quota-backend-bytes'] | int or 2 * 1024 ** 3
   members: {once: true, adapter: members, needs: "`etcd_user` and `etcd_password`"}
   connected_members:
     about: The IDs of the leader and of the members that are connected to it.
     once: true
-    value: >-
-      metrics | dictsort | rejectattr(1, 'eq', '0') | map('first') | join(' ') | regex_findall('(?:Remote|server_id)="(\w+)"')
+    function: etcd.connected_members
   connected_voters: {once: true, value: "members | rejectattr('learner') | selectattr('id', 'in', connected_members) | list | length"}
 
 rules:

@@ -10,38 +10,19 @@ restart_procedure: >-
 recommendations_with_restart: [topic-replicas]
 
 facts:
-  settings_source: files | first | default(missing_files | first)
-  # Without the section `runtime`, the defaults for topics differ, so they are not compared.
-  default_settings: >-
-    {'cluster_name': 'robust_mq_cluster_default', 'broker_id': 1, 'roles': ['broker', 'meta'], 'grpc_port': 1228, 'http_port': 58080,
-     'data_path': './data', 'storage_runtime.data_path': [], 'log.log_config': './config/logger.toml',
-     'broker_network.tls_cert': './config/certs/cert.pem', 'broker_network.tls_key': './config/certs/key.pem',
-     'meta_runtime.heartbeat_timeout_ms': 30000, 'meta_runtime.offset_raft_group_num': 1, 'meta_runtime.data_raft_group_num': 1}
-    | combine({'runtime.default_topic_replica_num': 1, 'runtime.default_topic_partition_num': 1}
-    if config | select('match', 'runtime[.]') | list else {})
+  settings_source: files | first if files else missing_files | first if missing_files else undef('cannot read server.toml')
+  default_settings: {function: robustmq.default_settings}
   running_config: {secret: true, applies: running, adapter: config, needs: "the admin API's login in `robustmq_config.admin`"}
   compared_keys: "'(%s|meta_addrs[.].*)$' % default_settings | join('|')"
   running_settings:
     applies: running
     value: dict(running_config | dictsort | selectattr(0, 'match', compared_keys))
   # A variable such as ROBUST_MQ_SERVER_HTTP_PORT replaces the value of a key that is in the file. Its value is TOML too.
-  overrides: >-
-    dict(config | zip(config | map('upper') | map('replace', '.', '_') | map('regex_replace', '^', 'ROBUST_MQ_SERVER_'))
-    | selectattr(0, 'match', compared_keys) | selectattr(1, 'in', next_environment))
-  next_settings: >-
-    default_settings | combine(dict(config | dictsort | selectattr(0, 'match', compared_keys)),
-    dict(overrides | zip(overrides.values() | map('extract', next_environment) | map('from_yaml'))))
-    if config else undef('cannot read the settings in ' ~ settings_source)
+  overrides: {function: robustmq.overrides}
+  next_settings: {function: robustmq.next_settings}
   shared_settings: dict(next_settings | dictsort | selectattr(0, 'match', 'cluster_name|meta_|runtime[.]'))
   valid_settings: {applies: config, value: next_settings}
-  config_error: >-
-    '' if not files
-    else '%s is empty or not valid TOML' % settings_source if not valid_settings
-    else 'broker_id %s is not in meta_addrs of %s' % (valid_settings.broker_id, settings_source)
-    if 'meta' in valid_settings.roles and 'meta_addrs.%s' % valid_settings.broker_id not in valid_settings
-    else 'the role engine needs storage_runtime.data_path in %s' % settings_source
-    if 'engine' in valid_settings.roles and not valid_settings['storage_runtime.data_path']
-    else ''
+  config_error: {function: robustmq.config_error}
   # The running node reports every key that its version supports, except for the token.
   unknown_keys:
     applies: running
@@ -51,8 +32,10 @@ facts:
   working_directory: folder
   tls_files:
     applies: valid_settings and 'broker' in valid_settings.roles
-    value: "[[folder, valid_settings['broker_network.tls_cert']], [folder, valid_settings['broker_network.tls_key']]] | map('path_join') | list"
-  required_files: "[[folder, valid_settings['log.log_config'] if valid_settings else settings_source] | path_join] + (tls_files or [])"
+    value: "[Robustmq.path(valid_settings, 'broker_network.tls_cert', folder), Robustmq.path(valid_settings, 'broker_network.tls_key', folder)]"
+  required_files: >-
+    [Robustmq.path(valid_settings, 'log.log_config', folder) if valid_settings else [folder, settings_source] | path_join]
+    + (tls_files or [])
   # The simulator has no TLS.
   simulated: {applies: running, adapter: simulated}
   certificate_files: "[] if simulated else (tls_files or [])[:1]"
@@ -61,11 +44,10 @@ facts:
   ephemeral_ports:
     about: The range of local ports for outgoing connections, and the ranges that are reserved.
     command: cat /proc/sys/net/ipv4/ip_local_port_range /proc/sys/net/ipv4/ip_local_reserved_ports
-    value: >-
-      {'first': answer.split()[0] | int, 'last': answer.split()[1] | int,
-       'reserved': answer.split()[2:] | join | regex_replace('(?<![\d-])(\d+)(?![\d-])', '\1-\1') | regex_findall('(\d+)-(\d+)')
-       | map('map', 'int') | map('list') | list}
-  topic_replicas: {applies: running, value: "running_config['runtime.default_topic_replica_num']"}
+    value: Robustmq.ephemeral_ports(answer)
+  topic_replicas:
+    applies: running
+    value: running_config['runtime.default_topic_replica_num'] | default(undef('the node does not report its default number of replicas'))
   tenant_count: {applies: running, adapter: tenant_count}
   applied_index: {applies: running, value: state.last_applied}
   membership: {applies: running, value: state.voters | flatten | unique | sort}
@@ -127,7 +109,9 @@ rules:
     about: The next start would use another directory for the Raft data.
     kind: restart
     applies: running
-    when: "[working_directory, next_settings.data_path] | path_join | normpath != [working_directory, running_settings.data_path] | path_join | normpath"
+    when: >-
+      Robustmq.path(next_settings, 'data_path', working_directory) | normpath
+      != Robustmq.path(running_settings, 'data_path', working_directory) | normpath
     evidence: data_path is {{ next_settings.data_path }} in {{ settings_source }}, but {{ running_settings.data_path }} in the running process
     consequence: the node starts without its data, and the snapshot that it then receives does not restore it
     fix: restore the value of the running process in {{ settings_source }}. The node does not have to be restarted
@@ -148,9 +132,7 @@ rules:
     kind: restart
     for_each: ports | dictsort
     item: item[0]
-    when: >-
-      ephemeral_ports.first <= item[1] <= ephemeral_ports.last
-      and not ephemeral_ports.reserved | selectattr(0, 'le', item[1]) | selectattr(1, 'ge', item[1]) | list
+    when: Robustmq.is_ephemeral(item[1], ephemeral_ports)
     evidence: port {{ item[1] }} is in the ephemeral range {{ ephemeral_ports.first }}-{{ ephemeral_ports.last }}
     consequence: an outgoing connection can occupy the port while the node is down, and the node then exits at its start
     fix: >-

@@ -14,17 +14,17 @@ from raftfleet import sandbox
 from raftfleet.errors import ExitCode
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import WritesRemoved
+from tests.products.etcd.cluster import AS_USER, secured_fleet
 from tests.requirements import need
+from tests.systems.etcd.versions import VERSIONS
 
-from .conftest import only_in_soak, shipped_fleet
-from .test_etcd_login import AS_USER, secured
+from .conftest import SOAK, only_in_soak, shipped_fleet
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from pathlib import Path
 
     from .conftest import Fleet
-
-__all__ = ["secured"]
 
 pytestmark = pytest.mark.hosts
 
@@ -48,6 +48,12 @@ LOSE = """
 def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
     need("etcdctl")
     with shipped_fleet(tmp_path_factory.mktemp("etcd"), "etcd", systemd=False) as made:
+        yield made
+
+
+@pytest.fixture(params=VERSIONS if SOAK else VERSIONS[-1:])
+def secured(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Fleet]:
+    with secured_fleet(tmp_path, request.param) as made:
         yield made
 
 

@@ -1,62 +1,53 @@
-"""Real etcd 3.4 and 3.6 clusters are deployed and drilled, and modified data is detected."""
+"""Drills on etcd 3.4 and 3.6 from the bundled role, with a short election timeout."""
 
 from __future__ import annotations
 
 import http.client
 import json
-import os
 import shlex
 from base64 import b64encode
 from typing import TYPE_CHECKING
 
 import pytest
 import requests
-import yaml
 
 from raftfleet import sandbox
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import OperationSkipped, StoreDigested
-from tests.e2e.conftest import FAULT_DRILLS, only_in_soak, sandbox_fleet
+from tests.e2e.conftest import FAULT_DRILLS, only_in_soak
 from tests.e2e.operations import maintain, switch_over
-from tests.systems.etcd.versions import program
-
-from .audit_proofs.audited_hosts import assert_fit_for_production
+from tests.products.audited_hosts import assert_fit_for_production
+from tests.products.etcd.cluster import role_fleet
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from tests.e2e.conftest import Fleet
 
-pytestmark = pytest.mark.hosts
 
 WRITTEN, CHANGED = "written by others", "changed by others"
 
 
-@pytest.fixture(scope="module", params=[pytest.param("3.4", marks=only_in_soak), "3.6"])
+def on_both_versions(*marks_for_3_6: pytest.MarkDecorator) -> pytest.MarkDecorator:
+    versions = ["3.4", pytest.param("3.6", marks=marks_for_3_6)]
+    return pytest.mark.parametrize("etcd", versions, indirect=True, scope="module")
+
+
+@pytest.fixture(scope="module")
 def etcd(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Fleet]:
-    """A three-node etcd cluster. Version 3.4 is preinstalled, and version 3.6 is uploaded."""
-    version: str = request.param
-    path = program(version)
-    folder = tmp_path_factory.mktemp("etcd")
-    with sandbox_fleet(folder, f"etcd-{version[-1]}-{os.getpid()}") as made:
-        hosts = yaml.safe_load(made.inventory.read_text())
-        hosts["all"]["vars"] |= {
-            "raft_system": "etcd",
-            "etcd_binary": "" if version == "3.4" else str(path),
-            "etcd_heartbeat_interval": 20,
-            "etcd_election_timeout": 200,
-        }
-        made.inventory.write_text(yaml.safe_dump(hosts))
-        made.up()
-        yield made
+    with role_fleet(tmp_path_factory.mktemp("etcd"), request.param) as fleet:
+        fleet.up()
+        yield fleet
 
 
+@on_both_versions(pytest.mark.in_ci)
 def test_the_audit_finds_nothing_critical(etcd: Fleet) -> None:
     assert_fit_for_production(etcd)
 
 
+@on_both_versions(pytest.mark.in_ci)
 def test_drills_pass(etcd: Fleet) -> None:
     output = etcd.run(
         "drill", "a-remove", "crash", "fast-restart", "-i", etcd.inventory, "-e", "victim=leader"
@@ -70,11 +61,12 @@ def test_drills_pass(etcd: Fleet) -> None:
         assert drill["watches"]["resumed"], drill
 
 
+@on_both_versions(pytest.mark.in_ci)
 def test_a_switchover_moves_the_leadership(etcd: Fleet) -> None:
     switch_over(etcd)
 
 
-@only_in_soak
+@on_both_versions(only_in_soak)
 def test_validate_runs_both_planned_operations_but_does_not_compact(etcd: Fleet) -> None:
     drills = ("--drill", "switchover", "--drill", "maintenance")
     output = etcd.run("validate", "-i", etcd.inventory, *drills)
@@ -94,7 +86,7 @@ DURING_A_FAULT = """
 """
 
 
-@only_in_soak
+@on_both_versions()
 def test_only_a_fixed_release_is_defragmented_during_a_fault(etcd: Fleet) -> None:
     output = etcd.run("drill", etcd.write("during.yml", DURING_A_FAULT), "-i", etcd.inventory)
     assert output.code == 0, output.text
@@ -103,7 +95,7 @@ def test_only_a_fixed_release_is_defragmented_during_a_fault(etcd: Fleet) -> Non
     assert warned is ("etcd 3.4" in output.text)
 
 
-@only_in_soak
+@on_both_versions(only_in_soak)
 def test_a_member_with_a_nearly_full_disk_is_not_defragmented(etcd: Fleet) -> None:
     on_n1 = ("sandbox", "ssh", "--name", etcd.name, "n1")
     fill = "fallocate -l $(($(df -k --output=avail /opt | tail -1) - 40000))K /opt/filler"
@@ -117,6 +109,7 @@ def test_a_member_with_a_nearly_full_disk_is_not_defragmented(etcd: Fleet) -> No
         etcd.run(*on_n1, "rm /opt/filler")
 
 
+@on_both_versions(pytest.mark.in_ci)
 def test_maintenance_compacts_once_and_then_runs_node_by_node(etcd: Fleet) -> None:
     def oldest_revision_is_kept() -> bool:
         address = sandbox.load(etcd.name).host("n1").address
@@ -128,19 +121,20 @@ def test_maintenance_compacts_once_and_then_runs_node_by_node(etcd: Fleet) -> No
     assert not oldest_revision_is_kept()
 
 
-@only_in_soak
+@on_both_versions(only_in_soak)
 @pytest.mark.parametrize("drill", FAULT_DRILLS)
 def test_drills_with_faults_pass(etcd: Fleet, drill: str) -> None:
     output = etcd.run("drill", *shlex.split(drill), "-i", etcd.inventory)
     assert output.code == 0, output.text
 
 
+@on_both_versions(pytest.mark.in_ci)
 def test_without_a_quorum_nothing_is_acknowledged(etcd: Fleet) -> None:
     output = etcd.run("drill", "quorum-loss", "-i", etcd.inventory, "-e", "tries=1")
     assert output.code == 0, output.text
 
 
-@only_in_soak
+@on_both_versions(only_in_soak)
 @pytest.mark.parametrize(
     ("setting", "reason"),
     [
@@ -160,6 +154,14 @@ def test_hashing_is_planned_and_can_be_limited_or_switched_off(
     assert not read_journal(etcd.runs / "latest").of(StoreDigested)
 
 
+def replace_in_database(etcd: Fleet, old: str, new: str) -> None:
+    assert etcd.run("down", "-i", etcd.inventory, "-l", "n3").code == 0
+    change = f"sed -i 's/{old}/{new}/g' /opt/etcd/data/etcd/member/snap/db"
+    assert etcd.run("sandbox", "ssh", "--name", etcd.name, "n3", change).code == 0
+    etcd.up()
+
+
+@on_both_versions(pytest.mark.in_ci)
 def test_data_modified_while_a_node_was_down_is_detected(etcd: Fleet) -> None:
     """The modified key was not written by raftfleet, and all Raft indexes are equal."""
     hosts = sandbox.load(etcd.name)
@@ -170,14 +172,10 @@ def test_data_modified_while_a_node_was_down_is_detected(etcd: Fleet) -> None:
     client.request("POST", "/v3/kv/put", json.dumps(pair))
     assert client.getresponse().status == 200
     client.close()
-    assert etcd.run("down", "-i", etcd.inventory, "-l", "n3").code == 0
-    change = f"sed -i 's/{WRITTEN}/{CHANGED}/' /opt/etcd/data/etcd/member/snap/db"
-    task = f"- hosts: n3\n  gather_facts: false\n  tasks: [{{command: {json.dumps(change)}}}]\n"
-    assert etcd.run("play", etcd.write("change.yml", task), "-i", etcd.inventory).code == 0
-    etcd.up()
+    replace_in_database(etcd, WRITTEN, CHANGED)
     output = etcd.run("drill", "b-rejoin", "-i", etcd.inventory)
+    findings = etcd.summary()["findings"]
+    replace_in_database(etcd, CHANGED, WRITTEN)
     assert output.code == 3, output.text
-    (violation,) = [
-        finding for finding in etcd.summary()["findings"] if finding["severity"] == "violation"
-    ]
+    (violation,) = [finding for finding in findings if finding["severity"] == "violation"]
     assert (violation["check"], violation["node"]) == ("stores-equal", "n3")

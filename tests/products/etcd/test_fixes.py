@@ -1,149 +1,213 @@
-"""Audits leave no mark on etcd, and its data and service survive the advised fixes."""
+"""etcd's data and service survive the fixes that restart, delete or limit something."""
 
 from __future__ import annotations
-
-import json
-from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from tests.audit.helpers import findings_of
-from tests.e2e.by_hand.hosts import empty_hosts
-from tests.e2e.conftest import only_in_soak
-from tests.products.audited_hosts import assert_passes, audit
-from tests.products.etcd.cluster import TLS, start_etcd
-from tests.products.no_mark import assert_audits_leave_no_mark
+from tests.products.etcd.cluster import CONFIG_FILE, DATA, FILE, ORDERS
 from tests.products.quoted import quoted
-from tests.requirements import need
 
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from tests.e2e.by_hand.hosts import Hosts
-
-pytestmark = pytest.mark.hosts
-
-FILE, DATA, BACKUP = "/etc/default/etcd", "/var/lib/etcd/default", "/root/backup.db"
-CLIENT = "ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=/etc/etcd/ca.crt"
-LOGIN = f"{CLIENT} ETCDCTL_USER=root:madeup"
-# An audit that let this --version take effect would start a second member.
-WEAK = """\
-DAEMON_ARGS=--version=false
-ETCD_BCRYPT_COST=4
-ETCD_ELECTION_TIMEOUT=2000
-ETCD_QUOTA_BACKEND_BYTES=4000000
-ETCD_UNSAFE_NO_FSYNC=true
-"""
-LARGE = f"head -c 300000 /dev/zero | base64 | {LOGIN} etcdctl put"
+BACKUP = "/root/backup.db"
+LARGE = "head -c 300000 /dev/zero | base64 | etcdctl put"
+SMALL_QUOTA = "ETCD_QUOTA_BACKEND_BYTES=4000000"
 
 
-@pytest.fixture(scope="module")
-def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
-    need("etcd", "etcdctl")
-    with empty_hosts(tmp_path_factory.mktemp("etcd"), "etcd-fix") as made:
-        made.give_certificates("/etc/etcd", "etcd", days=90)
-        for host in made:
-            unit = "[Service]\nWorkingDirectory=/var/lib/etcd\n"
-            made.put(host, "/etc/systemd/system/etcd.service.d/test.conf", unit)
-        start_etcd(made, TLS, options=WEAK)
-        for command in ("put order 1", "user add root:madeup", "auth enable"):
-            made.on("n1", f"{CLIENT} etcdctl {command}")
-        made.credentials(etcd_user="root", etcd_password="madeup")
-        output = made.init()
-        assert output.code == 0, output.text
-        yield made
+def back_up(cluster, host: str, fix: str) -> None:
+    cluster.run(host, quoted(fix, "etcdctl snapshot save", FILE=BACKUP))
+    cluster.run(host, quoted(fix, "etcdctl snapshot status", FILE=BACKUP))
 
 
-def run(hosts: Hosts, host: str, command: str) -> str:
-    return hosts.on(host, f"{LOGIN} {command}")
+def others(cluster, host: str) -> list[str]:
+    return [other for other in cluster.hosts if other != host]
 
 
-def status(hosts: Hosts, host: str) -> Any:
-    return json.loads(run(hosts, host, "etcdctl endpoint status -w json"))[0]["Status"]
+def restart_as_advised(cluster, fix: str) -> None:
+    """Restart one member at a time, and check that the other members serve clients meanwhile."""
+    for host in cluster.leader_last():
+        cluster.run(host, "systemctl stop etcd")
+        cluster.check_user_data(*others(cluster, host))
+        cluster.restart(host)
+        cluster.run(host, quoted(fix, "etcdctl endpoint status"))
 
 
-def leader_last(hosts: Hosts) -> list[str]:
-    leader = status(hosts, "n1")["leader"]
-    return sorted(hosts, key=lambda host: status(hosts, host)["header"]["member_id"] == leader)
+def remove_member(cluster, host: str, fix: str) -> None:
+    remove = quoted(fix, "etcdctl member remove", ID=cluster.member_id(host))
+    cluster.until(others(cluster, host)[0], remove)
+    cluster.run(host, f"systemctl stop etcd; rm -rf {DATA}.old; mv {DATA} {DATA}.old")
 
 
-def assert_serves(hosts: Hosts, *names: str) -> None:
-    for host in names or hosts:
-        hosts.until(host, f"{LOGIN} etcdctl put probe 1", 40)
-        assert run(hosts, host, "etcdctl get order --consistency s").split() == ["order", "1"]
+def add_member(cluster, host: str, fix: str, option: str = "") -> None:
+    add = quoted(fix, "etcdctl member add", NAME=host, URL=cluster.peer_url(host))
+    other = others(cluster, host)[0]
+    cluster.until(other, f"{add} {option} >/root/added")
+    cluster.hosts.put(host, FILE, cluster.run(other, "grep ^ETCD_ /root/added") + "\n", append=True)
+    cluster.run(host, "systemctl start etcd")
 
 
-def test_audits_leave_no_mark(hosts: Hosts) -> None:
-    def snapshot() -> object:
-        stored = json.loads(run(hosts, "n1", "etcdctl get '' --prefix -w json"))
-        files = [hosts.on(host, "ls /var/lib/etcd") for host in hosts]
-        return stored["kvs"], stored["header"]["revision"], files
-
-    assert_audits_leave_no_mark(hosts.fleet, snapshot)
-    assert_passes(hosts.fleet, "invalid-configuration")
-
-
-@only_in_soak
-def test_compaction_ends_an_alarm(hosts: Hosts) -> None:
-    hosts.until("n1", f"{LARGE} large 2>&1 | grep 'database space exceeded'")
-    fix = findings_of(audit(hosts.fleet))["alarm-active"].fix
-    revision = str(status(hosts, "n1")["header"]["revision"])
-    run(hosts, "n1", quoted(fix, "etcdctl snapshot save", FILE=BACKUP))
-    run(hosts, "n1", quoted(fix, "etcdctl snapshot status", FILE=BACKUP))
-    run(hosts, "n1", quoted(fix, "etcdctl compact", REVISION=revision))
-    for host in leader_last(hosts):
-        run(hosts, host, quoted(fix, "etcdctl defrag"))
-    run(hosts, "n1", quoted(fix, "etcdctl alarm disarm"))
-    assert_serves(hosts)
-    assert {"alarm-active", "backend-quota"} <= {*audit(hosts.fleet).passed}
-
-
-@only_in_soak
-def test_a_member_without_its_files_is_replaced(hosts: Hosts) -> None:
-    member = f"{status(hosts, 'n3')['header']['member_id']:x}"
-    hosts.on("n3", f"rm {DATA}/member/snap/db")
-    findings = findings_of(audit(hosts.fleet))
-    assert findings["pre-vote"].fix.startswith("do not stop any node yet")
-    fix, url = findings["data-not-found-at-restart"].fix, f"http://{hosts.addresses['n3']}:2380"
-    run(hosts, "n1", quoted(fix, "etcdctl snapshot save", FILE=BACKUP))
-    hosts.until("n1", f"{LOGIN} {quoted(fix, 'etcdctl member remove', ID=member)}", 40)
-    hosts.on("n3", f"systemctl stop etcd; mv {DATA} {DATA}.old")
-    assert_serves(hosts, "n1", "n2")
-    add = quoted(fix, "etcdctl member add", NAME="n3", URL=url)
-    hosts.until("n1", f"{LOGIN} {add} >/root/added", 40)
-    hosts.put("n3", FILE, hosts.on("n1", "grep ^ETCD_ /root/added") + "\n", append=True)
-    hosts.on("n3", "systemctl start etcd")
-    assert_serves(hosts)
-    assert_passes(hosts.fleet, "data-not-found-at-restart")
-
-
-@only_in_soak
 @pytest.mark.parametrize(
     ("rule", "option"), [("absent-voter", ""), ("learner-not-promoted", "--learner")]
 )
-def test_an_unused_member_is_removed(hosts: Hosts, rule: str, option: str) -> None:
-    url = f"http://{hosts.addresses['n1']}:2390"
-    hosts.until("n1", f"{LOGIN} etcdctl member add n4 --peer-urls {url} {option}", 40)
-    finding = findings_of(audit(hosts.fleet))[rule]
-    run(hosts, "n1", quoted(finding.fix, "etcdctl member remove", ID=finding.items[0]))
-    assert_serves(hosts)
+def test_an_unused_member_is_removed(cluster, rule: str, option: str) -> None:
+    url = cluster.peer_url("n1", 2390)
+    cluster.until("n1", f"etcdctl member add n4 --peer-urls {url} {option}")
+    finding = findings_of(cluster.audit())[rule]
+    cluster.run("n1", quoted(finding.fix, "etcdctl member remove", ID=finding.items[0]))
+    cluster.check_user_data()
 
 
-@only_in_soak
-def test_a_rolling_restart_applies_the_advised_settings(hosts: Hosts) -> None:
-    hosts.on("n2", f"echo ETCD_QUOTA_BACKEND_BYTES=8000000 >>{FILE}")
-    findings = findings_of(audit(hosts.fleet))
+def test_a_rolling_restart_applies_the_advised_settings(cluster) -> None:
+    weak = ("ETCD_PRE_VOTE=false", "ETCD_ELECTION_TIMEOUT=2000", "ETCD_UNSAFE_NO_FSYNC=true")
+    cluster.reconfigure(*weak, SMALL_QUOTA)
+    cluster.configure("n2", *weak)
+    findings = findings_of(cluster.audit())
     rules = ("pre-vote", "fsync", "pending-changes", "settings-differ")
     assert all("How to restart" in findings[rule].fix for rule in rules)
-    settings = ["PRE_VOTE=true", "ELECTION_TIMEOUT=1000", "QUOTA_BACKEND_BYTES=8000000"]
-    settings += ["AUTO_COMPACTION_MODE=periodic", "AUTO_COMPACTION_RETENTION=24h"]
-    for host in leader_last(hosts):
-        hosts.put(host, FILE, "".join(f"ETCD_{line}\n" for line in settings), append=True)
-        hosts.on(host, f"sed -i /NO_FSYNC/d {FILE}; systemctl stop etcd")
-        assert_serves(hosts, *(other for other in hosts if other != host))
-        hosts.on(host, "systemctl start etcd")
-        run(hosts, host, quoted(findings["fsync"].fix, "etcdctl endpoint status"))
-        assert_serves(hosts, host)
-    hosts.fleet.inventory.unlink()  # it records the earlier election timeout
-    assert hosts.init().code == 0
-    assert findings_of(audit(hosts.fleet)).keys() <= {"known-defects"}
+    cluster.on_each(cluster.configure)
+    restart_as_advised(cluster, findings["fsync"].fix)
+    assert findings_of(cluster.audit()).keys() <= {"known-defects"}
+
+
+def test_a_rolling_restart_applies_a_changed_configuration_file(cluster) -> None:
+    cluster.on_each(cluster.use_config_file)
+    cluster.restart(*cluster.hosts)
+    edit = f"echo 'quota-backend-bytes: 3000000000' >>{CONFIG_FILE}"
+    for host in cluster.hosts:  # the audit rounds the start time of a process up
+        cluster.until(host, "[ $(ps -o etimes= -C etcd) -ge 2 ]")
+        cluster.run(host, edit)
+    finding = findings_of(cluster.audit())["config-file-changed"]
+    assert len(finding.nodes) == 3
+    restart_as_advised(cluster, finding.fix)
+    audit = cluster.audit()
+    assert "config-file-changed" in audit.passed
+    assert {node.values["database"]["quota"] for node in audit.facts.nodes.values()} == {3e9}
+    cluster.reconfigure()
+
+
+@pytest.mark.parametrize("option", ["", "--learner"])
+def test_a_member_without_its_files_is_replaced(cluster, option: str) -> None:
+    cluster.run("n3", f"rm {DATA}/member/snap/db")
+    cluster.configure("n2", "ETCD_ELECTION_TIMEOUT=1500")
+    findings = findings_of(cluster.audit())
+    cluster.configure("n2")
+    assert findings["pending-changes"].fix.startswith("do not stop any node yet")
+    fix = findings["data-not-found-at-restart"].fix
+    cluster.run("n1", quoted(fix, "etcdctl snapshot save", FILE=BACKUP))
+    remove_member(cluster, "n3", fix)
+    cluster.check_user_data("n1", "n2")
+    add_member(cluster, "n3", fix, option)
+    if option:
+        finding = findings_of(cluster.audit())["learner-not-promoted"]
+        assert finding.items == ("n3",)
+        member = cluster.run("n1", "etcdctl member list | grep ', n3,' | cut -d, -f1")
+        follower = (
+            "n2" if f"{cluster.status('n1')['leader']:x}" == cluster.member_id("n1") else "n1"
+        )
+        cluster.until(follower, quoted(finding.fix, "etcdctl member promote", ID=member))
+    cluster.check_user_data()
+    assert {"data-not-found-at-restart", "learner-not-promoted"} <= {*cluster.audit().passed}
+    cluster.run("n2", "systemctl stop etcd")  # the quorum now depends on the new member
+    cluster.check_user_data("n1", "n3")
+    cluster.restart("n2")
+
+
+def test_replacing_a_corrupt_member_ends_the_alarm(cluster) -> None:
+    cluster.reconfigure("ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME=2s")
+    corrupt, _, leader = cluster.leader_last()
+    damage = f"sed -i s/order-is-paid/order-is-lost/g {DATA}/member/snap/db"
+    cluster.run(corrupt, f"systemctl stop etcd; {damage}; systemctl start etcd")
+    cluster.until(leader, "etcdctl alarm list | grep CORRUPT")
+    finding = findings_of(cluster.audit("corrupt-member"))["alarm-active"]
+    assert (finding.items, finding.blocks_restarts) == (("CORRUPT",), True)
+
+    def differing_members() -> list[str]:
+        output = cluster.run(leader, quoted(finding.fix, "etcdctl endpoint hashkv"))
+        by_url = dict(line.split(", ") for line in output.splitlines())
+        hashes = {
+            host: by_url[f"https://{ip}:2379"] for host, ip in cluster.hosts.addresses.items()
+        }
+        return [host for host in hashes if hashes[host] != hashes[leader]]
+
+    assert differing_members() == [corrupt]
+    back_up(cluster, leader, finding.fix)
+    remove_member(cluster, corrupt, finding.fix)
+    add_member(cluster, corrupt, finding.fix)
+    assert differing_members() == []
+    cluster.run(leader, quoted(finding.fix, "etcdctl alarm disarm"))
+    cluster.check_user_data()
+    assert "alarm-active" in cluster.audit().passed
+    cluster.reconfigure()
+
+
+@pytest.mark.spoils_cluster
+def test_compaction_or_a_larger_quota_ends_an_alarm(cluster) -> None:
+    def fill_and_compact() -> str:
+        cluster.until("n1", f"{LARGE} overwritten 2>&1 | grep 'database space exceeded'")
+        fix = findings_of(cluster.audit())["alarm-active"].fix
+        back_up(cluster, "n1", fix)
+        revision = str(cluster.status("n1")["header"]["revision"])
+        cluster.run("n1", quoted(fix, "etcdctl compact", REVISION=revision))
+        for host in cluster.leader_last():
+            cluster.run(host, quoted(fix, "etcdctl defrag"))
+        return fix
+
+    def disarm(fix: str) -> None:
+        cluster.run("n1", quoted(fix, "etcdctl alarm disarm"))
+        cluster.run("n1", f"{LARGE} overwritten")
+        cluster.check_user_data()
+        assert {"alarm-active", "backend-quota"} <= {*cluster.audit().passed}
+
+    cluster.reconfigure(SMALL_QUOTA)
+    disarm(fill_and_compact())
+
+    # Compaction does not help if the current values exceed the quota.
+    cluster.reconfigure()
+    cluster.run("n1", f"for n in $(seq 10); do {LARGE} kept/$n; done")
+    for host in cluster.hosts:
+        cluster.configure(host, SMALL_QUOTA)
+        cluster.run(host, "systemctl restart etcd")
+    fix = fill_and_compact()
+    kept = "etcdctl get kept/ --prefix --consistency s | sha256sum"
+    before, quota_fix = cluster.run("n1", kept), findings_of(cluster.audit())["backend-quota"].fix
+    for host in cluster.leader_last():
+        cluster.configure(host, "ETCD_QUOTA_BACKEND_BYTES=40000000")
+        cluster.run(host, "systemctl restart etcd")
+        cluster.until(host, quoted(quota_fix, "etcdctl endpoint status"))
+    disarm(fix)
+    assert cluster.on_each(lambda host: cluster.run(host, kept)) == [before] * 3
+
+
+@pytest.mark.spoils_cluster
+def test_automatic_compaction_deletes_only_the_history(cluster) -> None:
+    cluster.reconfigure("ETCD_AUTO_COMPACTION_RETENTION=0")
+    fix = findings_of(cluster.audit())["no-compaction"].fix
+    back_up(cluster, "n1", fix)
+    options = (quoted(fix, "auto-compaction-mode="), quoted(fix, "auto-compaction-retention="))
+    flags = " ".join(f"--{option}" for option in options).replace("24h", "2s")
+    for host in cluster.hosts:
+        cluster.configure(host, f"'DAEMON_ARGS={flags}'")
+        cluster.run(host, f"sed -i /^ETCD_AUTO_COMPACTION/d {FILE}")
+    restart_as_advised(cluster, fix)
+    cluster.until("n1", "etcdctl get orders/1 --rev 3 2>&1 | grep 'has been compacted'")
+    cluster.check_user_data()
+    assert findings_of(cluster.audit()).keys() <= {"known-defects"}
+
+
+@pytest.mark.spoils_cluster
+def test_the_keys_are_mirrored_after_all_members_lost_their_files(cluster) -> None:
+    cluster.run("n1", "etcdctl put session 1 --lease $(etcdctl lease grant 600 | cut -d' ' -f2)")
+    cluster.on_each(lambda host: cluster.run(host, f"rm -r {DATA}/member"))
+    fix = findings_of(cluster.audit())["data-not-found-at-restart"].fix
+    url = "http://127.0.0.1:22379"
+    urls = f"--listen-client-urls {url} --advertise-client-urls {url} --listen-peer-urls http://127.0.0.1:22380"
+    on_copy = f"env -i etcdctl --endpoints {url}"
+    cluster.run("n1", f"systemd-run -q {cluster.binary} --data-dir /var/lib/copy {urls}")
+    cluster.until("n1", f"{on_copy} put probe 1")
+    cluster.run("n1", f"{quoted(fix, 'etcdctl make-mirror')} {url} >/dev/null 2>&1 </dev/null &")
+    keys = "get '' --prefix"
+    cluster.until(
+        "n1", f'[ "$({on_copy} {keys})" = "$(etcdctl put probe 1 >/dev/null; etcdctl {keys})" ]'
+    )
+    assert cluster.run("n1", f"{on_copy} get orders/ --prefix").split()[1::2] == [*ORDERS.values()]
+    assert cluster.run("n1", f"{on_copy} user list; {on_copy} lease list") == "found 0 leases"
+    cluster.check_user_data()

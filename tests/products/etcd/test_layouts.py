@@ -1,4 +1,4 @@
-"""etcd from Debian's package, set up as in etcd's guides on clustering, TLS and authentication."""
+"""etcd on another port, with client certificates, and with a restricted user."""
 
 from __future__ import annotations
 
@@ -8,30 +8,34 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.audit.helpers import findings_of
-from tests.e2e.by_hand.hosts import empty_hosts, only
-from tests.e2e.conftest import only_in_soak
+from tests.e2e.by_hand.hosts import empty_hosts
 from tests.products.audited_hosts import audit
-from tests.products.etcd.cluster import CLIENT_CERTIFICATES, TLS, start_etcd
+from tests.products.etcd.cluster import (
+    AS_USER,
+    CLIENT_CERTIFICATES,
+    PASSWORD,
+    TLS,
+    leader_of,
+    secured_fleet,
+    start_etcd,
+)
 from tests.requirements import need
+from tests.systems.etcd.versions import VERSIONS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
     from tests.e2e.by_hand.hosts import Hosts
+    from tests.e2e.conftest import Fleet
 
-pytestmark = pytest.mark.hosts
 
 SECURE_CLIENT = "etcdctl --endpoints https://127.0.0.1:12379 --cacert /etc/etcd/ca.crt"
 
 
 def check_crash(hosts: Hosts, etcdctl: str) -> None:
-    def is_leader(host: str) -> bool:
-        status = json.loads(hosts.on(host, f"{etcdctl} endpoint status -w json"))[0]["Status"]
-        return bool(status["leader"] == status["header"]["member_id"])
-
     hosts.on("n1", f"{etcdctl} put ours 1")
-    hosts.crash(lambda: only(hosts, is_leader))
+    hosts.crash(lambda: leader_of(hosts, etcdctl))
     for host in hosts:
         assert hosts.on(host, f"{etcdctl} get '' --prefix --consistency s").split() == ["ours", "1"]
     result = audit(hosts.fleet)
@@ -46,6 +50,7 @@ def hosts(tmp_path: Path) -> Iterator[Hosts]:
         yield made
 
 
+@pytest.mark.in_ci
 def test_tls_and_a_password(hosts: Hosts) -> None:
     """The members' configuration does not name their CA."""
     listener = "import socket, time; s = socket.create_server(('', 7199)); time.sleep(600)"
@@ -89,8 +94,35 @@ def test_tls_and_a_password(hosts: Hosts) -> None:
     assert "do not run robustmq, the default product. Found: etcd on" in assumed.unwrapped
 
 
-@only_in_soak
 def test_client_certificates(hosts: Hosts) -> None:
     hosts.give_certificates("/etc/etcd", "etcd")
     start_etcd(hosts, TLS + CLIENT_CERTIFICATES, 12379)
     check_crash(hosts, f"{SECURE_CLIENT} --cert /etc/etcd/server.crt --key /etc/etcd/server.key")
+
+
+@pytest.fixture(params=VERSIONS)
+def secured(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Fleet]:
+    with secured_fleet(tmp_path, request.param) as fleet:
+        yield fleet
+
+
+def test_a_restricted_etcd_user_can_run_drills(secured: Fleet) -> None:
+    drills = ("drill", "a-remove", "crash", "-i", secured.inventory, "-e", "victim=leader")
+    output = secured.run(*drills, *AS_USER, "--debug")
+    assert output.code == 0, output.text
+    assert [failover["cause"] for failover in secured.summary()["failovers"]] == ["stop", "kill"]
+    assert all(drill["watches"]["resumed"] for drill in secured.summary()["drills"])
+    written = [path for path in secured.runs.rglob("*") if path.is_file()]
+    assert "debug.log" in {path.name for path in written}
+    assert PASSWORD not in output.text
+    assert [path for path in written if PASSWORD.encode() in path.read_bytes()] == []
+
+    on_host = {"api_cert_file": "", "api_key_file": "", "api_host_cert_file": "/etc/cert.pem"}
+    on_host["api_host_key_file"] = "/etc/key.pem"
+    output = secured.run("drill", "crash", *drills[3:], *AS_USER, "-e", json.dumps(on_host))
+    assert output.code == 0, output.text
+    assert secured.summary()["drills"][0]["watches"]["resumed"], "the hosts relay the watches"
+
+    output = secured.run(*drills, "-e", "etcd_user=drills", "-e", "etcd_password=wrong")
+    assert "etcd rejected the user name or password of 'drills'" in output.text
+    assert output.code != 0

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.audit.given_facts import GivenNode, finding_on
 
 ENVIRONMENT = {"ETCD_NAME": "n1", "ETCD_DATA_DIR": "/var/lib/etcd/default", "PATH": "/bin"}
@@ -217,3 +218,19 @@ def test_a_fourth_member(fourth: dict[str, Any], connected: int, rule: str) -> N
         finding = finding_on(name, node, node, node, voters=voters, quorum=len(voters) // 2 + 1)
         assert bool(finding) == (name == rule)
         assert not finding or finding.critical == (rule == "absent-voter")
+
+
+@pytest.mark.parametrize(
+    ("fact", "node", "reason"),
+    [
+        ("database", {"metrics": "404 page not found"}, "does not report etcd_mvcc"),
+        ("member_id", {"metrics": "404 page not found"}, "does not report etcd_server_id"),
+        ("connected_members", {"metrics": "404 page not found"}, "does not report etcd_server_id"),
+        ("connected_members", {"running": False}, "not running"),
+        ("next_settings", {"missing_files": ["/etc/etcd.yml"]}, "does not exist"),
+        ("next_settings", {"config": {"peer-transport-security": "on"}}, "not a mapping"),
+    ],
+)
+def test_unusable_input_makes_a_fact_unknown(fact: str, node: dict[str, Any], reason: str) -> None:
+    with pytest.raises(UnknownFactError, match=reason):
+        with_file(**node)[fact]

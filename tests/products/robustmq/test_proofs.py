@@ -1,35 +1,29 @@
-"""RobustMQ's audit rules, on the simulator as raftfleet deploys it."""
+"""Proves findings on RobustMQ's simulator. None of RobustMQ's own rules is critical."""
 
 from __future__ import annotations
-
-from typing import TYPE_CHECKING
 
 import pytest
 
 from tests.audit.helpers import findings_of
-from tests.e2e.test_existing_cluster import on
-from tests.products.audited_hosts import audit
+from tests.products.robustmq.cluster import ENVIRONMENT
 
-if TYPE_CHECKING:
-    from tests.e2e.conftest import Fleet
-
-pytestmark = pytest.mark.hosts
-
-FILE = "/opt/robustmq/config/server.toml"
-EDITS = "s,^grpc_port,grpc_prot,; s,key.pem,renewed.pem,; s,data/meta,data/other,"
+SHORT_LOG = "RAFTFLEET_SIMULATOR_SNAPSHOT_EVERY=3\nRAFTFLEET_SIMULATOR_LOG_KEPT=1\n"
+DEFECT_OF_0_4_11 = "RAFTFLEET_SIMULATOR_DEFECTS=snapshot-imports-nothing\n"
 
 
-def test_an_edited_configuration_is_found(cluster: Fleet) -> None:
-    healthy = audit(cluster)
-    assert healthy.findings == ()
-    # The simulator belongs to no release.
-    assert {entry.reason for entry in healthy.unchecked} <= {"the node reports no version"}
-    on(cluster, "n2", f"sed -i.good '{EDITS}' {FILE}")
-    try:
-        findings = findings_of(audit(cluster))
-    finally:
-        on(cluster, "n2", f"mv {FILE}.good {FILE}")
-    assert findings["unknown-setting"].items == ("grpc_prot",)
-    assert findings["missing-file"].items[0].endswith("/renewed.pem")
-    assert findings["pending-changes"].items == ("broker_network.tls_key", "data_path")
-    assert findings["data-path-changed"].nodes == ("n2",)
+@pytest.mark.spoils_cluster
+def test_a_node_that_has_installed_a_snapshot_is_an_incomplete_replica(cluster) -> None:
+    hosts = cluster.hosts
+    for host in ("n1", "n2"):
+        hosts.put(host, ENVIRONMENT, SHORT_LOG)
+        hosts.on(host, "systemctl restart robustmq")
+        cluster.check_user_data(host)
+    hosts.on("n3", "systemctl stop robustmq")
+    hosts.put("n3", ENVIRONMENT, DEFECT_OF_0_4_11)
+    for number in range(8):
+        cluster.create_tenant("n1", f"missed{number}")
+    hosts.on("n3", "systemctl start robustmq")
+    cluster.create_tenant("n3", "returned")
+    cluster.wait_until_converged()
+    finding = findings_of(cluster.audit("incomplete-replica"))["incomplete-replica"]
+    assert (finding.nodes, finding.blocks_restarts) == ((hosts.addresses["n3"],), True)

@@ -9,10 +9,11 @@ from typing import Any
 import pytest
 
 from raftfleet.systems.described.config_formats import dotted_keys
+from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.systems.robustmq.server_keys import server_keys
 from tests.audit.given_facts import GivenNode, finding_on
 
-RECORDED = json.loads((Path(__file__).parents[1] / "simulator/recorded/admin.json").read_text())
+RECORDED = json.loads((Path(__file__).parents[2] / "simulator/recorded/admin.json").read_text())
 RUNNING = dotted_keys(
     next(json.loads(call["body"])["data"] for call in RECORDED if call["name"] == "config-get-n1")
 )
@@ -71,6 +72,7 @@ def test_settings_that_the_broker_rejects(old: str, new: str, error: str) -> Non
     assert error in broker(old, new)["config_error"]
 
 
+@pytest.mark.covers("certificate_files", "tls_ports")  # the simulator has no TLS
 def test_only_the_role_broker_needs_a_certificate() -> None:
     files = ["logger.toml", "certs/cert.pem", "certs/key.pem"]
     assert broker()["required_files"] == [f"/srv/./config/{name}" for name in files]
@@ -118,3 +120,18 @@ def test_a_replica_is_incomplete_only_if_it_has_caught_up() -> None:
     assert finding_on("incomplete-replica", complete, broker(tenant_count=18)).nodes == ("n2",)
     behind = broker(tenant_count=18, state={"last_applied": 20, "voters": [["1", "2", "3"]]})
     assert finding_on("incomplete-replica", complete, behind) is None
+
+
+@pytest.mark.parametrize(
+    ("fact", "node", "reason"),
+    [
+        ("next_settings", {"old": "broker_id = 1", "new": "broker_id ="}, "cannot read the"),
+        ("config_error", {"old": '["meta", "broker", "engine"]', "new": "3"}, "not a list"),
+        ("next_settings", {"environment": {"ROBUST_MQ_SERVER_ROLES": "[meta"}}, "cannot parse"),
+        ("required_files", {"old": "[runtime]", "new": "[log]\nlog_config = 1"}, "not a path"),
+        ("ephemeral_ports", {"ephemeral_ports": "cat: Permission denied"}, "cannot read the"),
+    ],
+)
+def test_unusable_input_makes_a_fact_unknown(fact: str, node: dict[str, Any], reason: str) -> None:
+    with pytest.raises(UnknownFactError, match=reason):
+        broker(**node)[fact]
