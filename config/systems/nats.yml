@@ -219,6 +219,10 @@ messaging:
 membership:
   also:
     jsz: {monitoring: "/jsz?accounts=1&streams=1&config=1"}
+    varz: {monitoring: /varz}
+  unavailable: >-
+    none if varz.json.version is match('2[.](\d|1[0-4])[.]')
+    else 'NATS 2.15 and later remove a server from a stream only if a spare server replaces it'
   remove:
     ask:
       client: "{% set inbox = '_INBOX.' ~ 999999999999 | random -%}

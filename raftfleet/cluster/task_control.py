@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
     from contextlib import AbstractContextManager
 
+    from raftfleet.cluster.membership.operations import Conditional
     from raftfleet.errors import RaftfleetError
     from raftfleet.journal.values import MemberState
     from raftfleet.systems.protocol import MaintenanceOperation, Node, Switchover, System
@@ -69,7 +70,7 @@ class _Members(Protocol):
 class _Operations(Protocol):
     """The part of `Operations` that tasks use."""
 
-    def why_unavailable(self, command: Switchover | MaintenanceOperation, node: str) -> str: ...
+    def why_unavailable(self, command: Conditional, node: str) -> str: ...
     def why_unsafe(
         self, operation: MaintenanceOperation, node: str, *, during_fault: bool
     ) -> str: ...

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar
 
+from raftfleet.cluster.membership.operations import Conditional
 from raftfleet.cluster.supervisors import is_externally_managed
 from raftfleet.journal.values import MemberState
 
@@ -38,11 +39,15 @@ class RemoveMember:
 
     @staticmethod
     def cannot_put_back(control: TaskControl, node: str) -> str:
-        """Return why raftfleet could not add the node back after removing it, or "" if it could.
+        """Return why raftfleet could not remove the node and add it back, or "" if it could.
 
         In most products, a removed node has to be wiped and restarted before it can rejoin.
         """
         system = control.system
+        if isinstance(system.membership, Conditional) and (
+            reason := control.operations.why_unavailable(system.membership, node)
+        ):
+            return f"raftfleet cannot change the membership: {reason}"
         if system.rejoins_with_data and is_externally_managed(control.node(node).variables):
             return ""
         if system.deploy is None:

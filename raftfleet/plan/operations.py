@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from raftfleet.cluster import RaftView
-    from raftfleet.cluster.membership.operations import Operations
+    from raftfleet.cluster.membership.operations import Conditional, Operations
     from raftfleet.systems.protocol import MaintenanceOperation, Switchover
 
     from .hazards import DryRunHazards
@@ -55,7 +55,7 @@ class DryRunOperations:
         self._warn = warn
         self.real: Operations | None = None
 
-    def why_unavailable(self, command: Switchover | MaintenanceOperation, node: str) -> str:
+    def why_unavailable(self, command: Conditional, node: str) -> str:
         """Return "", because a dry run assumes that every node can run every command."""
         del command, node
         return ""

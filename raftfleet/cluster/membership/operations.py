@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, Protocol, runtime_checkable
 
 from raftfleet.clock import Deadline
 from raftfleet.errors import TaskError
@@ -19,12 +19,27 @@ if TYPE_CHECKING:
     from raftfleet.cluster.cluster import Cluster
     from raftfleet.cluster.waits import Waits
     from raftfleet.journal import ClusterState
-    from raftfleet.systems.protocol import MaintenanceOperation, Switchover, System, WriteOutcome
+    from raftfleet.systems.protocol import (
+        Access,
+        MaintenanceOperation,
+        Switchover,
+        System,
+        WriteOutcome,
+    )
 
-__all__ = ["Operations", "why_unsupported"]
+__all__ = ["Conditional", "Operations", "why_unsupported"]
 
 _CHECK_TIMEOUT: Final = 10.0
 _RETRY_AFTER: Final = 1.0
+
+
+@runtime_checkable
+class Conditional(Protocol):
+    """A command of an adapter that some nodes cannot run, for example because of their version."""
+
+    def why_unavailable(self, at: Access, *, timeout: float) -> str:
+        """Return why a node cannot run the command, or "" if it can."""
+        ...
 
 
 def why_unsupported(system: System, kind: str) -> str:
@@ -48,7 +63,7 @@ class Operations:
         self._waits = waits
         self._recorder = cluster.recorder
 
-    def why_unavailable(self, command: Switchover | MaintenanceOperation, node: str) -> str:
+    def why_unavailable(self, command: Conditional, node: str) -> str:
         """Return why a node cannot run a command, such as a missing permission, or "" if it can.
 
         A node that does not respond gives "", so that the command itself reports the problem.

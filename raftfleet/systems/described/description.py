@@ -474,12 +474,13 @@ class MembershipSection(Record, frozen=True):
     """The queries that remove a cluster member and add it back: `membership` in a YAML description.
 
     ``also`` holds preliminary queries, for example to look up a member's ID. The templates of
-    ``remove`` and ``add`` can use their responses.
+    ``remove`` and ``add`` can use their responses, as can the expression ``unavailable``.
     """
 
     remove: WriteSection
     add: WriteSection
     also: Mapping[str, QueryTemplate]
+    unavailable: str
 
 
 class ConfirmSection(Record, frozen=True):

@@ -381,6 +381,7 @@ DIGEST_READ: Final = {
 
 MEMBERSHIP: Final = {
     "also": "Named queries that are sent first. `remove` and `add` can use their responses.",
+    "unavailable": "An expression for the reason why no member can be removed, such as the node's version. It can use the responses of `also`.",
     "remove": "The request that removes a member. Required.",
     "add": "The request that makes a running node a voter. raftfleet does not wipe the node before. Required.",
 }

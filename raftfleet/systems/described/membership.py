@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from raftfleet.systems.protocol import AccessError, Refused
 
-from .client import response_variables
+from .client import Expressions, response_variables
 from .writes import send_change
 
 if TYPE_CHECKING:
@@ -38,6 +38,17 @@ class DescribedMembership:
         self._part = part
         self._client_for = client_for
         self._name_of = name_of
+
+    def why_unavailable(self, at: Access, *, timeout: float) -> str:
+        """Evaluate the expression `unavailable`: why no member can be removed, or ""."""
+        if not self._part.unavailable:
+            return ""
+        client = self._client_for(at)
+        responses = {
+            name: response_variables(ask, at.ask(client.query(ask), timeout=timeout))
+            for name, ask in self._part.also.items()
+        }
+        return Expressions((responses, client.variables)).text(self._part.unavailable)
 
     def add_learner(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
         """Refuse the request, because a YAML system description adds nodes directly as voters."""

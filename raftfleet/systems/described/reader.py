@@ -371,7 +371,8 @@ class _Reader:
         also = self._also(section)
         names = ("member", "member_address", *also)
         remove, add = (self._change(section, key, (), names) for key in ("remove", "add"))
-        return MembershipSection(remove, add, also)
+        unavailable = section.expression("unavailable", (*self._known, *also))
+        return MembershipSection(remove, add, also, unavailable)
 
     def _switchover(self) -> SwitchoverSection | None:
         if "switchover" not in self._top:

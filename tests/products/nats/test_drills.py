@@ -11,7 +11,7 @@ from tests.e2e.clean_drills import check_clean_drills
 from tests.e2e.conftest import only_in_soak
 from tests.e2e.operations import switch_over
 from tests.e2e.test_planted_defects import violated
-from tests.products.nats.cluster import DRILL_STREAM, FILES, Cluster
+from tests.products.nats.cluster import DRILL_STREAM, FILES, Cluster, separate_cluster
 
 
 def passes(cluster: Cluster, *words: object):
@@ -59,12 +59,22 @@ def test_a_stream_with_one_replica_exceeds_the_outage_limit(cluster: Cluster) ->
     cluster.delete_streams("single")
 
 
-@pytest.mark.parametrize("drill", ["member-change", "replace-member"])
-def test_a_server_is_removed_from_the_stream_and_added_back(cluster: Cluster, drill: str) -> None:
-    summary = passes(cluster, drill)
-    assert summary["drills"][0]["evidence"]["members_replaced"] == 1
-    assert summary["failovers"]
-    assert cluster.await_stream("raftfleet")["config"]["num_replicas"] == 3
+def test_no_server_is_removed_from_the_stream_of_a_current_release(cluster: Cluster) -> None:
+    listed = cluster.fleet.run("drill", "--list", "-i", cluster.fleet.inventory)
+    output = cluster.drill("member-change")
+    assert output.code == ExitCode.INCONCLUSIVE, output.text
+    for text in (listed.unwrapped, output.unwrapped):
+        assert "only if a spare server replaces it" in text
+
+
+def test_a_server_is_removed_from_the_stream_and_added_back(tmp_path) -> None:
+    with separate_cluster(tmp_path, "2.9") as cluster:
+        cluster.write_user_data()
+        for drill in ("member-change", "replace-member"):
+            summary = passes(cluster, drill)
+            assert summary["drills"][0]["evidence"]["members_replaced"] == 1
+            assert summary["failovers"]
+            assert cluster.await_stream("raftfleet")["config"]["num_replicas"] == 3
 
 
 @pytest.mark.spoils_cluster

@@ -157,6 +157,17 @@ def test_a_follower_of_a_removed_leader_is_not_the_leader() -> None:
     assert system_named("nats").status(at, timeout=1)["nats"].role is Role.FOLLOWER
 
 
+@pytest.mark.parametrize(
+    ("version", "removes"), [("2.9.10", True), ("2.14.1", True), ("2.15.0", False)]
+)
+def test_only_older_versions_remove_a_server_without_a_spare(
+    version: str, *, removes: bool
+) -> None:
+    membership: Any = system_named("nats").membership
+    at = saying(node("n1"), json.dumps({"version": version}))
+    assert (membership.why_unavailable(at, timeout=1) == "") == removes
+
+
 def test_a_server_is_removed_by_its_server_name() -> None:
     nats, at = system_named("nats"), led_by_n1("n2", "east 3")
     nats.status(saying(node("n3"), '{"server_name": "east 3"}'), timeout=1)
