@@ -7,7 +7,7 @@ PYTHON  ?= $(shell for p in python3 python3.11 python3.12 python3.13; do \
 	$$p -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && echo $$p && break; done)
 INSTALL := sh tests/install_packages.sh
 PIP     := $(BIN)/python -m pip install --quiet --constraint constraints.txt
-SQLFLUFF := $(BIN)/sqlfluff lint --disable-progress-bar
+SQLFLUFF := $(BIN)/sqlfluff lint --quiet
 # tests/conftest.py orders the files.
 PYTEST  := $(BIN)/python -m pytest --dist loadfile --no-loadscope-reorder
 # The tests in these directories and files start no cluster.
