@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime as dt
+import re
 from base64 import b64encode
 from types import SimpleNamespace
 from typing import Any
@@ -15,6 +16,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from raftfleet.audit.certificates import describe_certificates
 from raftfleet.audit.host import read_certificates, read_host
 from raftfleet.cluster.hosts.host_shell import Reply
+from raftfleet.systems.facts.general import data_mounts
 from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
 from tests.audit.given_facts import GivenNode
 from tests.audit.helpers import NOW, check_rule
@@ -87,6 +89,7 @@ def test_a_weakness_is_critical_only_if_it_costs_the_quorum(
     assert majority.critical == can_be_critical
 
 
+@pytest.mark.covers("clocks-differ")  # sandbox hosts share the clock of the machine
 def test_clocks_differ_only_beyond_the_uncertainty_of_the_measurement() -> None:
     slow_response = HEALTHY | {"clock_offset": {"min": 1.4, "max": 9}}
     assert check_rule("etcd", "clocks-differ", HEALTHY, slow_response) is None
@@ -94,6 +97,47 @@ def test_clocks_differ_only_beyond_the_uncertainty_of_the_measurement() -> None:
     finding = check_rule("etcd", "clocks-differ", HEALTHY, ahead)
     assert finding
     assert finding.evidence[0].text == "the clock of n2 is at least 2.5 s ahead of n1"
+
+
+def test_each_version_is_listed_with_its_nodes() -> None:
+    old, new = {"version": "3.5.1"}, {"version": "3.5.2"}
+    finding = check_rule("etcd", "versions-differ", new, old, new)
+    assert finding.observations == ["3.5.1 on n2; 3.5.2 on n1, n3"]
+
+
+@pytest.mark.parametrize(
+    ("days", "severity"), [(30, None), (29, "warning"), (14, "warning"), (13, "critical")]
+)
+def test_the_first_certificate_to_expire_decides_the_severity(days: int, severity) -> None:
+    certificate = {"subject": "CN=n1", "source": "crt", "date": "soon"}
+    certificates = [certificate | {"expires": NOW + n * 86400} for n in (days + 1, days)]
+    finding = check_rule("etcd", "certificate-expiry", {"certificates": certificates})
+    assert (finding and finding.severity) == severity
+
+
+@pytest.mark.parametrize(("size", "critical"), [(3, True), (5, False)])
+def test_a_node_that_is_down_is_critical_if_no_other_can_fail(size: int, critical: bool) -> None:
+    finding = check_rule("etcd", "node-down", {"running": False}, *[HEALTHY] * (size - 1))
+    assert finding.critical == critical
+
+
+@pytest.mark.parametrize(
+    ("supervisor", "steps"),
+    [
+        ("systemd", "Configure.*-STOP.*cp -a.*diff -r.*-KILL`, and start the node"),
+        ("container", "Prepare.*-STOP.*cp -a.*diff -r.*the engine's `kill`.*replace it"),
+        ("pod", "stop kubelet.*Configure.*-STOP.*cp -a.*diff -r.*-KILL`, and start the kubelet"),
+    ],
+)
+def test_the_supervisor_cannot_destroy_data_during_its_rescue(supervisor: str, steps: str) -> None:
+    volatile = {"volatile_data": [{"path": "/data", "cause": "a tmpfs"}], "stores_data": True}
+    node = HEALTHY | volatile | {"supervisor": supervisor}
+    assert re.search(steps, check_rule("etcd", "data-lost-at-stop", node).fix)
+
+
+def test_the_mounts_of_the_next_boot_are_unknown_without_systemd() -> None:
+    with pytest.raises(UnknownFactError, match="does not run systemd"):
+        data_mounts([DISK, {**DISK, "mounted_at_boot": "unknown"}])
 
 
 def pem(subject: str, issuer: str, days: int = 90, *, ca: bool = True) -> bytes:
