@@ -18,16 +18,13 @@ facts:
     value: fields if fields.Uptime is defined else undef('the query failed')
   provider:
     secret: true
-    value: dict(server.wsrep_provider_options | regex_findall('([\w.]+)\s*=\s*([^;]*?)\s*(?:;|$)'))
+    function: galera.provider
 
   # --- the next restart ------------------------------------------------------------------------------------------------
   plugins:
     about: The libraries in mysql.plugin that the running server has loaded.
     needs: *client
-    ask:
-      sql: >-
-        SELECT DISTINCT CONCAT('library=', dl) FROM mysql.plugin
-        WHERE BINARY dl IN (SELECT BINARY plugin_library FROM information_schema.plugins);
+    ask: {sql: {file: galera/plugins.sql}}
     value: answer | regex_findall('(?m)^library=(.*)') if answer is not search('ERROR') else undef('the query failed')
   parsed:
     about: The options of the next start, from `mariadbd --help --verbose`.
@@ -43,49 +40,21 @@ facts:
     value: answer
   planned:
     secret: true
-    value: >-
-      dict(parsed | regex_findall('(?m)^([a-z][\w-]+) +.*$') | map('replace', '-', '_') | map('lower')
-      | zip(parsed | regex_findall('(?m)^[a-z][\w-]+ +(.*?) *$') | map('replace', '(No default value)', '')
-      | map('regex_replace', '^TRUE$', 'ON') | map('regex_replace', '^FALSE$', 'OFF')))
-      if parsed is search('(?m)^wsrep-on ') else undef('the server cannot parse its option files')
+    function: galera.planned
   planned_provider:
     secret: true
-    value: dict(planned.wsrep_provider_options | regex_findall('([\w.]+)\s*=\s*([^;]*?)\s*(?:;|$)'))
-  # The provider does not load with an unknown option. It lists its options, but those in the pattern only if they are set.
+    value: Galera.provider_options(planned.wsrep_provider_options)
   unknown_provider_options:
     applies: parsed is search('(?m)^wsrep-on ')
-    value: >-
-      planned_provider | reject('in', provider) | reject('match', '(socket|repl|ist|protonet)[.]|dbug|signal|pc.bootstrap|gcache.debug|'
-      ~ 'evs.(evict|consensus_timeout)|gcs.(stateless|vote_policy)|gmcast.(group|isolate|peer_addr|mcast_|max_initial)') | list
-  config_error: >-
-    parsed | regex_findall('(?m)(?:\[ERROR\] (?:Buffered error. )?(?:\S*d. )?|^error. )(.*)') | reject('search', 'already') | first
-    | default('the server rejects its options')
-    if parsed is search('(?m)^exit [1-9]|Error while setting value')
-    else 'wsrep_provider_options has the unknown option ' ~ unknown_provider_options[0] if unknown_provider_options else ''
-  compared:
-    value: >-
-      ['wsrep_on', 'wsrep_provider', 'wsrep_cluster_name', 'wsrep_cluster_address', 'wsrep_sst_method', 'wsrep_sst_donor',
-      'wsrep_slave_threads', 'wsrep_sync_wait', 'wsrep_osu_method', 'wsrep_mode', 'wsrep_desync', 'wsrep_reject_queries',
-      'binlog_format', 'default_storage_engine', 'innodb_autoinc_lock_mode', 'innodb_flush_log_at_trx_commit', 'read_only',
-      'max_allowed_packet', 'sync_binlog', 'log_slave_updates', 'port']
-      + (['max_connections'] if server.open_files_limit | int > 5 * planned.max_connections | int else [])
+    function: galera.unknown_provider_options
+  config_error: {function: galera.config_error}
+  compared: {function: galera.compared}
   provider_defaults: >-
     {'pc.weight': '1', 'pc.recovery': 'true', 'pc.ignore_sb': 'false', 'pc.ignore_quorum': 'false', 'gmcast.segment': '0'}
-  running_settings: >-
-    dict(server | dictsort | selectattr(0, 'in', compared) | list + provider | dictsort | selectattr(0, 'in', provider_defaults) | list)
-    | combine({'evs.suspect_timeout': provider['evs.suspect_timeout'] | iso8601_seconds})
-    | to_json | lower | regex_replace('"(on|yes|true)"', '"on"') | regex_replace('"(off|no|false)"', '"off"')
-    | replace(': ""', ': "empty"') | from_json
-  next_settings: >-
-    provider_defaults | combine(dict(planned | dictsort | selectattr(0, 'in', compared) | selectattr(0, 'in', server) | list
-    + planned_provider | dictsort | selectattr(0, 'in', provider_defaults) | list),
-    {'evs.suspect_timeout': planned_provider['evs.suspect_timeout'] | default('PT5S') | iso8601_seconds})
-    | to_json | lower | regex_replace('"(on|yes|true)"', '"on"') | regex_replace('"(off|no|false)"', '"off"')
-    | replace(': ""', ': "empty"') | from_json
+  running_settings: {function: galera.running_settings}
+  next_settings: {function: galera.next_settings}
   settings_source: "'the option files'"
-  tls_files: >-
-    planned | dictsort | selectattr(0, 'in', ['ssl_ca', 'ssl_cert', 'ssl_key']) | selectattr(1) | list
-    + planned_provider | dictsort | selectattr(0, 'in', ['socket.ssl_ca', 'socket.ssl_cert', 'socket.ssl_key']) | selectattr(1) | list
+  tls_files: {function: galera.tls_files}
   certificate_files: tls_files | rejectattr(0, 'search', 'key$') | map('last') | unique | list
   required_files: tls_files | map('last') | unique | list + [planned.wsrep_provider] | select('match', '/') | list
   certificates_on_disk: {certificates: certificate_files}
@@ -94,18 +63,10 @@ facts:
     about: When the running server's certificate expires. The mariadb client logs in with TLS through the local socket.
     applies: server.have_ssl == 'YES' and server.ssl_cert
     needs: *client
-    ask:
-      files: >-
-        mariadb --no-defaults --socket={{ server.socket | quote }} --skip-ssl-verify-server-cert --ssl
-        -NBe "SHOW STATUS LIKE 'Ssl_server_not_after'" </dev/null 2>&1
+    ask: {files: {file: galera/served_expiry.sh, with: {socket: server.socket}}}
     value: fields.Ssl_server_not_after | default('')
   certificates: {function: galera.certificates}
-  shared_settings: >-
-    dict(server | dictsort | selectattr(0, 'in', ['wsrep_sst_method', 'wsrep_sync_wait', 'wsrep_mode', 'wsrep_max_ws_size',
-    'wsrep_gtid_mode', 'wsrep_gtid_domain_id', 'wsrep_auto_increment_control', 'binlog_format', 'innodb_autoinc_lock_mode',
-    'innodb_flush_log_at_trx_commit', 'lower_case_table_names', 'sql_mode', 'character_set_server', 'collation_server', 'time_zone',
-    'max_allowed_packet', 'max_connections', 'log_bin', 'log_slave_updates', 'read_only', 'have_ssl']) | list
-    + provider | dictsort | selectattr(0, 'in', ['evs.suspect_timeout', 'evs.inactive_timeout', 'gcache.size', 'gcs.fc_limit']) | list)
+  shared_settings: {function: galera.shared_settings}
 
   manager_bootstraps:
     applies: supervisor == 'systemd'
@@ -113,33 +74,14 @@ facts:
     value: answer is match('[1-9]')
   bootstrap_setting:
     about: The setting with which the next start would bootstrap a cluster, or an empty string.
-    value: >-
-      'wsrep_cluster_address is gcomm://' if planned.wsrep_cluster_address is match('gcomm://\s*($|[?])')
-      else 'the option files have wsrep_new_cluster' if planned.wsrep_new_cluster | default('') == 'ON'
-      else 'the unit passes --wsrep-new-cluster' if manager_bootstraps or supervisor == 'systemd'
-      and (next_arguments + next_environment.values() | list) | select('search', '--wsrep[-_]new[-_]cluster') | list else ''
-  seed_hosts: >-
-    planned.wsrep_cluster_address | regex_replace('^gcomm://|[?].*', '') | regex_findall('[^,\s]+')
-    | map('regex_replace', '^\[(.*)\].*|^([^:]*):\d+$', '\g<1>\g<2>') | list
-  # Members can replicate over another network than their clients use, so their open connections count too.
+    function: galera.bootstrap_setting
+  seed_hosts: {function: galera.seed_hosts}
   seeds:
     about: How many other current members the next start would find in `wsrep_cluster_address`.
-    command: |-
-      known=" $(ss -Htn state established | awk '{sub(/:[0-9]+$/, "", $4); gsub(/[][]|::ffff:/, "", $4); print $4}' | tr '\n' ' ')"
-      own=" $(hostname -I) 127.0.0.1 127.0.1.1 ::1 "
-      resolve() { getent -- ahosts "$1" | cut -d' ' -f1 | grep . || echo "$1"; }
-      for name in {{ counters.wsrep_incoming_addresses.split(',') | select | reject('match', 'AUTO') | map('regex_replace', ':\d+$', '') | map('quote') | join(' ') }}; do
-        known="$known $(resolve "$name" | tr '\n' ' ') "
-      done
-      for name in {{ seed_hosts | map('quote') | join(' ') }}; do
-        for address in $(resolve "$name"); do
-          case $own in *" $address "*) echo own; break ;; esac
-          case $known in *" $address "*) echo "member $name"; break ;; esac
-        done
-      done
-    value: >-
-      [(answer | regex_findall('(?m)^member (.*)') | unique | list | length) + [(answer | regex_findall('(?m)^own') | length) - 1, 0] | max,
-      counters.wsrep_cluster_size | int - 1 - galera_arbitrators | int]
+    command:
+      file: galera/seeds.sh
+      with: {seed_hosts: seed_hosts, member_hosts: Galera.member_hosts(counters)}
+    value: Galera.seeds(answer, counters, galera_arbitrators | int)
 
   # --- the quorum ------------------------------------------------------------------------------------------------------
   weight:
@@ -148,51 +90,29 @@ facts:
   total_weight:
     about: The weight of the primary component, including arbitrators.
     once: true
-    value: counters.wsrep_cluster_weight | int or undef('the node is not in the primary component')
+    value: counters.wsrep_cluster_weight | default(0) | int or undef('the node is not in the primary component')
   node_state:
     about: "`Synced`, or the state in which the node does not serve as a full member."
-    value: >-
-      counters.wsrep_cluster_status if counters.wsrep_cluster_status != 'Primary'
-      else 'set to reject queries' if server.wsrep_reject_queries != 'NONE' else counters.wsrep_local_state_comment
+    function: galera.node_state
   site:
     about: The node's `raft_zone`, or else its `gmcast.segment`.
     value: "'zone ' ~ declared_zone if declared_zone else 'segment ' ~ provider['gmcast.segment']"
   quorum_options:
     about: The provider's options that decide what a node does without a quorum.
-    value: >-
-      dict(['pc.ignore_sb', 'pc.ignore_quorum', 'pc.recovery']
-      | zip(['pc.ignore_sb', 'pc.ignore_quorum', 'pc.recovery'] | map('extract', provider) | map('lower') | map('bool')))
+    function: galera.quorum_options
 
   # --- data ------------------------------------------------------------------------------------------------------------
   engine_tables:
     about: Up to 1,000 tables whose storage engine Galera does not replicate, with that engine.
     once: true
     needs: &tables a MariaDB user with all privileges as `galera_user`, and permission to run the client as that user
-    ask:
-      sql: >-
-        SET STATEMENT max_statement_time = 6 FOR SELECT CONCAT('table=', table_schema, '.', table_name, '=', engine)
-        FROM information_schema.tables WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
-        AND table_type <> 'TEMPORARY' AND engine IN ('MyISAM', 'Aria', 'MEMORY', 'ARCHIVE', 'CSV', 'ROCKSDB') LIMIT 1000;
-        SELECT 'complete' FROM mysql.db LIMIT 0;
-    value: >-
-      answer | regex_findall('(?m)^table=(.*)=(\w+)$') | rejectattr(1, 'in',
-      (['MyISAM'] if 'REPLICATE_MYISAM' in server.wsrep_mode | default('') or server.wsrep_replicate_myisam | default('') == 'ON' else [])
-      + (['Aria'] if 'REPLICATE_ARIA' in server.wsrep_mode | default('') else [])) | sort
-      if answer is not search('(?m)^ERROR') else undef('the query failed')
+    ask: {sql: {file: galera/engine_tables.sql}}
+    value: Galera.engine_tables(answer, server) if answer is not search('(?m)^ERROR') else undef('the query failed')
   keyless_tables:
     about: Up to 1,000 InnoDB tables without a primary key.
     once: true
     needs: *tables
-    ask:
-      sql: >-
-        SET STATEMENT max_statement_time = 6 FOR SELECT CONCAT('table=', table_schema, '.', table_name) FROM (
-        SELECT table_schema, table_name, 1 AS innodb, 0 AS keyed FROM information_schema.tables
-        WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') AND engine = 'InnoDB'
-        AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')
-        UNION ALL SELECT table_schema, table_name, 0, 1 FROM information_schema.columns
-        WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') AND column_key = 'PRI') t
-        GROUP BY table_schema, table_name HAVING MAX(innodb) AND NOT MAX(keyed) LIMIT 1000;
-        SELECT 'complete' FROM mysql.db LIMIT 0;
+    ask: {sql: {file: galera/keyless_tables.sql}}
     value: answer | regex_findall('(?m)^table=(.*)') | sort if answer is not search('(?m)^ERROR') else undef('the query failed')
 
   # --- state transfers -------------------------------------------------------------------------------------------------
@@ -216,9 +136,9 @@ facts:
     needs: *tables
     ask:
       sql: >-
-        SELECT COALESCE((SELECT Priv FROM mysql.global_priv WHERE User = {{ sst_user }} AND 'localhost' LIKE Host
-        ORDER BY Host = 'localhost' DESC, LENGTH(Host) DESC LIMIT 1), '{}');
-    value: json
+        SELECT Priv FROM mysql.global_priv WHERE User = {{ sst_user }} AND 'localhost' LIKE Host
+        ORDER BY Host = 'localhost' DESC, LENGTH(Host) DESC LIMIT 1;
+    value: (answer or '{}') | from_json if answer is match('[{]|$') else undef('the query failed')
   sst_problems:
     about: What the node is missing as the donor or the joiner of a state snapshot transfer.
     function: galera.sst_problems
@@ -227,9 +147,7 @@ facts:
     value: planned.wsrep_sst_donor if ',' not in planned.wsrep_sst_donor else ''
   gcache:
     about: The size of the GCache, the bytes that were replicated since the node started, and the seconds since then.
-    value: >-
-      {'size': provider['gcache.size'] | upper | human_to_bytes, 'seconds': counters.Uptime | int,
-      'written': counters.wsrep_replicated_bytes | int + counters.wsrep_received_bytes | int}
+    function: galera.gcache
 
 rules:
   unreplicated-tables:
@@ -312,8 +230,8 @@ rules:
     kind: placement
     # `quorum-in-one-zone` covers declared zones with equal weights.
     applies: >-
-      nodes | map(attribute='site') | unique | length > 1
-      and (nodes | rejectattr('weight', 'equalto', 1) | list or not nodes | selectattr('declared_zone') | list)
+      nodes | groupby('site') | length > 1
+      and (nodes | rejectattr('weight', 'eq', 1) | list or not nodes | selectattr('declared_zone') | list)
     when: 2 * nodes | selectattr('site', 'equalto', site) | sum(attribute='weight') >= total_weight
     critical: true
     evidence: >-

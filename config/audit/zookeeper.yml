@@ -8,36 +8,24 @@ recommendations_with_restart: [sync-limit]
 
 facts:
   # --- zoo.cfg and myid ------------------------------------------------------------------------------------------------
-  settings_source: files | first | default(missing_files | first)
+  settings_source: (files | list + missing_files) | first if files or missing_files else undef('the path of zoo.cfg is unknown')
   # A start script's own options are assumed to stay the same.
   jvm_options: {secret: true, applies: running, value: options}
   # Many settings can be given in zoo.cfg or as a system property.
   properties:
     secret: true
-    value: >-
-      dict((jvm_options or next_options) | map('regex_replace', '^D(zookeeper[.])?', '') | zip((jvm_options or next_options).values()))
-      | combine(config) if files else undef(settings_source ~ ' does not exist')
+    value: Zookeeper.properties(jvm_options or next_options, config) if files else undef(settings_source ~ ' does not exist')
   data_dir: properties.dataDir | default('')
   log_dir: properties.dataLogDir | default(data_dir)
   server_id: files[data_dir ~ '/myid'] | default('') | trim
   servers:
     about: The `server.ID` entries by ID, without the address for clients and the default role.
-    value: >-
-      dict(properties | select('match', 'server[.]\d+$') | map('replace', 'server.', '')
-      | zip(properties | select('match', 'server[.]\d+$') | map('extract', properties) | map('lower')
-      | map('regex_replace', '(:participant)?(;.*)?$', '')))
+    function: zookeeper.servers
   participants: servers | dictsort | rejectattr(1, 'search', ':observer$') | map('first') | list
   # With a single entry, ZooKeeper runs standalone unless that is disabled.
   starts_standalone: not servers or servers | length == 1 and properties.standaloneEnabled | default('') | lower != 'false'
-  timing: >-
-    {'tickTime': '3000', 'initLimit': none, 'syncLimit': none, 'maxClientCnxns': '60'} | combine(
-    {'minSessionTimeout': (2 * properties.tickTime | default(3000) | int) | string,
-     'maxSessionTimeout': (20 * properties.tickTime | default(3000) | int) | string},
-    dict(properties | dictsort | selectattr(0, 'match', '(tickTime|(init|sync)Limit|maxClientCnxns|(min|max)SessionTimeout)$')
-    | rejectattr(1, 'eq', '-1')))
-  shared_settings: >-
-    timing | combine({'reconfigEnabled': 'false', 'sslQuorum': 'false', 'quorum.auth.enableSasl': 'false', 'jute.maxbuffer': '1048575'},
-    dict(properties | dictsort | selectattr(0, 'in', ['reconfigEnabled', 'sslQuorum', 'quorum.auth.enableSasl', 'jute.maxbuffer'])))
+  timing: {function: zookeeper.timing}
+  shared_settings: {function: zookeeper.shared_settings}
   next_settings: "timing | combine({'serverId': server_id})"
   running_settings:
     applies: running and properties['4lw.commands.whitelist'] | default('') is search('conf|[*]')
@@ -49,67 +37,46 @@ facts:
     applies: running and 'dynamicConfigFile' not in properties and supervisor not in ['container', 'pod']
     paths: "[settings_source]"
     value: answer[0]
-  malformed_settings: >-
-    properties | dictsort
-    | selectattr(0, 'match', '(tickTime|(init|sync)Limit|(secureC|c)lientPort|maxClientCnxns|(min|max)SessionTimeout|autopurge[.](snapRetainCount|purgeInterval))$')
-    | rejectattr(1, 'match', '-?\d+$') | map('join', '=') | list
-    + servers | dictsort | rejectattr(1, 'match', '((\[.*?\]|[^:]*):\d+:\d+(:observer|:participant)?(\||$))+$')
-    | map('join', '=') | map('regex_replace', '^', 'server.') | list
-  config_error: >-
-    'invalid value in %s: %s' % (settings_source, malformed_settings[0]) if malformed_settings
-    else '%s does not set dataDir' % settings_source if not data_dir
-    else '' if starts_standalone
-    else '%s does not set both initLimit and syncLimit' % settings_source if not (timing.initLimit and timing.syncLimit)
-    else '%s/myid has the ID "%s", but %s has no such server' % (data_dir, server_id, settings_source)
-    if data_dir ~ '/myid' not in missing_files and server_id not in servers
-    else ''
+  malformed_settings: {function: zookeeper.malformed_settings}
+  config_error: {function: zookeeper.config_error}
 
   # --- files and certificates ------------------------------------------------------------------------------------------
   quorum_tls: properties.sslQuorum | default('') | lower == 'true'
-  key_stores: >-
-    properties | dictsort | selectattr(0, 'match', 'ssl[.]quorum[.](key|trust)Store[.]location$' if quorum_tls else '$') | map('last') | list
-    + properties | dictsort | selectattr(0, 'match', 'ssl[.](key|trust)Store[.]location$' if 'secureClientPort' in properties else '$')
-    | map('last') | list
-  required_files: >-
-    [settings_source] if not files
-    else (([] if starts_standalone else [data_dir ~ '/myid']) + key_stores
-    + [properties.dynamicConfigFile | default(''), properties['java.security.auth.login.config'] | default('')]) | select | list
+  key_stores: {function: zookeeper.key_stores}
+  required_files: {function: zookeeper.required_files}
   certificate_files: key_stores | select('search', '[.](pem|crt)$') | unique | list
   # The ports for peers are left alone, because a failed handshake there can disturb the ensemble.
   tls_ports: "[properties.secureClientPort | int] if running and 'secureClientPort' in properties else []"
   data_files:
     about: The number of snapshots and transaction logs where the next start would look, and the size of the newest snapshot.
     applies: running and data_dir and supervisor not in ['container', 'pod']
-    command: >-
-      cd {{ folder | quote }} 2>/dev/null; for d in {{ data_dir | quote }} {{ log_dir | quote }}; do
-      LC_ALL=C ls -lnt -- "$d/version-2/" 2>&1 | awk '/Permission denied/ {print "denied"} / snapshot[.]/ {if (!s++) size = $5} / log[.]/ {l++}
-      END {print s + 0, l + 0, size ? size : 0}'; done;
-      [ {{ data_dir | quote }} -ef {{ log_dir | quote }} ] && echo 0 || echo 1
-    value: >-
-      undef('permission denied') if 'denied' in answer
-      else dict(['snapshots', 'logs_in_data_dir', 'snapshot_size', 'snapshots_in_log_dir', 'logs', 'other_size', 'separate']
-      | zip(answer.split() | map('int')))
+    command:
+      file: zookeeper/data_files.sh
+      with: {working_directory: folder, data_dir: data_dir, log_dir: log_dir}
+    value: undef('permission denied') if 'denied' in answer else Zookeeper.data_files(answer)
     needs: permission to list the directories `version-2` in `dataDir` and `dataLogDir`
   trusts_empty_snapshot: properties['snapshot.trust.empty'] | default('') | lower == 'true'
   purge_interval: properties['autopurge.purgeInterval'] | default(0) | int
   force_sync: properties.forceSync | default('yes')
 
   # --- the running ensemble --------------------------------------------------------------------------------------------
-  mode: {applies: running, ask: {words: srvr}, value: fields.Mode}
+  mode:
+    applies: running
+    ask: {words: srvr}
+    value: fields.Mode if fields.Mode is defined else undef('the server does not serve requests')
   # `mntr` would count the followers, but it is disabled by default.
   quorum_sockets:
     about: The numbers of listening and of connected sockets on the server's quorum port.
     applies: running and mode in ['leader', 'follower'] and supervisor not in ['container', 'pod']
-    command: >-
-      cat /proc/net/tcp /proc/net/tcp6 2>/dev/null
-      | awk '$2 ~ /:{{ '%04X' % zookeeper_quorum_port | int }}$/ {n[$4]++} END {if (NR) print n["0A"] + 0, n["01"] + 0}'
-    value: "{'listening': answer.split()[0] | int, 'connected': answer.split()[1] | int}"
+    command: {file: zookeeper/quorum_sockets.sh, with: {port: zookeeper_quorum_port | int}}
+    value: >-
+      dict(['listening', 'connected'] | zip(answer.split() | map('int')))
+      if answer is match('\d+ \d+') else undef('cannot read /proc/net/tcp')
   server_names: servers.values() | map('regex_replace', ':.*', '') | reject('match', '([\d.]*$|\[)') | list
   unresolved_names:
     about: The host names in `server.ID` entries that do not resolve. The lookups go to the host's own resolver.
     applies: server_names and supervisor not in ['container', 'pod']
-    command: >-
-      for name in {{ server_names | map('quote') | join(' ') }}; do getent ahosts -- "$name" >/dev/null; [ $? != 2 ] || echo "$name"; done
+    command: {file: zookeeper/unresolved_names.sh, with: {names: server_names}}
     value: answer.split()
 
 rules:
@@ -154,9 +121,7 @@ rules:
     kind: drift
     for_each: nodes | map(attribute='servers') | map('list') | flatten | unique | reject('eq', server_id) | sort
     item: "'server.' ~ item"
-    when: >-
-      nodes | rejectattr('server_id', 'eq', item) | map(attribute='servers') | map('dictsort') | flatten(1) | selectattr(0, 'eq', item)
-      | rejectattr(1, 'eq', servers.get(item)) | list
+    when: Zookeeper.entry_differs(item, servers, nodes | rejectattr('server_id', 'eq', item) | map(attribute='servers'))
     evidence: server.{{ item }} is {{ servers.get(item, 'not set') }}
     consequence: the servers disagree on the quorum, or cannot connect to a new leader
     fix: >-
@@ -203,7 +168,7 @@ rules:
     kind: restart
     applies: data_files
     when: >-
-      data_files.separate and (data_files.logs_in_data_dir or data_files.snapshots_in_log_dir)
+      Zookeeper.has_misplaced_files(data_files)
       or not data_files.snapshots and (not trusts_empty_snapshot if data_files.logs else server_id)
     critical: not keeps_quorum
     evidence: >-

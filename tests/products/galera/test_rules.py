@@ -6,7 +6,14 @@ from typing import Any
 
 import pytest
 
-from raftfleet.systems.facts.galera import certificates, sst_problems
+from raftfleet.systems.facts.galera import (
+    certificates,
+    compared,
+    next_settings,
+    node_state,
+    seeds,
+    sst_problems,
+)
 from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.audit.given_facts import GivenNode
 from tests.audit.helpers import check_rule
@@ -90,8 +97,7 @@ def test_whether_the_next_start_bootstraps(given: dict[str, Any], bootstraps: bo
     ],
 )
 def test_errors_in_the_option_files(parsed: str, error: str) -> None:
-    server = "wsrep_on\tON\nwsrep_provider_options\tgcache.size = 128M; pc.weight = 1\n"
-    reported = node(parsed=parsed, server=server)["config_error"]
+    reported = node(parsed=parsed, provider={"gcache.size": "128M"})["config_error"]
     assert reported.endswith(error) if error else not reported
 
 
@@ -197,3 +203,28 @@ def test_a_restart_is_advised_only_if_the_node_would_rejoin(setting: str, safe: 
     finding = check_rule("galera", "pending-changes", facts)
     assert finding
     assert (finding.fix_restarts, finding.blocks_restarts) == (safe, not safe)
+
+
+def test_equivalent_spellings_of_a_setting_are_no_pending_change() -> None:
+    def settings(recovery: str, timeout: str) -> object:
+        options = {"pc.recovery": recovery, "evs.suspect_timeout": timeout}
+        return next_settings({}, {}, options, [], {"pc.recovery": "true"})
+
+    assert settings("NO", "PT1M") == settings("false", "PT60S") != settings("yes", "PT60S")
+    with pytest.raises(UnknownFactError, match="suspect_timeout"):
+        settings("true", "five seconds")
+
+
+def test_max_connections_is_compared_only_if_the_file_limit_cannot_lower_it() -> None:
+    planned = {"max_connections": "1000"}
+    assert "max_connections" in compared({"open_files_limit": "32000"}, planned)
+    assert "max_connections" not in compared({"open_files_limit": "1024"}, planned)
+
+
+def test_seeds_include_a_second_node_on_the_host_but_no_duplicate_or_arbitrator() -> None:
+    assert seeds("own\nown\nmember b\nmember b", {"wsrep_cluster_size": "5"}, 1) == [2, 3]
+
+
+def test_a_synced_node_that_rejects_queries() -> None:
+    counters = {"wsrep_cluster_status": "Primary", "wsrep_local_state_comment": "Synced"}
+    assert node_state(counters, {"wsrep_reject_queries": "ALL"}) == "set to reject queries"

@@ -181,3 +181,13 @@ def test_a_standalone_server_is_emptied_only_if_the_ensemble_has_a_leader(mode: 
     servers = server(1, mode=f"Mode: {mode}\n"), server(2, mode="Mode: standalone\n")
     finding = finding_on("standalone-server", *servers)
     assert ("rename" in finding.fix) == finding.fix_restarts == (mode == "leader")
+
+
+@pytest.mark.parametrize("setting", ["dataDir", "initLimit", "syncLimit"])
+def test_a_required_setting_is_missing(setting: str) -> None:
+    files = {"/zoo.cfg": BASE.replace(setting, f"#{setting}") + SERVERS, "/data/myid": "1"}
+    assert setting in server(files=files)["config_error"]
+
+
+def test_a_timeout_of_minus_one_selects_the_default() -> None:
+    assert server(1, "maxSessionTimeout=-1")["timing"] == server()["timing"]
