@@ -47,13 +47,17 @@ def run(
     if child == 0:
         _become(words, folder, environment, output, prepare)
     deadline = time.monotonic() + timeout
-    while time.monotonic() < deadline and output.exists():
-        ended, status = os.waitpid(child, os.WNOHANG)
-        if ended:
-            return os.waitstatus_to_exitcode(status)
-        time.sleep(0.01)
-    os.kill(child, 9)
-    os.waitpid(child, 0)
+    ended = 0
+    try:
+        while time.monotonic() < deadline and output.exists():
+            ended, status = os.waitpid(child, os.WNOHANG)
+            if ended:
+                return os.waitstatus_to_exitcode(status)
+            time.sleep(0.01)
+    finally:  # also after Ctrl-C, so that the command does not outlive its hosts
+        if not ended:
+            os.kill(child, 9)
+            os.waitpid(child, 0)
     raise TimeoutError(f"raftfleet {' '.join(words)} ran longer than {timeout:g} s")
 
 

@@ -199,8 +199,9 @@ def sandbox_hosts(
         for process in made.started:
             process.kill()
             process.wait()
-        output = made.run("sandbox", "down", "--name", name)
-        assert output.code == 0, output.text
+        # `run` cannot be used, because Ctrl-C also ends its worker processes.
+        down = made.argv("sandbox", "down", "--name", name)
+        subprocess.run(down, env=made.environment, stdout=subprocess.DEVNULL, check=True)
 
 
 @contextmanager
