@@ -7,6 +7,7 @@ import importlib
 import multiprocessing
 import os
 import pkgutil
+import signal
 import sys
 import time
 import traceback
@@ -24,7 +25,10 @@ if TYPE_CHECKING:
 
 def workers(count: int) -> ProcessPoolExecutor:
     """Return a pool of processes for `run`. They are single-threaded, so they can fork safely."""
-    return ProcessPoolExecutor(count, mp_context=multiprocessing.get_context("spawn"))
+    # They have to survive Ctrl-C, because they remove the hosts of the interrupted test.
+    return ProcessPoolExecutor(
+        count, multiprocessing.get_context("spawn"), signal.signal, (signal.SIGINT, signal.SIG_IGN)
+    )
 
 
 def run(
@@ -79,6 +83,7 @@ def _become(
 ) -> NoReturn:
     code = 250
     try:
+        signal.signal(signal.SIGINT, signal.default_int_handler)
         with output.open("wb") as file, Path(os.devnull).open("rb") as nothing:
             os.dup2(nothing.fileno(), 0)
             os.dup2(file.fileno(), 1)
