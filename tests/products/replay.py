@@ -123,6 +123,8 @@ def replay(recorded: recorder.RecordedCluster) -> Replay:
     with pytest.MonkeyPatch.context() as patch:
         for replacement in recorder.patches():
             patch.setattr(*replacement)
+        # An adapter learns the nodes' names from their responses, so their order has to be fixed.
+        patch.setattr(sys.modules[collect.__module__], "_PARALLEL", 1)
         return Replay(recorded, evaluate(collect(target, rules), rules), cluster.outcomes)
 
 

@@ -1,0 +1,76 @@
+"""An error in a built-in fact or rule is reported as an error in raftfleet, and hides no other rule."""
+
+from __future__ import annotations
+
+from base64 import b64encode
+
+import pytest
+from msgspec.structs import replace
+
+from raftfleet.audit import evaluate, load_rules
+from raftfleet.cli import run
+from raftfleet.errors import ExitCode
+from raftfleet.report.audit import audit_cases, audit_json
+from raftfleet.systems import system_named
+from tests.audit.helpers import cluster_facts, rules_of
+from tests.products import recorder
+from tests.products.replay import recordings_of, replay
+
+
+def audit_with_response(fact: str, body: bytes, status: int = 200):
+    """Replay a healthy NATS cluster in which one node has another response for a fact."""
+    (cluster,) = recorder.load(next(p for p in recordings_of("nats") if "healthy" in p.name))
+    (exchange,) = [exchange for exchange in cluster.nodes[0].exchanges if exchange.fact == fact]
+    exchange.response |= {"status": status, "body": b64encode(body).decode()}
+    return replay(cluster).audit
+
+
+@pytest.mark.parametrize(
+    ("fact", "body", "place"),
+    [
+        ("routed_servers", b'{"routes": [{}]}', "audit/nats.yml:"),
+        ("stream_details", b'{"account_details": ["madeup-password"]}', "facts/nats.py:"),
+        (
+            "stream_details",
+            b'{"account_details": [{"name": "a", "stream_detail": [{"name": "s", "config": 1}]}]}',
+            "facts/nats.py:",
+        ),
+    ],
+    ids=["expression", "call in an expression", "function"],
+)
+def test_a_fact_that_raises_an_error(fact: str, body: bytes, place: str) -> None:
+    audit = audit_with_response(fact, body)
+    assert audit.internal_errors
+    assert all(place in error and "madeup" not in error for error in audit.errors)
+    assert len(audit.passed) > 10
+    errors = {case.name for case in audit_cases(audit) if case.kind == "error"}
+    assert errors == {entry.rule for entry in audit.unchecked}
+
+
+@pytest.mark.parametrize(("body", "status"), [(b"<html>", 200), (b'{"routes": [{}]}', 503)])
+def test_an_error_of_the_node_is_not_an_internal_error(body: bytes, status: int) -> None:
+    audit = audit_with_response("routed_servers", body, status)
+    assert "unexpected response" in audit.unchecked[0].reason
+    assert audit.errors == ()
+
+
+def test_the_command_reports_the_error_in_its_exit_code(tmp_path, monkeypatch, capsys) -> None:
+    monkeypatch.chdir(tmp_path)
+    audit = replace(audit_with_response("routed_servers", b'{"routes": [{}]}'), unchecked=())
+    (tmp_path / "audit.json").write_text(audit_json([audit]))
+    assert run(["audit", "--from", "audit.json"]) == ExitCode.DEFECT
+    assert "error     internal error in raftfleet" in capsys.readouterr().out
+
+
+def test_only_a_built_in_rule_that_fails_is_an_internal_error(tmp_path) -> None:
+    (tmp_path / "audit").mkdir()
+    (tmp_path / "audit/nats.yml").write_text(
+        "rules: {stream-not-replicated: {extends: true, when: item.copies < 3}}"
+    )
+    facts = cluster_facts("nats", {"streams": [{}]})
+    for rules, internal in (
+        (rules_of("nats"), True),
+        (load_rules(system_named("nats"), [tmp_path]), False),
+    ):
+        audit = evaluate(facts, rules.only(lambda rule: rule.name == "stream-not-replicated"))
+        assert [entry.internal for entry in audit.unchecked] == [internal]
