@@ -211,7 +211,7 @@ rules:
       stop the member and rename its data directory. Run `etcdctl member add NAME --peer-urls URL`, start the member with the printed
       settings, and wait until it is healthy {% else %}If the files were deleted, the running members can have the only copy of the
       data. Stop none of them until you have copied the keys to a new cluster with `etcdctl make-mirror`, and verified the
-      copy{% endif %}
+      copy. That command runs until you stop it, and copies no users, roles or leases{% endif %}
     refuses: [restart]
     fix_restarts: keeps_quorum and items | rejectattr('exists') | list
 

@@ -165,6 +165,7 @@ class Cluster(ProductCluster):
             "listen-peer-urls": self.peer_url(host),
             "initial-advertise-peer-urls": self.peer_url(host),
             "pre-vote": True,
+            "enable-grpc-gateway": True,  # with a file, 3.4 disables it by default
             "auto-compaction-mode": "periodic",
             "auto-compaction-retention": "1h",
             "client-transport-security": {

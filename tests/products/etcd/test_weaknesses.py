@@ -48,6 +48,7 @@ def test_a_start_script_a_configuration_file_and_a_full_database(cluster) -> Non
     cluster.restart("n1", "n2")
 
     audit = cluster.audit_without("n3", "incomplete-inventory")
+    assert audit.unchecked == ()
     assert findings_of(audit)["member-not-in-inventory"].items == ("n3",)
     assert findings_of(audit)["fsync"].nodes == (n1,)
     assert {"config-file-changed", "pending-changes", "absent-voter"} <= {*audit.passed}

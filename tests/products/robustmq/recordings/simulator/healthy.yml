@@ -1,0 +1,3 @@
+robustmq:
+  versions-differ: unchecked
+  known-defects: unchecked
