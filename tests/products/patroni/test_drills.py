@@ -11,7 +11,7 @@ from tests.e2e.operations import maintain, switch_over
 from tests.e2e.unassisted.helpers import passes
 
 if TYPE_CHECKING:
-    from .cluster import Cluster
+    from tests.products.patroni.cluster import Cluster
 
 LOSSES = {"acknowledged-by-majority", "split-brain", "stores-equal", "writes-survive"}
 SURVIVES_DCS_ELECTION = {"ttl": 20, "retry_timeout": 8}

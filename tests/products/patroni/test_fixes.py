@@ -7,10 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.products.no_mark import assert_audits_leave_no_mark
-from tests.products.quoted import quoted
-from tests.products.sql import recommended
-
-from .cluster import (
+from tests.products.patroni.cluster import (
     CREATE_SLOT,
     CREATE_WATCHDOG,
     DATA,
@@ -23,11 +20,13 @@ from .cluster import (
     separate_cluster,
     until,
 )
+from tests.products.quoted import quoted
+from tests.products.sql import recommended
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from .cluster import Cluster
+    from tests.products.patroni.cluster import Cluster
 
 MARKS = "journalctl -u patroni | grep -E 'borrowed|authentication failed' || true"
 WRITING_FACT = """\

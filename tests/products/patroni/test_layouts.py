@@ -23,10 +23,7 @@ from tests.e2e.observe.workstation import FILES as FILES_OF_MANUAL
 from tests.e2e.observe.workstation import Workstation, example
 from tests.e2e.test_existing_cluster import on
 from tests.products.etcd.cluster import start_etcd
-from tests.products.sql import check_sound
-from tests.requirements import need
-
-from .cluster import (
+from tests.products.patroni.cluster import (
     CONFIG,
     CREATE_WATCHDOG,
     DATA,
@@ -40,6 +37,8 @@ from .cluster import (
     until,
     write_config,
 )
+from tests.products.sql import check_sound
+from tests.requirements import need
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

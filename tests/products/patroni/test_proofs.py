@@ -6,12 +6,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.products.patroni.cluster import CREATE_SLOT, DECLARED_SLOT, HAS_SLOT, patch_config, until
 from tests.products.quoted import quoted
 
-from .cluster import CREATE_SLOT, DECLARED_SLOT, HAS_SLOT, patch_config, until
-
 if TYPE_CHECKING:
-    from .cluster import Cluster
+    from tests.products.patroni.cluster import Cluster
 
 STOP_REPLICATION = "SELECT 'kill -STOP ' || string_agg(pid::text, ' ') FROM pg_stat_replication"
 WRITE = "INSERT INTO visits DEFAULT VALUES"

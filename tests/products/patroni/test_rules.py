@@ -1,4 +1,4 @@
-"""Patroni's audit rules, each with the weakness and with a near miss."""
+"""Patroni's audit facts and rules: thresholds, near misses, and configurations that no recording has."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from raftfleet.playbook.templating import TemplatingError
-from raftfleet.systems.facts.patroni import login_plan, refused_logins
+from raftfleet.systems.facts import patroni
 from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.audit.given_facts import GivenNode
 from tests.audit.helpers import check_rule
@@ -222,6 +222,189 @@ def test_a_file_without_a_dcs_is_reported() -> None:
     assert node(CONFIG)["missing_settings"] == ["a DCS"]
 
 
+@pytest.mark.parametrize(
+    ("fact", "config"),
+    [
+        ("logins", "postgresql: {authentication: [postgres]}"),
+        ("dcs_endpoints", "etcd3: dcs"),
+        ("next_data_directory", ETCD),
+    ],
+)
+def test_a_mistake_in_the_configuration_is_not_an_internal_error(fact: str, config: str) -> None:
+    with pytest.raises(UnknownFactError, match="Patroni's configuration"):
+        node(config)[fact]
+
+
+def test_the_whole_configuration_can_be_in_one_variable() -> None:
+    def dcs_kind(text: str) -> object:
+        return GivenNode("patroni", environment={"PATRONI_CONFIGURATION": text})["dcs_kind"]
+
+    assert dcs_kind(CONFIG + ETCD) == "etcd3"
+    with pytest.raises(UnknownFactError, match="not a YAML mapping"):
+        dcs_kind("scope: [")
+
+
+SERVER = {
+    "data_directory": "/data",
+    "libraries": "/lib",
+    "dynamic_library_path": "$libdir",
+    "shared_preload_libraries": '"$libdir/timescaledb", /opt/audit.so',
+    "port": "5432",
+    "ssl": "on",
+    "ssl_cert_file": "server.crt",
+    "ssl_key_file": "/tls/server.key",
+    "ssl_crl_file": "",
+    "work_mem": "1GB",
+    "max_connections": "100",
+}
+FILE_SETTINGS = {"running": {}, "next": {}, "values": None, "written": {"work_mem": "1024MB"}}
+
+
+def running_node(config: str, **environment: str) -> GivenNode:
+    status = {"patroni": {"scope": "orders"}, "tags": {"nofailover": "priority: 0" in config}}
+    responses = {"server": SERVER, "file_settings": FILE_SETTINGS, "status_page": status}
+    given = {fact: json.dumps(response) for fact, response in responses.items()}
+    return node(config, environment=environment, ports={"api": 8008}, **given)
+
+
+@pytest.mark.parametrize(
+    ("config", "environment", "pending"),
+    [
+        (
+            CONFIG.replace("/data", "/data/, parameters: {work_mem: 1024MB, max_connections: 9}"),
+            {},
+            {},
+        ),
+        (CONFIG.replace("/data", "data").replace(":5432", ""), {}, {}),
+        (CONFIG + "tags: {failover_priority: 0}", {}, {}),
+        (
+            CONFIG + "tags: {nofailover: 'yes', nosync: true}",
+            {},
+            {"tags.nofailover": True, "tags.nosync": True},
+        ),
+        (CONFIG.replace("/data", "/new"), {}, {"postgresql.data_dir": "/new"}),
+        (
+            CONFIG,
+            {"PATRONI_SCOPE": "new", "PATRONI_POSTGRESQL_LISTEN": "*:5433"},
+            {"scope": "new", "port": 5433},
+        ),
+    ],
+)
+def test_only_a_change_that_patroni_would_apply_is_pending(
+    config: str, environment: dict[str, str], pending: dict[str, object]
+) -> None:
+    facts = running_node(config, **environment)
+    assert dict(facts["next_settings"].items() - facts["running_settings"].items()) == pending
+
+
+def test_a_start_requires_the_files_of_both_servers_but_not_those_of_patronictl() -> None:
+    config = """
+    restapi: {certfile: /api.crt, keyfile: /api.key}
+    ctl: {certfile: /ctl.crt}
+    etcd3: {cacert: /dcs-ca.crt, password: /madeup}
+    postgresql: {bin_dir: /pg/bin, authentication: {replication: {sslkey: /replication.key}}}
+    """
+    facts = running_node(config, PATRONI_ETCD3_KEY="/dcs.key", PATRONI_CTL_KEYFILE="/ctl.key")
+    certificates = ["/dcs-ca.crt", "/api.crt", "/data/server.crt"]
+    keys = ["/api.key", "/replication.key", "/dcs.key", "/tls/server.key"]
+    code = ["/pg/bin/postgres", "/lib/timescaledb.so", "/opt/audit.so"]
+    assert facts["certificate_files"] == certificates
+    assert facts["required_files"] == certificates + keys + code
+    assert facts["tls_ports"] == [8008, {"port": "5432", "starttls": "postgres"}]
+
+
+@pytest.mark.parametrize(
+    ("postgresql", "is_fatal"),
+    [
+        ({}, True),
+        ({"pg_hba": ["host all"]}, True),
+        ({"pg_hba": ["local all all peer"]}, False),
+        ({"pg_hba": ["local all all peer"], "parameters": {"hba_file": "/etc/hba"}}, True),
+    ],
+)
+def test_an_error_is_fatal_unless_patroni_overwrites_it(
+    postgresql: dict[str, Any], is_fatal: bool
+) -> None:
+    errors = [
+        {"text": "postgresql.conf", "generated": True, "line": None},
+        {"text": "pg_hba.conf", "generated": False, "line": "host all"},
+    ]
+    assert patroni.fatal_errors({"errors": errors}, postgresql) == ["pg_hba.conf"] * is_fatal
+
+
+def test_the_program_of_each_kind_of_script_is_required() -> None:
+    postgresql = {
+        "callbacks": {"on_start": "'/opt/start' --token madeup", "on_stop": None},
+        "pre_promote": "fence",
+        "recovery_conf": {
+            "restore_command": "LEVEL=1 wal-g wal-fetch",
+            "recovery_min_apply_delay": "1h",
+        },
+        "create_replica_methods": ["barman", "basebackup"],
+        "barman": {"command": "patroni_barman recover"},
+        "basebackup": ["verbose"],
+        "unused": {"command": "pgbackrest restore"},
+    }
+    assert patroni.required_programs(patroni.scripts(postgresql), "") == [
+        "on_start /opt/start",
+        "pre_promote fence",
+        "restore_command wal-g",
+        "barman patroni_barman",
+        "use_pg_rewind pg_rewind",
+    ]
+
+
+def test_patroni_recreates_only_physical_slots() -> None:
+    slots = {"barman": None, "cdc": {"plugin": "pgoutput"}}
+    assert patroni.recreated_slots([{"name": "DB-1.eu"}], {"slots": slots}) == ["db_1_eu", "barman"]
+
+
+def test_wal_that_a_replica_has_received_or_restored_is_not_lag() -> None:
+    for received, replayed in ((90, 10), (None, 90)):
+        xlog = {"received_location": received, "replayed_location": replayed}
+        assert patroni.lag(100, {"xlog": xlog}) == 10
+        assert patroni.lag(80, {"xlog": xlog}) == 0
+
+
+@pytest.mark.parametrize(
+    ("changes", "obstacle"),
+    [
+        ({}, ""),
+        ({"lag": 1025}, "is 1.00 KB behind, more than maximum_lag_on_failover"),
+        ({"status_page": {"state": "starting"}}, "has PostgreSQL in the state starting"),
+        ({"status_page": {"role": "standby_leader"}}, "is the leader"),
+        ({"patroni_mode": "strict"}, "is not a synchronous standby"),
+        ({"patroni_mode": "strict", "members": [{"role": "quorum_standby"}]}, ""),
+    ],
+)
+def test_the_obstacles_to_a_promotion(changes: dict[str, Any], obstacle: str) -> None:
+    replica = {
+        "leader": False,
+        "state": {"cannot_lead": None},
+        "status_page": {"state": "running"},
+        "lag": 1024,
+        "members": [{"role": "replica"}],
+        "primary_position": 2048,
+        "patroni_mode": "asynchronous",
+        "patroni_maximum_lag_on_failover": "1024",
+    }
+    assert patroni.running_obstacle(**replica | changes) == obstacle
+
+
+def test_the_prerequisites_of_pg_rewind() -> None:
+    def problem(*unusable: list[str], **settings: str) -> str:
+        server = {"data_checksums": "off", "wal_log_hints": "on", "full_page_writes": "on"}
+        return patroni.rewind_problem({}, server | settings, unusable, rewinds=True)
+
+    assert problem(["pre_promote", "missing"]) == ""
+    assert problem(["use_pg_rewind", "missing"]) == "missing"
+    assert problem(wal_log_hints="off", data_checksums="on") == ""
+    assert "wal_log_hints" in problem(wal_log_hints="off")
+    assert "full_page_writes" in problem(full_page_writes="off")
+    copies_again = {"remove_data_directory_on_diverged_timelines": True}
+    assert patroni.rewind_problem(copies_again, {}, [], rewinds=False) == ""
+
+
 CREDENTIALS = {"replication": {"PGUSER": "postgres", "PGPASSWORD": "postgres"}}
 LDAP = {"database": ["replication"], "user_name": ["all"], "auth_method": "ldap"}
 
@@ -229,7 +412,7 @@ LDAP = {"database": ["replication"], "user_name": ["all"], "auth_method": "ldap"
 def planned_logins(**policy: object) -> dict[str, list[Any]]:
     members = [{"name": name, "host": name, "state": "running"} for name in ("n1", "n2")]
     policy = {"max_auth_failure": None, "external": [], "verifiers": {}} | policy
-    return login_plan(CREDENTIALS, policy, members, "n1", {})
+    return patroni.login_plan(CREDENTIALS, policy, members, "n1", {})
 
 
 @pytest.mark.parametrize(
@@ -253,7 +436,7 @@ def test_a_login_whose_failures_are_counted_is_not_tried(policy: dict[str, Any])
     plan = planned_logins(**policy)
     assert plan["attempts"] == []
     with pytest.raises(UnknownFactError, match="could lock postgres out"):
-        refused_logins(plan, "complete", CREDENTIALS)
+        patroni.refused_logins(plan, "complete", CREDENTIALS)
 
 
 def test_external_authentication_of_other_logins_does_not_matter() -> None:

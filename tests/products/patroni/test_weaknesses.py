@@ -8,13 +8,21 @@ from typing import TYPE_CHECKING
 import yaml
 
 from tests.audit.helpers import findings_of
-
-from .cluster import CONFIG, CREATE_SLOT, CREATE_WATCHDOG, DATA, DEBIAN, MISTYPED, TLS, WATCHDOG
+from tests.products.patroni.cluster import (
+    CONFIG,
+    CREATE_SLOT,
+    CREATE_WATCHDOG,
+    DATA,
+    DEBIAN,
+    MISTYPED,
+    TLS,
+    WATCHDOG,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .cluster import Cluster
+    from tests.products.patroni.cluster import Cluster
 
 RPM_UNIT = f"[Service]\nEnvironment=PGDATA={DATA}\nExecStart=/bin/false\n[Install]\nWantedBy=multi-user.target\n"
 DEBIAN_CLUSTER = "data_directory = '/var/lib/postgresql'\nport = 5432  # the default\n"
@@ -165,10 +173,15 @@ def test_an_unprivileged_login_gets_no_false_alarm(cluster: Cluster) -> None:
     assert any(entry.needs for entry in audit.unchecked if entry.rule == "slot-lost-in-failover")
 
 
-def test_a_replica_that_is_down_is_only_a_warning(cluster: Cluster) -> None:
-    _, replica, _ = cluster.settled()
+def test_a_replica_that_is_down_and_a_nearly_full_disk_are_only_warnings(cluster: Cluster) -> None:
+    _, replica, full = cluster.settled()
+    free_megabytes = int(cluster.hosts.on(full, f"df -m --output=avail {DATA}").split()[1])
+    cluster.hosts.on(full, f"fallocate -l {free_megabytes - 60}M {DATA}/old.log")
     cluster.crash(replica)
     findings = findings_of(cluster.audit("replica-down"))
+    cluster.hosts.on(full, f"rm {DATA}/old.log")
     cluster.restart(replica)
+    assert findings["disk-space"].nodes == cluster.nodes(full)
+    assert "Never delete files in pg_wal" in findings["disk-space"].fix
     assert findings["node-down"].nodes == cluster.nodes(replica)
     assert [rule for rule, finding in findings.items() if finding.critical] == []

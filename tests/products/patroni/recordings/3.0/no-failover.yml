@@ -1,0 +1,55 @@
+patroni:
+  failover-paused:
+    critical: 10.77.103.11, 10.77.103.12, 10.77.103.13
+    evidence:
+    - the cluster is paused
+    blocks_restarts: true
+  no-failover-candidate:
+    critical: 10.77.103.12, 10.77.103.13
+    evidence:
+    - '10.77.103.12 cannot be promoted: tagged nofailover'
+    - 10.77.103.13 is 2.01 MB behind, more than maximum_lag_on_failover
+    blocks_restarts: true
+  invalid-configuration:
+    warning: 10.77.103.11, 10.77.103.13
+    evidence:
+    - '10.77.103.11: /var/lib/postgresql/orders/postgresql.auto.conf line 3: work_mem: setting could not be applied'
+    - '10.77.103.13: Patroni''s configuration does not set a DCS'
+    refuses: restart
+    blocks_restarts: true
+  settings-differ:
+    warning: 10.77.103.11, 10.77.103.12, 10.77.103.13
+    evidence:
+    - archive_command is a command with the checksum b5be on 10.77.103.11, 10.77.103.13; a command with the checksum 4cf7 on 10.77.103.12
+  known-defects:
+    warning: 10.77.103.11, 10.77.103.12, 10.77.103.13
+    evidence:
+    - 'patroni#2689 affects 3.0.2 with PostgreSQL 15.18: a deposed leader can reacquire the lock, which loses the writes of the new leader (upgrade
+      Patroni)'
+    - 'patroni#3102 affects 3.0.2 with PostgreSQL 15.18: when the leader''s disk is full, PostgreSQL stops and no replica is promoted (no fixed
+      release is known)'
+    - 'patroni#3318 affects 3.0.2 with PostgreSQL 15.18: after a partition, nodes read an outdated leader lock from the returning etcd member,
+      and the old leader is promoted again (it is fixed in 3.3.7, or enable pre-vote in etcd, which makes it less likely)'
+    fix_restarts: true
+  replica-not-streaming:
+    warning: 10.77.103.12, 10.77.103.13
+    evidence:
+    - its WAL receiver is not connected
+    blocks_restarts: true
+  no-watchdog:
+    warning: 10.77.103.11, 10.77.103.12, 10.77.103.13
+    evidence:
+    - watchdog.mode is off
+    fix_restarts: true
+  primary-does-not-archive:
+    warning: 10.77.103.11
+    evidence:
+    - 'the primary does not archive WAL, unlike 10.77.103.12: its archive_mode is off, or its archive_command does nothing'
+  peer-login-fails:
+    warning: 10.77.103.11, 10.77.103.12, 10.77.103.13
+    evidence:
+    - '10.77.103.11, 10.77.103.13: the replication login to n2 fails: role "replicator" is not permitted to log in'
+    - '10.77.103.12, 10.77.103.13: the replication login to n1 fails: role "replicator" is not permitted to log in'
+    - '10.77.103.11, 10.77.103.12: the replication login to n3 fails: role "replicator" is not permitted to log in'
+    - also replication on n2, replication on n3, replication on n1
+    blocks_restarts: true

@@ -1,0 +1,60 @@
+patroni:
+  data-lost-at-reboot: unchecked
+  file-lost-at-reboot: unchecked
+  data-not-mounted-at-boot: unchecked
+  data-mount-not-awaited: unchecked
+  data-in-container: unchecked
+  data-not-writable: unchecked
+  missing-file: unchecked
+  invalid-configuration: unchecked
+  pending-changes: unchecked
+  certificate-expiry: unchecked
+  settings-differ: unchecked
+  versions-differ: unchecked
+  disk-inodes: unchecked
+  disk-space:
+    warning: 10.77.103.13
+    evidence:
+    - /var/lib has 59.32 MB free of 973.42 MB
+  known-defects:
+    warning: 10.77.103.11, 10.77.103.13
+    evidence:
+    - 'patroni#2689 affects 3.0.2 with PostgreSQL 15.18: a deposed leader can reacquire the lock, which loses the writes of the new leader (upgrade
+      Patroni)'
+    - 'patroni#3102 affects 3.0.2 with PostgreSQL 15.18: when the leader''s disk is full, PostgreSQL stops and no replica is promoted (no fixed
+      release is known)'
+    - 'patroni#3318 affects 3.0.2 with PostgreSQL 15.18: after a partition, nodes read an outdated leader lock from the returning etcd member,
+      and the old leader is promoted again (it is fixed in 3.3.7, or enable pre-vote in etcd, which makes it less likely)'
+    fix_restarts: true
+  slot-lost-in-failover: unchecked
+  fsync-off: unchecked
+  failover-paused: unchecked
+  no-spare-synchronous-standby: unchecked
+  replica-not-streaming: unchecked
+  ttl-too-short: unchecked
+  archive-command-unusable: unchecked
+  archiving-fails: unchecked
+  primary-does-not-archive: unchecked
+  script-unusable: unchecked
+  missing-library: unchecked
+  cannot-rewind: unchecked
+  peer-login-fails:
+    warning: 10.77.103.11, 10.77.103.13
+    evidence:
+    - 'the replication login to n2 fails: Connection refused'
+    - 'the rewind login to n2 fails: Connection refused'
+    - also replication on n2, rewind on n2
+    blocks_restarts: true
+  configuration-not-reloadable: unchecked
+  postgresql-unit-enabled: unchecked
+  inactive-slot: unchecked
+  node-down:
+    warning: 10.77.103.12
+    evidence:
+    - the node's process is not running
+    blocks_restarts: true
+  no-watchdog:
+    warning: 10.77.103.11, 10.77.103.12, 10.77.103.13
+    evidence:
+    - watchdog.mode is off
+    fix_restarts: true
