@@ -60,7 +60,9 @@ facts:
   unwritable_audit_files:
     applies: audit_files
     as_node: true
-    command: {file: vault/unwritable_files.sh, with: {files: audit_files}}
+    command:
+      file: vault/unwritable_files.sh
+      with: {files: audit_files, executable_files: Vault.executable_files(audit_table)}
     value: answer.splitlines()
   has_no_audit_device:
     about: Whether audit devices are enabled, and the node could write to none of them.
@@ -173,7 +175,7 @@ rules:
     critical: nodes | rejectattr('leader') | rejectattr('has_no_audit_device') | list | length == 0
     evidence: "{{ user }} cannot create or write {{ item }}"
     consequence: without a working audit device, this node cannot serve requests as the active node
-    fix: create the directory on every node, and make it writable for Vault's user
+    fix: create the directory on every node, and give Vault's user write and execute permission on it
     blocks_restarts: has_no_audit_device
 
   single-audit-device:

@@ -18,6 +18,7 @@ __all__ = [
     "autopilot",
     "certificate_files",
     "config_error",
+    "executable_files",
     "next_seal",
     "required_files",
     "seal",
@@ -141,6 +142,15 @@ def seal(seal_status: Json) -> Json:
         "threshold": seal_status["t"],
         "kind": _SHAMIR if is_shamir else _AUTO_UNSEAL,
     }
+
+
+def executable_files(audit_table: Json) -> list[str]:
+    """Return the files of the audit devices whose `mode` gives the owner all permissions."""
+    return [
+        options.get("file_path", "")
+        for options in (device.get("options") or {} for device in audit_table.values())
+        if re.search(r"7\d\d$", options.get("mode", ""))
+    ]
 
 
 def autopilot(state: Json) -> Json:

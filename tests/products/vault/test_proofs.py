@@ -44,9 +44,10 @@ def test_a_restarted_node_stays_sealed_and_the_next_crash_ends_the_quorum(cluste
 @pytest.mark.proves("vault", "audit-file-not-writable")
 def test_no_standby_takes_over_without_the_directory_of_the_audit_log(cluster: Cluster) -> None:
     hosts, (active, *standbys) = cluster.hosts, cluster.settle()
-    create = "install -d -o vault /var/log/vault"
+    cluster.on_each(lambda host: hosts.on(host, "install -d -o vault /var/log/vault"))
+    create = "install -d -o vault -m 700 /var/log/vault/audit"
     hosts.on(active, create)
-    cluster.enable_audit_file("file", "/var/log/vault/audit.log")
+    cluster.enable_audit_file("file", "/var/log/vault/audit/audit.log")
     findings = cluster.findings()
     assert findings["audit-file-not-writable"].critical
     assert "single-audit-device" in findings

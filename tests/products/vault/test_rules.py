@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from raftfleet.systems.facts.vault import executable_files
 from tests.audit.given_facts import GivenNode, finding_on
 
 CONFIG = """\
@@ -143,6 +144,13 @@ def test_recent_versions_require_disable_mlock(version: str, line: str, *, fires
 def test_a_performance_multiplier_of_0_is_the_default(value: str, expected: int) -> None:
     settings = node(f"{CONFIG}performance_multiplier = {value}")["shared_settings"]
     assert settings["performance_multiplier"] == expected
+
+
+def test_only_an_executable_mode_lets_vault_enter_the_directory_that_it_creates() -> None:
+    devices = {
+        mode: {"options": {"file_path": f"/{mode}", "mode": mode}} for mode in ("0750", "0640")
+    }
+    assert executable_files(devices | {"syslog/": {"options": None}}) == ["/0750"]
 
 
 def test_an_escaped_quotation_mark_does_not_end_a_string() -> None:

@@ -14,7 +14,10 @@ def test_edited_configurations_and_a_single_audit_device(cluster: Cluster) -> No
     }
     cluster.on_each(lambda h: hosts.on(h, f"cp -p {CONFIG} /root; sed -i '{edits[h]}' {CONFIG}"))
     hosts.put("n1", "/opt/plugins/database", "")
-    hosts.on(active, "install -d -o vault '/var/log/audit log'")
+    # Vault would create the missing directory with the mode 0600, which the last host already has.
+    hosts.on(active, "install -d -o vault '/var/log/audit log/vault'")
+    hosts.on(standbys[0], "install -d -o vault '/var/log/audit log'")
+    hosts.on(standbys[1], "install -d -o vault -m 600 '/var/log/audit log/vault'")
     cluster.enable_audit_file("file", "/var/log/audit log/vault/audit.log")
 
     findings = cluster.findings("edited")
