@@ -30,6 +30,7 @@ import unicodedata
 from functools import lru_cache
 from typing import TYPE_CHECKING
 
+from raftfleet.reasons import Cause, Reason, causes_of, joined
 from raftfleet.record import Record
 from raftfleet.redaction import mask_concealed, mask_source_line
 
@@ -193,9 +194,20 @@ class RaftfleetError(Exception):
     exit_code: ExitCode = ExitCode.DEFECT
 
     def __init__(self, message: str, *, hint: str | None = None) -> None:
-        super().__init__(message)
-        self.message = message
+        super().__init__(str(message))
+        self.message = str(message)
         self.hint = hint
+        self._causes = causes_of(message)
+
+    @property
+    def causes(self) -> tuple[Cause, ...]:
+        """The causes of its message, and those of the error from which it was raised."""
+        origin = self.__cause__
+        return (*self._causes, *(origin.causes if isinstance(origin, RaftfleetError) else ()))
+
+    def as_reason(self) -> Reason:
+        """Return its message together with its causes."""
+        return Reason(self.message, *self.causes)
 
     def __str__(self) -> str:
         return mask_concealed(f"{self.message}\nhint: {self.hint}" if self.hint else self.message)
@@ -281,6 +293,9 @@ class UnreachableError(RaftfleetError):
 class HostKeyError(UnreachableError):
     """A host presented an SSH host key that differs from its known key."""
 
+    def __init__(self, message: str, *, hint: str | None = None) -> None:
+        super().__init__(Reason(message, Cause.HOST_KEY_REJECTED), hint=hint)
+
 
 class AuthenticationError(UnreachableError):
     """A host or a node's API rejected the credentials."""
@@ -320,4 +335,6 @@ def try_all(steps: Iterable[Callable[[], object]]) -> None:
     if len(failed) == 1:
         raise failed[0]
     if failed:
-        raise NodeError("\n".join(failure.message for failure in failed), hint=failed[0].hint)
+        raise NodeError(
+            joined((failure.as_reason() for failure in failed), "\n"), hint=failed[0].hint
+        )

@@ -22,7 +22,7 @@ PACKAGE = Path(raftfleet.__file__).parent
 
 LAYERS = (
     ("secret_syntax",),
-    ("record", "portability", "redaction", "suggestions"),
+    ("record", "portability", "reasons", "redaction", "suggestions"),
     ("errors", "clock", "encodings", "lazy_mapping", "features"),
     ("debug_log", "unavailable"),
     ("transport", "inventory", "journal", "sandbox", "shipped", "entry_points"),

@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 import subprocess
 import tomllib
+from importlib import metadata
 from pathlib import Path
 from typing import TYPE_CHECKING
 from zipfile import ZipFile
@@ -14,6 +15,7 @@ from hatchling.builders.sdist import SdistBuilder
 from hatchling.builders.wheel import WheelBuilder
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
+from packaging.version import Version
 
 from raftfleet import __version__
 from tests.requirements import need
@@ -114,3 +116,12 @@ def test_every_dependency_is_pinned_to_a_version_that_pyproject_allows() -> None
         version = versions.get(canonicalize_name(requirement.name))
         if version is None or version not in requirement.specifier:
             pytest.fail(f"constraints.txt has no version that satisfies {requirement}")
+
+
+@pytest.mark.parametrize("name", ["jinja2", "paramiko"])
+def test_a_dependency_whose_internals_are_used_allows_no_untested_minor_release(name: str) -> None:
+    project = tomllib.loads((REPOSITORY / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+    (allowed,) = (r.specifier for r in map(Requirement, project["dependencies"]) if r.name == name)
+    tested = Version(metadata.version(name))
+    assert tested in allowed
+    assert f"{tested.major}.{tested.minor + 1}" not in allowed

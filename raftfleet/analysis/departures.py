@@ -73,7 +73,7 @@ class Departure(Record):
 
 def departures(window: Window) -> Iterator[Departure]:
     """Yield every exit, pause and partition of a node during a drill, in chronological order."""
-    if window.drill.observes:
+    if window.drill.run_kind.infers_absences:
         yield from (_observed(a) for a in window.observed_absences if a.known and not a.only_slow)
         return
     departed = [

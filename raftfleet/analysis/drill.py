@@ -215,7 +215,7 @@ def drills_of(run: Run, first: int = 0, until: int | None = None) -> Iterator[Dr
 def _facts(run: Run, span: Span, before: ClusterState) -> DrillFacts:
     recorded = run.journal.events[span.start : span.until]
     facts = DrillFacts(run, span, recorded, before)
-    if facts.drill.observes:  # a procedure that wipes all nodes has lost their writes
+    if not facts.drill.run_kind.excuses_own_damage:
         return facts
     generations = unrecorded_generations(facts, facts.emptied)
     return DrillFacts(run, span, recorded, before, generations) if generations else facts

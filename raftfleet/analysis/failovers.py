@@ -317,7 +317,7 @@ class _Tracker:
             end = self._last_seen_leaderless(pending.departure)
             if not self._retained(pending, end):
                 self._close(pending, end)
-        if self._window.drill.observes:  # the prediction depends on how the leader was stopped
+        if not self._window.drill.run_kind.records_changes:
             self._changes.failovers = [replace(f, predicted=None) for f in self._changes.failovers]
         self._changes.failovers.sort(key=lambda f: (f.counted_from.lo, f.t or 0.0, f.group))
         return self._changes
@@ -373,7 +373,7 @@ class _Tracker:
             self._pending.append(pending)
             self._leaders[group] = (node, term)
             self._left.add((node, group))
-        if self._window.drill.observes:  # the cluster state does not show why a node is silent
+        if self._window.drill.run_kind.infers_absences:
             away = {n for n in cluster_state.nodes if self._window.away(n, departure.opens)}
             self._count_voters(cluster_state, away)
 

@@ -36,7 +36,7 @@ def fault_periods(window: Window) -> list[FaultPeriod]:
     faults += [
         (absence.lo, absence.hi, _kind(window, absence), (absence.node,))
         for absence in window.absences
-        if (window.drill.observes or not absence.isolated)
+        if (window.drill.run_kind.infers_absences or not absence.isolated)
         and window.start <= absence.lo <= window.end
     ]
     faults += [

@@ -8,7 +8,6 @@ and has no observation gap.
 from __future__ import annotations
 
 import math
-import re
 from bisect import bisect_left, bisect_right
 from functools import cached_property
 from itertools import pairwise
@@ -16,7 +15,6 @@ from typing import TYPE_CHECKING
 from weakref import proxy
 
 from raftfleet.journal import events as ev
-from raftfleet.journal import phrases
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.values import WriteRequest, majority
 
@@ -39,7 +37,6 @@ _SAMPLES_LATE = 1.5
 """A host counts as unresponsive if two samples of its node's process are more seconds apart."""
 _WRITE_LATE = 0.1
 """A write that is sent this many seconds behind schedule indicates a stalled controller."""
-_SUSPENDED = re.compile(rf"{phrases.SUSPENDED_FOR} ([\d.]+) s")
 _NOTICED_WITHIN = 1.25
 """The maximum number of seconds that the polling loop needs to notice a controller suspension."""
 
@@ -137,9 +134,10 @@ class ObservationGaps:
         """
         seconds: dict[TimeSpan, float] = {}
         for miss in self._window.of(ev.StatusMissed):
-            match = _SUSPENDED.search(miss.reason)
-            if match and not any(lo < miss.t - _NOTICED_WITHIN / 2 < hi for lo, hi in seconds):
-                seconds[miss.t - _NOTICED_WITHIN, miss.t] = float(match[1])
+            if miss.suspended and not any(
+                lo < miss.t - _NOTICED_WITHIN / 2 < hi for lo, hi in seconds
+            ):
+                seconds[miss.t - _NOTICED_WITHIN, miss.t] = miss.suspended
         return seconds
 
     def stalls(self, least: float) -> list[TimeSpan]:

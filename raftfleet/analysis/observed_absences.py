@@ -12,7 +12,6 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Final, Protocol, TypeVar
 
 from raftfleet.journal import events as ev
-from raftfleet.journal import phrases
 from raftfleet.journal.values import Interval, Role
 from raftfleet.portability import LinuxSignal
 from raftfleet.record import Record
@@ -138,7 +137,7 @@ def _gaps(window: _Window) -> dict[str, list[_Gap]]:
                 if gap := current.pop(event.node, None):
                     gap.hi = event.t
                 continue
-        elif not isinstance(event, ev.StatusMissed) or phrases.SUSPENDED_FOR in event.reason:
+        elif not isinstance(event, ev.StatusMissed) or event.suspended:
             continue
         if event.node not in current:
             gone = Interval(max(window.start, event.since), max(window.start, event.t))

@@ -13,12 +13,10 @@ from raftfleet.record import Record
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = ["MAINTENANCE", "PRECAUTION", "SWITCHOVER", "Operation", "operations_in"]
+__all__ = ["MAINTENANCE", "SWITCHOVER", "Operation", "operations_in"]
 
 SWITCHOVER: Final = "switchover"
 MAINTENANCE: Final = "maintenance"
-PRECAUTION: Final = "as a precaution, because "
-"""Begins the reason for skipping a command that could do harm. Stored journals contain it."""
 
 
 class Operation(Record, frozen=True):

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
-from raftfleet.journal import phrases
 
 if TYPE_CHECKING:
     from .processes import NodeProcess
@@ -26,9 +25,7 @@ def abandoned_wait(window: Window, process: NodeProcess) -> str:
     waits = {
         wait.wait: wait
         for wait in window.of(ev.WaitBegan)
-        if wait.t >= process.began
-        and wait.what.endswith(phrases.TO_BE_UP)
-        and process.node in wait.what.removesuffix(phrases.TO_BE_UP).split(", ")
+        if wait.t >= process.began and process.node in wait.starting
     }
     text = ""
     for ended in window.of(ev.WaitEnded):

@@ -38,10 +38,10 @@ class Run:
         self.logs = LogEvidence(journal)
         self.processes = processes_of(journal.notable)
         # The exits in an observed procedure cannot be classified, because its signals are unknown.
-        observes = any(drill.observes for drill in journal.of(ev.DrillStarted))
+        has_signals = all(drill.run_kind.records_changes for drill in journal.of(ev.DrillStarted))
         cluster = described[-1] if described else None
         self.exits = (
-            [] if observes else exits_of(self.logs, cluster, self.processes, self._exit_limit)
+            exits_of(self.logs, cluster, self.processes, self._exit_limit) if has_signals else []
         )
         self.downtimes = downtimes(self.processes)
         self.beginnings = {

@@ -107,7 +107,7 @@ def _alone(window: Window, takeover: Takeover) -> float:
     for switchover in window.operations_of(SWITCHOVER):
         if switchover.lo == takeover.lost.lo:
             noticed = _followed_until(window, takeover, switchover.hi)
-    if window.drill.observes:  # the procedure may have requested a switchover
+    if not window.drill.run_kind.records_changes:
         reaction = reaction_of(window.cluster.timing if window.cluster else None)
         paused = (
             absence.hi

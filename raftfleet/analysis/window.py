@@ -404,14 +404,14 @@ class Window(Record, frozen=True, eq=False, dict=True):
     @cached_property
     def absences(self) -> Sequence[Absence]:
         """The periods in which nodes were down, paused or partitioned, not only in this drill."""
-        if self.drill.observes:
+        if self.drill.run_kind.infers_absences:
             return self.observed_absences
         return absences(self.run.downtimes, self._all_faults)
 
     @cached_property
     def observed_absences(self) -> Sequence[ObservedAbsence]:
         """The absences during an observed procedure, with their evidence. A drill has none."""
-        return observed_absences(self) if self.drill.observes else ()
+        return observed_absences(self) if self.drill.run_kind.infers_absences else ()
 
     @cached_property
     def procedure(self) -> TimeSpan | None:
@@ -481,7 +481,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
         Faults in ``tolerated`` are ignored, because the cluster is configured to survive them.
         An observed procedure is responsible for its own loss of the quorum, so its result is 0.
         """
-        if self.drill.observes:
+        if not self.drill.run_kind.excuses_own_damage:
             return 0.0
         ignored = {(fault.kind, fault.lo) for fault in tolerated}
         caused_by_drill = [

@@ -208,7 +208,9 @@ def _accountable(processes: list[NodeProcess], since: float, until: float) -> fl
 
 def _expected_silences(window: DrillFacts, node: str) -> list[TimeSpan]:
     """Return when a node was paused, waking from a pause, or running a planned operation."""
-    pauses = [a for a in window.absences if a.kind in FREEZING or window.drill.observes]
+    pauses = [
+        a for a in window.absences if a.kind in FREEZING or window.drill.run_kind.infers_absences
+    ]
     return [
         *((pause.lo, pause.hi + _WAKES) for pause in pauses if pause.node == node),
         *((each.lo, each.hi) for each in window.operations if each.node == node),

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.journal import phrases
+from raftfleet.reasons import Cause
 
 from .all_checks import halting_checks
 from .finding import Finding, Severity
@@ -21,7 +21,7 @@ __all__ = ["ended_by_probe", "without_gaps_of_early_end"]
 
 def ended_by_probe(window: DrillFacts) -> bool:
     """Return whether a health probe ended a drill before its tasks were complete."""
-    return window.ended is not None and window.ended.aborted.startswith(phrases.PROBE_TRIPPED)
+    return window.ended is not None and Cause.PROBE_TRIPPED in window.ended.causes
 
 
 def without_gaps_of_early_end(window: DrillFacts, findings: Iterable[Finding]) -> Iterator[Finding]:

@@ -21,9 +21,9 @@ from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
 from raftfleet.analysis.spans import within
 from raftfleet.features import provided
 from raftfleet.journal import events as ev
-from raftfleet.journal import phrases
 from raftfleet.journal.values import describe_group
 from raftfleet.lazy_mapping import LazyMapping
+from raftfleet.reasons import Cause
 
 from .damaged_journal import HINT_COPY
 from .finding import Counter, Finding, Severity
@@ -416,8 +416,7 @@ def _cut(window: DrillFacts) -> Iterator[Finding]:
         text = "run cut short: the journal ends in the middle of this drill"
         yield _gap(text, _hint_cut(window.run.journal))
     elif window.ended.aborted:
-        why = window.ended.aborted
-        yield _gap(f"the drill did not run to its end: {why}", _hint_aborted(why))
+        yield _abort("the drill did not run to its end", window.ended)
     yield from _failed_tasks(window)
     first, last = window.drill.seq, window.recorded[-1].seq
     for low, high in window.run.journal.holes:
@@ -444,37 +443,35 @@ def why_not_started(window: DrillFacts) -> list[Finding]:
     changed = any(result.status == "changed" for result in window.of(ev.TaskResult))
     if window.ended is None or window.holes or changed or any(window.of(kind) for kind in actions):
         return []
-    if reason := window.ended.aborted:
-        what = (
-            "the procedure was not started" if window.drill.observes else "the drill did not start"
-        )
-        return [_gap(f"{what}: {reason}", _hint_aborted(reason))]
+    if window.ended.aborted:
+        return [_abort(window.drill.run_kind.not_started, window.ended)]
     return list(_failed_tasks(window))[:1]  # a task that runs once fails for every host
 
 
 _ABORT_HINTS = {
-    phrases.ALERT_UNUSABLE: "make the server reachable, or wait until the alert resolves. `--plan --live` reads the alerts without a fault",
-    phrases.PROBE_FAILING: "fix the application or the probe. `--plan --live` runs the probes without a fault",
-    phrases.PROBE_TRIPPED: "find out why the probe fails without a fault, and run the drill again",
-    phrases.ENDPOINT_UNUSABLE: "fix the endpoint, its settings in `raft_endpoints` or its client, and run the drill again",
-    phrases.NO_NODE_UP: "start the cluster with `raftfleet up -i INVENTORY`",
-    "the adapter of ": "docs/guides/write-an-adapter.md explains how to add the missing part to the adapter",
-    phrases.NO_STEADY_STATE: "run `raftfleet status` to see why the cluster is not healthy",
-    phrases.NEEDS_STEP: "set the variables that the step needs in the inventory, and run the drill again",
-    phrases.SKIPPED: "provide the missing tools or privileges on the hosts, and run the drill again",
-    phrases.EFFECT_NOT_SEEN: "find out on the host why the fault has no effect, and run the drill again",
-    phrases.CONDITION_NOT_SEEN: "find out why the condition did not occur, or raise the task's `within:` timeout",
-    phrases.COMMAND_LEFT_RUNNING: "wait for the command to end, and check the cluster with `raftfleet status`",
-    phrases.LOCK_LOST: "check the connection to the hosts, then run `raftfleet heal`",
+    Cause.OPERATION_SKIPPED: "`raftfleet drill --list -i INVENTORY` shows which drills apply to the cluster",
+    Cause.ALERT_UNUSABLE: "make the server reachable, or wait until the alert resolves. `--plan --live` reads the alerts without a fault",
+    Cause.PROBE_FAILING: "fix the application or the probe. `--plan --live` runs the probes without a fault",
+    Cause.PROBE_TRIPPED: "find out why the probe fails without a fault, and run the drill again",
+    Cause.ENDPOINT_UNUSABLE: "fix the endpoint, its settings in `raft_endpoints` or its client, and run the drill again",
+    Cause.NO_NODE_UP: "start the cluster with `raftfleet up -i INVENTORY`",
+    Cause.ADAPTER_INCOMPLETE: "docs/guides/write-an-adapter.md explains how to add the missing part to the adapter",
+    Cause.NO_STEADY_STATE: "run `raftfleet status` to see why the cluster is not healthy",
+    Cause.AFTER_START_IMPOSSIBLE: "set the variables that the step needs in the inventory, and run the drill again",
+    Cause.FAULT_SKIPPED: "provide the missing tools or privileges on the hosts, and run the drill again",
+    Cause.EFFECT_NOT_SEEN: "find out on the host why the fault has no effect, and run the drill again",
+    Cause.CONDITION_NOT_SEEN: "find out why the condition did not occur, or raise the task's `within:` timeout",
+    Cause.COMMAND_LEFT_RUNNING: "wait for the command to end, and check the cluster with `raftfleet status`",
+    Cause.LOCK_LOST: "check the connection to the hosts, then run `raftfleet heal`",
 }
-"""The next action after an aborted drill, by a phrase that occurs in the reason for the abort."""
+"""The next action after an aborted drill. Of several causes, the first in this table applies."""
 
 
-def _hint_aborted(why: str) -> str:
-    if why.startswith(("raft_switchover: ", "raft_maintenance: ")):
-        return "`raftfleet drill --list -i INVENTORY` shows which drills apply to the cluster"
-    hints = (hint for phrase, hint in _ABORT_HINTS.items() if phrase in why)
-    return next(hints, "fix the cause that this message names, and run the drill again")
+def _abort(summary: str, ended: ev.DrillEnded) -> Finding:
+    hints = (hint for cause, hint in _ABORT_HINTS.items() if cause in ended.causes)
+    hint = next(hints, "fix the cause that this message names, and run the drill again")
+    text = f"{summary}: {ended.aborted}"
+    return Finding(_NAME, Severity.GAP, text, hint=hint, abort_causes=ended.causes)
 
 
 def _failed_tasks(window: DrillFacts) -> Iterator[Finding]:

@@ -42,6 +42,7 @@ class Finding(Record, frozen=True):
         client: The `ClientResult.label` of the client that it concerns, such as "endpoint app".
         explains: Whether it quotes the log line that most probably explains the drill's failure.
         has_cause: Whether ``message`` names the root cause, so that no log line has to explain it.
+        abort_causes: If it reports that the drill was aborted, each `Cause` of the abort.
     """
 
     check: str
@@ -57,6 +58,7 @@ class Finding(Record, frozen=True):
     client: str = ""
     explains: bool = False
     has_cause: bool = False
+    abort_causes: tuple[str, ...] = ()
 
     @property
     def endpoint(self) -> str:

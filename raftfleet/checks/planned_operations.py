@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.operations import MAINTENANCE, PRECAUTION, SWITCHOVER
+from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
 from raftfleet.analysis.spans import overlapping, within
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import describe_group, reaction_of
+from raftfleet.reasons import Cause
 
 from .finding import Check, Finding, Prerequisite, Severity
 from .missing_evidence import HINT_GAP
@@ -64,12 +65,12 @@ def _judge_maintenance(window: DrillFacts) -> Iterator[Finding]:
             yield Finding(
                 _MAINTENANCE, Severity.WARNING, text, move.old, move.group, move.t, hint=hint
             )
-    skipped: dict[tuple[str, str], list[str]] = {}
+    skipped: dict[tuple[str, str, tuple[str, ...]], list[str]] = {}
     for event in window.of(ev.OperationSkipped):
-        skipped.setdefault((event.name, event.reason), []).append(event.node)
-    for (name, reason), nodes in skipped.items():
+        skipped.setdefault((event.name, event.reason, event.causes), []).append(event.node)
+    for (name, reason, causes), nodes in skipped.items():
         text = f"`{name}` was skipped on {', '.join(sorted(set(nodes)))}"
-        if reason.startswith(PRECAUTION):
+        if Cause.PRECAUTION in causes:
             yield Finding(_MAINTENANCE, Severity.WARNING, f"{text} {reason}")
         else:
             yield Finding(_MAINTENANCE, Severity.NOTE, f"{text}: {reason}")

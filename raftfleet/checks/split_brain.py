@@ -39,10 +39,10 @@ _SIMULTANEOUS = 1.0
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     # An observed node can be silent and still forward writes, unless its product never forwards them.
-    can_forward = window.drill.observes and not window.after.votes.elsewhere
+    can_forward = window.drill.run_kind.infers_absences and not window.after.votes.elsewhere
     findings = [] if can_forward else list(_after_replacement(window))
     yield from findings
-    if window.drill.observes:
+    if window.drill.run_kind.infers_absences:
         reported = {finding.node for finding in findings}
         yield from (f for f in _simultaneous_leaders(window) if f.node not in reported)
 

@@ -345,7 +345,7 @@ def _checked(window: DrillFacts) -> Iterator[Finding]:
             yield Finding(name, Severity.GAP, text, hint=HINT_VERSION)
     for check in CHECKS.values():
         if inapplicable(check.name, window.cluster) or (
-            drill.observes and check.name in OF_OWN_ACTIONS
+            not drill.run_kind.records_changes and check.name in OF_OWN_ACTIONS
         ):
             continue
         for finding in check.judge(window):

@@ -40,16 +40,17 @@ def _list_applicability(options: RunOptions) -> None:
         prepared = session.prepare([Step(playbook_of(name)) for name in names])
         for error in session.control().look_at_reachable().values():
             raise error
+        assessed = dict(zip(names, assess(session, prepared), strict=True))
         statuses = {
             name: f"not applicable: {found.reason}"
             if found.reason
             else f"applies, about {found.seconds:.0f} s"
-            for name, found in zip(names, assess(session, prepared), strict=True)
+            for name, found in assessed.items()
         }
     statuses[UPGRADE] = "depends on the new version; see `raftfleet drill upgrade --plan`"
     terminal, width = Terminal(), max(map(len, statuses))
     for name, status in statuses.items():
         lines = wrapped(one_line(status), max(terminal.width - width - 2, 20), most=6)
         for number, line in enumerate(lines):
-            style = "dim" if status.startswith("not ") else ""
+            style = "dim" if name in assessed and assessed[name].reason else ""
             terminal.line(f"{'' if number else name:<{width}}  {line}", style)

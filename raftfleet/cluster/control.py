@@ -11,9 +11,10 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final, Self
 
 from raftfleet.errors import PrerequisiteError, TaskError, UnreachableError, UsageError
-from raftfleet.journal import no_failover, no_successor, phrases
+from raftfleet.journal import no_failover, no_successor
 from raftfleet.journal.events import UndoIncomplete
 from raftfleet.journal.values import reaction_of
+from raftfleet.reasons import Cause, Reason, joined
 from raftfleet.transport import Command
 from raftfleet.workload.drill_writes import DrillWrites
 
@@ -236,7 +237,7 @@ class Control:
         """
         view = self.look()
         if not view.up:
-            return f"{phrases.NO_NODE_UP}: {', '.join(view.down)} not running"
+            return Reason(f"no node is up: {', '.join(view.down)} not running", Cause.NO_NODE_UP)
         if precheck and view.down:
             precheck(view)
         if others := stopped_by_others(self.nodes, view.down, self.stopped):
@@ -250,7 +251,7 @@ class Control:
             unsteady += f" ({', '.join(view.down)} not running)"
         if precheck:
             precheck(self.view)
-        return unsteady
+        return Reason(unsteady, Cause.NO_NODE_UP) if unsteady and not self.view.up else unsteady
 
     def _awaits_after_start(self) -> bool:
         """Return whether a running node is not ready because it needs an action like unsealing."""
@@ -407,5 +408,5 @@ class Control:
     def declare_inconclusive(self, reason: str) -> bool:
         """Mark the current drill as inconclusive. Return False if no drill is running."""
         if reason not in self.inconclusive_reason:
-            self.inconclusive_reason = "; ".join(filter(None, (self.inconclusive_reason, reason)))
+            self.inconclusive_reason = joined((self.inconclusive_reason, reason))
         return self.recorder.cluster_state.drill is not None

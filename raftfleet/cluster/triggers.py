@@ -12,10 +12,10 @@ from itertools import count
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import TaskError
-from raftfleet.journal import phrases
 from raftfleet.journal.conditions import IN_LOGS, Condition
 from raftfleet.journal.events import FaultAwaits, FaultDue, FaultStruck
 from raftfleet.journal.values import Interval
+from raftfleet.reasons import Cause, Reason
 
 from .selection import in_words, possible, view_of
 
@@ -42,9 +42,14 @@ def why_undetectable(system: System, condition: str) -> str:
     if condition not in IN_LOGS:
         return ""
     if system.logs is None:
-        return f"the adapter of {system.name} does not implement `logs`"
+        return Reason(
+            f"the adapter of {system.name} does not implement `logs`", Cause.ADAPTER_INCOMPLETE
+        )
     if IN_LOGS[condition][0] not in system.logs.markers:
-        return f"the adapter of {system.name} cannot detect when a node is {condition}"
+        return Reason(
+            f"the adapter of {system.name} cannot detect when a node is {condition}",
+            Cause.ADAPTER_INCOMPLETE,
+        )
     return ""
 
 
@@ -77,9 +82,7 @@ class Trigger:
             self._recorder.record(FaultDue(wait=self._awaits.wait, node=node, at=at))
         else:
             until = "before the tasks were over" if match else f"within {within:g} s"
-            self.missed = (
-                f"{self._awaits.who} {phrases.CONDITION_NOT_SEEN} {self._awaits.condition} {until}"
-            )
+            self.missed = f"{self._awaits.who} was not seen {self._awaits.condition} {until}"
             self.record_outcome((), self.missed)
         return node
 

@@ -14,6 +14,7 @@ from raftfleet.clock import seconds_in
 from raftfleet.errors import SourceError, UsageError, nearest
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.booleans import as_boolean
+from raftfleet.journal.run_kinds import RunKind, run_kind
 from raftfleet.playbook import has_template
 from raftfleet.record import Record
 from raftfleet.workload.rates import Rates, key_count_of, value_size_of
@@ -95,6 +96,11 @@ class Declaration(Record, frozen=True):
     """Whether raftfleet only observes a procedure of the user. A playbook cannot set this."""
     variables: Mapping[str, Any] = field(default_factory=dict)
     """The values of the drill's own variables, such as `rounds`, for the history."""
+
+    @property
+    def run_kind(self) -> RunKind:
+        """The rules that differ between a drill and an observation."""
+        return run_kind(observes=self.observes)
 
     def watch_seconds(self, reaction: float) -> float:
         """Return the observation period, given how long the cluster can take to react to a fault."""

@@ -10,8 +10,8 @@ from raftfleet.cluster import check_access
 from raftfleet.cluster.inspection.supervision import logout_warning
 from raftfleet.errors import RaftfleetError, try_all
 from raftfleet.faults import injected, undo, undo_first
-from raftfleet.journal import phrases
 from raftfleet.journal.events import DrillEnded, DrillStarted, UndoIncomplete
+from raftfleet.reasons import Cause, causes_of, prefixed
 from raftfleet.workload.participants import Participants
 
 from .convergence import record_disagreement
@@ -57,7 +57,7 @@ class LiveSteps:
             control.unobservable = ""
             control.cluster.describe()
             control.recorder.record(self._started())
-            yield f"{phrases.NO_STEADY_STATE}: {reason}"
+            yield self._no_steady_state(reason)
             return
         check_access(control, writes=drill.writes)
         control.cluster.settings.compare()
@@ -76,10 +76,14 @@ class LiveSteps:
             control.recorder.record(self._started())
             self._kept_faults = injected(control)  # they were active before the drill
             yield (
-                f"{phrases.NO_STEADY_STATE}: {unsteady}"
+                self._no_steady_state(unsteady)
                 if unsteady
                 else control.inconclusive_reason or control.cluster.settings.unknown
             )
+
+    @staticmethod
+    def _no_steady_state(reason: str) -> str:
+        return prefixed("no steady state to begin with", reason, Cause.NO_STEADY_STATE)
 
     def _started(self) -> DrillStarted:
         control, drill = self._control, self.drill
@@ -142,7 +146,7 @@ class LiveSteps:
             undo_faults = partial(undo, control, keep=self._kept_faults)
             try_all([control.upgrades.abandon, undo_faults, control.cluster.restore_dependents])
         except RaftfleetError as error:
-            return f"healing failed: {error.message}"
+            return prefixed("healing failed", error.as_reason())
         return ""
 
     def observe(self) -> None:
@@ -166,7 +170,9 @@ class LiveSteps:
     def end(self, aborted: str) -> None:
         """Record the end of the drill."""
         self._control.cluster.sample()  # a final sample, even if the drill took less than a second
-        self._control.recorder.record(DrillEnded(drill=self.drill.id, aborted=aborted))
+        self._control.recorder.record(
+            DrillEnded(drill=self.drill.id, aborted=str(aborted), causes=causes_of(aborted))
+        )
 
     def forget(self) -> None:
         """Discard the workload, and delete its keys unless the drill sets `keep_data`."""

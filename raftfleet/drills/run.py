@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Protocol
 
 from raftfleet.errors import InterruptedRun, RaftfleetError
+from raftfleet.reasons import joined, prefixed
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -108,7 +109,7 @@ def _run_and_heal(steps: DrillSteps, features: Participants, tasks: Callable[[],
             features.before_undo()
         aborted = reason
     except InterruptedRun as error:
-        aborted = error.message
+        aborted = error.as_reason()
         raise
     finally:
         halted = features.after_tasks()
@@ -122,13 +123,13 @@ def _run_and_heal(steps: DrillSteps, features: Participants, tasks: Callable[[],
         finally:
             problems.append(_read_back(steps, features, verify=not aborted))
             problems.append(_collect_logs(steps))
-            steps.end("; ".join(filter(None, problems)))
+            steps.end(joined(problems))
 
 
 def _start_clients(steps: DrillSteps, features: Participants) -> str:
     """Start all clients, and wait until they work. Return why one does not, or ""."""
     error = steps.start_writes() or features.begin()
-    return f"the initial writes failed: {error}" if error else ""
+    return prefixed("the initial writes failed", error) if error else ""
 
 
 def _read_back(steps: DrillSteps, features: Participants, *, verify: bool) -> str:
@@ -144,7 +145,7 @@ def _read_back(steps: DrillSteps, features: Participants, *, verify: bool) -> st
         if verify:
             steps.read_back()
     except RaftfleetError as error:
-        return f"reading back failed: {error.message}"
+        return prefixed("reading back failed", error.as_reason())
     return ""
 
 
@@ -152,5 +153,5 @@ def _collect_logs(steps: DrillSteps) -> str:
     try:
         steps.collect_logs()
     except RaftfleetError as error:
-        return f"logs could not be collected: {error.message}"
+        return prefixed("logs could not be collected", error.as_reason())
     return ""

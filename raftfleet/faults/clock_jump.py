@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, ClassVar, Final
 
 from raftfleet.clock import Deadline, SystemClock
 from raftfleet.cluster.hosts.host_faults import FaultPlan
+from raftfleet.reasons import Cause, Reason
 from raftfleet.systems.protocol import AccessError
 from raftfleet.transport.old_python import for_old_python
 
@@ -69,8 +70,9 @@ class ClockJump(HostFault):
         undated = [node for node in self.targets if _ahead(control, node) is None]
         if not undated:
             return ""
-        return (
-            f"the responses of {', '.join(undated)} have no Date header to confirm the clock jump"
+        return Reason(
+            f"the responses of {', '.join(undated)} have no Date header to confirm the clock jump",
+            Cause.INHERENT,
         )
 
     def _seen(self, control: TaskControl, node: str) -> bool:

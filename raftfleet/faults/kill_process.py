@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, ClassVar, Final
 
 from raftfleet.cluster.hosts.host_faults import FaultPlan
+from raftfleet.reasons import Cause, Reason
 
 from .host_fault import HostFault, functions_of
 
@@ -44,7 +45,7 @@ class KillProcess(HostFault):
     def missing(self, control: TaskControl) -> str:
         """Return why the process cannot be killed on the target nodes, or "" if it can."""
         if not control.system.processes[1:]:
-            return f"a node of {control.system.name} has only one process"
+            return Reason(f"a node of {control.system.name} has only one process", Cause.INHERENT)
         return super().missing(control)
 
     def plan(self, control: TaskControl) -> FaultPlan:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, ClassVar
 
 from raftfleet.cluster.hosts.host_faults import FaultPlan
 from raftfleet.journal.values import Chooser
+from raftfleet.reasons import Cause, Reason
 
 from .host_fault import HostFault, functions_of
 
@@ -39,13 +40,17 @@ class LoseStore(HostFault):
         for target in self.targets:
             votes = system.votes(control.node(target))
             if not votes.elsewhere:
-                return f"{system.name} does not use a DCS or other coordinator to choose its leader"
+                return Reason(
+                    f"{system.name} does not use a DCS or other coordinator to choose its leader",
+                    Cause.INHERENT,
+                )
             if votes.chosen_by is Chooser.STORE and not _store_port(control, target):
                 return f"the YAML system description of {system.name} does not define the DCS port `{_PORT}` in `beside`"
             if votes.chosen_by is Chooser.WATCHERS and not votes.hosts:
-                return (
+                return Reason(
                     f"the coordinators of {system.name} run on the same hosts as its nodes. "
-                    "Use raft_partition to partition a node from them"
+                    "Use raft_partition to partition a node from them",
+                    Cause.INHERENT,
                 )
         return super().missing(control)
 

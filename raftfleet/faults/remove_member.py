@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, ClassVar
 from raftfleet.cluster.membership.operations import Conditional
 from raftfleet.cluster.supervisors import is_externally_managed
 from raftfleet.journal.values import MemberState
+from raftfleet.reasons import Cause, Reason
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -51,7 +52,10 @@ class RemoveMember:
         if system.rejoins_with_data and is_externally_managed(control.node(node).variables):
             return ""
         if system.deploy is None:
-            return f"{node} could not be restarted: the adapter of {system.name} does not implement `deploy`"
+            return Reason(
+                f"{node} could not be restarted: the adapter of {system.name} does not implement `deploy`",
+                Cause.ADAPTER_INCOMPLETE,
+            )
         if is_externally_managed(control.node(node).variables) or not control.members.may_wipe(
             node
         ):

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, ClassVar
 
 from raftfleet.cluster import Ending
 from raftfleet.cluster.supervisors import EXTERNAL_SUPERVISORS, is_externally_managed
+from raftfleet.reasons import Cause, Reason
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -39,14 +40,16 @@ class Stop:
             and system.deploy is None
             and not is_externally_managed(control.node(node).variables)
         ):
-            return (
+            return Reason(
                 f"{node} could not be restarted: the adapter of {system.name} does not implement `deploy`, "
-                f"and the inventory does not specify how the node is managed ({', '.join(EXTERNAL_SUPERVISORS)})"
+                f"and the inventory does not specify how the node is managed ({', '.join(EXTERNAL_SUPERVISORS)})",
+                Cause.ADAPTER_INCOMPLETE,
             )
         if self.with_all and not control.node(node).variables.get("kubernetes_config"):
-            return (
+            return Reason(
                 f"{node} does not appear to be part of a Kubernetes control plane: "
-                "/etc/kubernetes/admin.conf was not found and kubernetes_config is not set"
+                "/etc/kubernetes/admin.conf was not found and kubernetes_config is not set",
+                Cause.INHERENT,
             )
         return ""
 

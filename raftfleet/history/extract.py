@@ -83,8 +83,8 @@ def _described(journal: Journal, span: Span) -> ev.ClusterDescribed | None:
 
 
 def _kind(started: ev.DrillStarted, folder: Path | None) -> str:
-    if started.observes:
-        return "observation"
+    if not started.run_kind.controls_faults:
+        return started.run_kind.name
     if started.drill == "explore":
         return "exploration"
     return "validation" if folder and is_validation(folder.resolve().parent) else "drill"

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, TypeVar
 
 from raftfleet.record import Record
 
-from . import phrases
 from .cluster_state import SETTLES, Mark, ProcessState
 from .dynamic_groups import is_changing, is_out_of_service, newest_status, some_of
 from .product_terms import in_product_terms
@@ -97,7 +96,7 @@ def disagreements(
     wanted = sorted(nodes)
     now = cluster_state.t if now is None else now
     if not wanted:
-        return [Disagreement(phrases.NO_NODE_UP, now)]
+        return [Disagreement("no node is up", now)]
     process_state = {name: cluster_state.process_state(name, now) for name in wanted}
     live = [name for name in wanted if process_state[name] is ProcessState.ALIVE]
     problems = [

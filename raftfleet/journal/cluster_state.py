@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.record import Record
 
+from .run_kinds import DRILL, RunKind
 from .values import GroupStatus, Incarnation, Interval, MemberState, Role, Votes, majority
 
 if TYPE_CHECKING:
@@ -217,9 +218,9 @@ class ClusterState(Record, frozen=True):
     """The nodes that an observed procedure left outside the cluster. They count as down."""
 
     @property
-    def observes(self) -> bool:
-        """Whether raftfleet is observing a procedure of the user, and so causes no change itself."""
-        return self.drill is not None and self.drill.observes
+    def run_kind(self) -> RunKind:
+        """The rules of the current drill or observation. Outside both, those of a drill apply."""
+        return self.drill.run_kind if self.drill else DRILL
 
     @property
     def voting(self) -> frozenset[str]:

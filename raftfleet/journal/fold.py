@@ -339,7 +339,7 @@ def _seen(cluster_state: ClusterState, event: ev.StatusSeen) -> ClusterState:
         if has_kinds and not cluster_state.is_dynamic(name):
             cluster_state = _with_member_kinds(cluster_state, event.node, status)
     after = replace(cluster_state, nodes=nodes, claims=claims, terms=terms, marks=marks, t=now)
-    if after.observes:
+    if not after.run_kind.records_changes:
         after = _after_rebuild(after, event)
     return with_dynamic_groups(after, before, event) if dynamic else after
 

@@ -23,6 +23,7 @@ from raftfleet.record import Record
 
 from .codec import Stamps, decode, decode_lines, skim
 from .events import DrillEnded, DrillStarted, Event, RunEnded, RunStarted
+from .old_formats import is_old, translated
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -195,6 +196,9 @@ class _OnDisk(Sequence[Event]):
         while data := file.read(_BLOCK) + file.readline():
             self._blocks.append(self._added(data, start, lines))
             start += len(data)
+        self._is_old = is_old(self.notable.get(0))
+        if self._is_old:
+            self.notable = {index: translated(event) for index, event in self.notable.items()}
         self._file = os.dup(file.fileno())
 
     def __del__(self) -> None:
@@ -247,13 +251,17 @@ class _OnDisk(Sequence[Event]):
         for block in islice(self._blocks, max(at, 0), None):
             if block.first >= end:
                 return
-            events = block.events or self._events_of(block)
+            events = self._events_of(block)
             yield events[max(begin - block.first, 0) : end - block.first]
 
     def _events_of(self, block: _Block) -> Sequence[Event]:
         first, events = self._latest
         if first != block.first:
-            events = self._decoded(os.pread(self._file, block.size, block.start), block.first)
+            events = block.events or self._decoded(
+                os.pread(self._file, block.size, block.start), block.first
+            )
+            if self._is_old:
+                events = tuple(map(translated, events))
             self._latest = block.first, events
         return events
 
@@ -382,7 +390,10 @@ def parse_journal(data: bytes, file: Path, *, live: bool = False) -> Journal:
             hint=f"convert it with `jq -c '.[]' {file}`",
         )
     lines = _Lines(file)
-    return lines.journal(lines.events(io.BytesIO(data)), live=live)
+    events = lines.events(io.BytesIO(data))
+    if events and is_old(events[0]):
+        events = tuple(map(translated, events))
+    return lines.journal(events, live=live)
 
 
 def _is_plain(head: bytes) -> bool:

@@ -124,7 +124,15 @@ class StatusRecorder:
             self._changed = t
         return t - self._changed > _CALM_AFTER
 
-    def missed(self, node: str, since: float, t: float | None = None, reason: str = "") -> None:
+    def missed(
+        self,
+        node: str,
+        since: float,
+        t: float | None = None,
+        reason: str = "",
+        *,
+        suspended: float = 0.0,
+    ) -> None:
         """Record a failed status poll in the journal, unless the node's previous poll failed too.
 
         ``since`` is the time at which the last successful poll ended.
@@ -135,7 +143,9 @@ class StatusRecorder:
             if not polled_node.missing:
                 self._changed = t
                 self._write_buffered(node, polled_node)
-                self._record(StatusMissed(node=node, since=since, t=t, reason=reason))
+                self._record(
+                    StatusMissed(node=node, since=since, t=t, reason=reason, suspended=suspended)
+                )
             polled_node.missing = True
 
     def flush(self) -> None:

@@ -204,17 +204,19 @@ class Recorder:
             self._changed.notify_all()
 
     @contextmanager
-    def waiting(self, what: str, timeout: float) -> Iterator[Wait]:
+    def waiting(
+        self, what: str, timeout: float, *, starting: tuple[str, ...] = ()
+    ) -> Iterator[Wait]:
         """Record the start and end of a wait in the journal, around a ``with`` block that waits.
 
         ``what`` describes the awaited condition. The block reports its result by setting ``met``
         and ``last_seen`` on the yielded `Wait`. If the block raises, the condition is recorded as
-        not met.
+        not met. ``starting`` names the nodes whose readiness is awaited, if any.
         """
         with self._lock:
             self._waits += 1
             number = self._waits
-        self.record(WaitBegan(wait=number, what=what, timeout=timeout))
+        self.record(WaitBegan(wait=number, what=what, timeout=timeout, starting=starting))
         wait = Wait()
         try:
             yield wait

@@ -84,7 +84,7 @@ def setting_samples(
     for name, verdict in {drill.drill: drill.verdict for drill in judgement.drills}.items():
         yield Sample("raftfleet_drill_run", (cluster, name, str(verdict), judgement.run, report), 1)
     for started in journal.of(DrillStarted):
-        if (period := 0.0 if started.observes else stale_after) is not None:
+        if (period := stale_after if started.run_kind.recurs else 0.0) is not None:
             yield Sample("raftfleet_drill_stale_after_seconds", (cluster, started.drill), period)
 
 

@@ -9,7 +9,6 @@ from raftfleet.cluster import missing_timing_hint, supervisor_of
 from raftfleet.cluster.inspection.supervision import is_supervised, logout_warning
 from raftfleet.drills.extension import DrillExtension, DrillTarget
 from raftfleet.errors import ExitCode, TaskError, worst
-from raftfleet.journal import phrases
 from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.journal.events import Event, TaskResult, TaskStarted
 from raftfleet.modules.raft.check import check_cluster
@@ -272,7 +271,7 @@ def _add_supervision(cluster: DryRunCluster, control: Control) -> None:
 def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRun:
     before = len(cluster.steps)
     cluster.hazards.events.clear()
-    warnings: list[str] = []
+    results: list[TaskResult] = []
     failures: list[str] = []
     names: dict[int, str] = {}
     skipped: dict[str, str] = {}
@@ -280,7 +279,7 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
 
     def record(event: Event) -> None:
         if isinstance(event, TaskResult):
-            warnings.append(str(event.result.get("warnings")))
+            results.append(event)
         if isinstance(event, TaskStarted):
             names[event.task] = cluster.task = event.name
         elif isinstance(event, TaskResult) and event.status == "skipped":
@@ -320,5 +319,5 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
         side_effects=cluster.supervision.take_effects(),
         hashing=cluster.hashing,
         hazards=tuple(cluster.hazards.events),
-        selects_any=any(phrases.SELECTED_ANY in warning for warning in warnings),
+        selects_any=any(event.result.get("random") for event in results),
     )

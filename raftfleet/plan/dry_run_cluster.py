@@ -28,11 +28,11 @@ from raftfleet.cluster.related.other_clusters import OtherClusters
 from raftfleet.cluster.supervisors import external_supervisor
 from raftfleet.errors import PrerequisiteError, TaskError, UnreachableError
 from raftfleet.faults import undo
-from raftfleet.journal import phrases
 from raftfleet.journal.audit import Hazard
 from raftfleet.journal.cluster_state import ISOLATING
 from raftfleet.journal.values import MemberState, majority, reaction_of
 from raftfleet.playbook.module import Result, Status
+from raftfleet.reasons import FaultSkipped, joined
 from raftfleet.record import Record
 from raftfleet.systems import needed
 from raftfleet.workload.participants import Participants, Producer
@@ -99,6 +99,7 @@ class PlanStep(Record, frozen=True):
         harm: A short name for the fault that the step injects, or empty if there is none.
         outage: How long clients may have to wait for a new leader.
         restores: Whether the step ends a fault, for example by restarting the node.
+        host_undoes: Whether the host undoes the fault by itself if raftfleet is killed.
     """
 
     host: str
@@ -110,6 +111,7 @@ class PlanStep(Record, frozen=True):
     harm: str = ""
     outage: float = 0.0
     restores: bool = False
+    host_undoes: bool = False
 
 
 def fresh_view(system: System, nodes: Sequence[Node]) -> RaftView:
@@ -373,7 +375,9 @@ class DryRunCluster:
         if outage and signal != "KILL":
             outage += self._exit_bound
         harm = self.upgrades.harm(name) or ("kill" if signal == "KILL" else "stop")
-        self.note(name, does, grace + _MARGIN, undo, harm=harm, outage=outage)
+        self.note(
+            name, does, grace + _MARGIN, undo, harm=harm, outage=outage, host_undoes=undo_later
+        )
         return Stopped(name, Ending.EXITED)
 
     def stop_dcs_members(self, members: int | None, seconds: float) -> tuple[str, ...]:
@@ -390,7 +394,14 @@ class DryRunCluster:
         with self._noting_refusal(), self.supervision.stopping_store(members) as stops_nodes:
             outage = max(outage, self.reaction if stops_nodes else 0.0)
             self.note(
-                "store", does, seconds + _MARGIN, undo, usual=seconds, harm=harm, outage=outage
+                "store",
+                does,
+                seconds + _MARGIN,
+                undo,
+                usual=seconds,
+                host_undoes=True,
+                harm=harm,
+                outage=outage,
             )
         return ()
 
@@ -438,8 +449,7 @@ class DryRunCluster:
 
     def missing_prerequisites(self, plan: FaultPlan) -> str:
         """Return why the hosts cannot run this fault, such as a missing tool, or "" if they can."""
-        reasons = [self.unsupported.get((plan.kind, node), "") for node in plan.targets]
-        return "; ".join(filter(None, reasons))
+        return joined(self.unsupported.get((plan.kind, node), "") for node in plan.targets)
 
     def inject(self, plan: FaultPlan) -> bool:
         """Simulate injecting the fault that ``plan`` describes, and return True.
@@ -458,7 +468,9 @@ class DryRunCluster:
                 harm = f"{plan.kind.removesuffix('-host')} of its whole host"
             does = plan.does.get(name, harm)
             undo = "none: its host boots again" if plan.reboots else f"at the end, {_BY_HOST}"
-            self.note(name, does, _MARGIN, undo, harm=harm, outage=outage)
+            self.note(
+                name, does, _MARGIN, undo, harm=harm, outage=outage, host_undoes=not plan.reboots
+            )
         if not plan.reboots:
             self._isolated[plan.kind] = (*self._isolated.get(plan.kind, ()), *plan.targets)
         return True
@@ -666,9 +678,11 @@ class DryRunCluster:
 
         The same method of a real cluster returns False if no drill is running.
         """
-        what, skipped, _ = reason.partition(phrases.SKIPPED)
         self.inconclusive_reasons.append(reason)
-        self.note("all", f"skip the {what}" if skipped else f"inconclusive: {reason}")
+        if isinstance(reason, FaultSkipped):
+            self.note("all", f"skip the {reason.fault}")
+        else:
+            self.note("all", f"inconclusive: {reason}")
         return True
 
 

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.operations import PRECAUTION
 from raftfleet.journal.audit import Hazard
+from raftfleet.reasons import Cause, Reason, causes_of
 
 from .waits import USUAL
 
@@ -101,6 +101,8 @@ class DryRunOperations:
 
     def skip(self, operation: MaintenanceOperation, node: str, reason: str) -> None:
         """Record in the dry run's plan that a maintenance command is left out, and why."""
-        if reason.startswith(PRECAUTION):
-            self._warn(f"`{operation.name}` would be skipped on {node} {reason}")
+        if Cause.PRECAUTION in causes_of(reason):
+            self._warn(
+                Reason(f"`{operation.name}` would be skipped on {node} {reason}", Cause.PRECAUTION)
+            )
         self._cluster.note(node, f"skip `{operation.name}`: {reason}", usual=0.0)

@@ -14,6 +14,7 @@ from raftfleet.cluster.process.dependent_nodes import nodes_stopped_with, with_c
 from raftfleet.errors import TaskError
 from raftfleet.journal.audit import Hazard
 from raftfleet.journal.values import majority
+from raftfleet.reasons import prefixed
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -147,7 +148,7 @@ class DryRunSupervision:
 
     def warn(self, text: str) -> None:
         """Add a warning that is not about a particular node to the output of `--plan`."""
-        self._warnings.append(f"warning: {text}")
+        self._warnings.append(prefixed("warning", text))
 
     def take_effects(self) -> list[str]:
         """Return and clear the predicted side effects of supervisors such as systemd, as text."""

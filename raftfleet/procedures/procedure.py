@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 from raftfleet.clock import Deadline
 from raftfleet.errors import InterruptedRun, UsageError
-from raftfleet.journal import phrases
 from raftfleet.journal.events import ProcedureEnded
 from raftfleet.journal.feature_events import Alert
+from raftfleet.reasons import Cause, Reason
 from raftfleet.record import Record
 from raftfleet.session.messages import say
 
@@ -134,7 +134,12 @@ class Command(Record, frozen=True):
                 why = "`--terminate-on-probe`" if tripped.is_set() else "`--terminate-after`"
                 terminated = f"was sent SIGTERM because of {why}"
                 command.signal(signal.SIGTERM)
-        raise InterruptedRun(f"{phrases.COMMAND_LEFT_RUNNING} (pid {pid})")
+        raise InterruptedRun(
+            Reason(
+                f"the observation ended, but the command was left running (pid {pid})",
+                Cause.COMMAND_LEFT_RUNNING,
+            )
+        )
 
 
 def _describe(status: int) -> str:

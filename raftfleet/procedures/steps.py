@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.cluster import check_access
 from raftfleet.drills.live_steps import LiveSteps
 from raftfleet.drills.setup import set_up
-from raftfleet.journal import phrases
 from raftfleet.journal.agreement import disagreement
 from raftfleet.journal.events import ProcedureStarted
+from raftfleet.reasons import Cause, Reason
 from raftfleet.record import Record
 from raftfleet.redaction import mask_log, without_secrets
 from raftfleet.session.messages import warn
@@ -90,7 +90,7 @@ class ObservingSteps(LiveSteps):
             unsteady = self._await_steady()
             if unsteady or cluster.settings.unknown:
                 control.recorder.record(self._started())
-                yield f"{phrases.NO_STEADY_STATE}: {unsteady or cluster.settings.unknown}"
+                yield self._no_steady_state(unsteady or cluster.settings.unknown)
                 return
             with set_up(control, keep=self.drill.keep_data), following_nodes(cluster):
                 cluster.await_fresh_status()
@@ -113,7 +113,9 @@ class ObservingSteps(LiveSteps):
 
         timeout = _STEADY_WITHIN if control.view.up else 0.0
         if not control.waits.until(unmet, "agreement of all live nodes", timeout):
-            return unmet(control.recorder.cluster_state) or "the nodes did not agree in time"
+            state = control.recorder.cluster_state
+            reason = unmet(state) or "the nodes did not agree in time"
+            return reason if state.answering() else Reason(reason, Cause.NO_NODE_UP)
         for name in sorted({*control.cluster.names} - {*control.recorder.cluster_state.live()}):
             why = f" ({failed[name].message})" if name in failed else ""
             warn(f"{name} does not respond{why}. It is observed if the procedure starts it")

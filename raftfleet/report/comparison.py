@@ -174,7 +174,8 @@ def differences(old: Drills, new: Drills) -> Iterator[Difference]:
         for timing in compare_timings(_samples(before), _samples(after)):
             if timing.outcome is not Outcome.SIMILAR:
                 sizes = f"{len(timing.after)} and {len(timing.before)}"
-                counted = f"medians of {sizes} samples" if sizes != "1 and 1" else "one sample each"
+                single = len(timing.after) == len(timing.before) == 1
+                counted = "one sample each" if single else f"medians of {sizes} samples"
                 worse = {Outcome.SLOWER: True, Outcome.FASTER: False}.get(timing.outcome)
                 yield Difference(drill, f"{timing.name}: {timing.medians} ({counted})", worse)
 

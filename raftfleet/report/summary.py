@@ -6,8 +6,8 @@ import shlex
 from typing import TYPE_CHECKING
 
 from raftfleet.checks import Outcome, Severity, Verdict
-from raftfleet.journal import phrases
 from raftfleet.journal.values import Interval
+from raftfleet.reasons import Cause
 from raftfleet.suggestions import program, runnable
 
 from .feature_report import feature_reports
@@ -86,7 +86,7 @@ def _show_drill(
     head = f"DRILL [{one_line(drill.drill)}] {drill.end - drill.start:.1f} s: "
     out.line(f"{head}{format_verdict(answers)}", _COLOURS[drill.verdict])
     never_began = [
-        finding for finding in drill.findings if phrases.NO_STEADY_STATE in finding.message
+        finding for finding in drill.findings if Cause.NO_STEADY_STATE in finding.abort_causes
     ]
     if never_began:  # all other missing evidence is a consequence of this
         _show_findings(out, never_began, argv)

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.operations import PRECAUTION
 from raftfleet.audit.host import read_host
 from raftfleet.checks.evidence import NEEDS
 from raftfleet.cluster import is_externally_managed
@@ -22,11 +21,11 @@ from raftfleet.drills.declaration import Declaration
 from raftfleet.errors import TaskError
 from raftfleet.faults import FillDisk, RemoveMember, injected_by, stalls_nodes
 from raftfleet.faults.link_ends import runs_on_controller
-from raftfleet.journal import phrases
 from raftfleet.plan.dry_run import dry_run
 from raftfleet.plan.dry_run_cluster import fresh_view
 from raftfleet.plan.impact import impact_of
 from raftfleet.portability import boot_id
+from raftfleet.reasons import Cause, FaultSkipped, Reason, causes_of
 from raftfleet.record import Record
 from raftfleet.systems.protocol import PARTS
 from raftfleet.transport import Command
@@ -51,21 +50,6 @@ __all__ = ["Applicability", "assess", "declarations", "refusal_of", "why_fault_i
 _TIMEOUT: Final = 10.0
 _RARE_SYNCS: Final = 10.0
 """A disk fault of a few seconds has no effect on a node that syncs less often than this."""
-_INHERENT: Final = (
-    "does not use a DCS or other coordinator",
-    "run on the same hosts as its nodes",
-    "does not appear to be part of a Kubernetes control plane",
-    "the product has no messaging client named",
-    "has only one process",
-    "have no Date header",
-    "the adapter of ",
-    "the number of writes that forces a snapshot transfer",
-    "raftfleet cannot change the membership",
-    "no maintenance command of ",
-    "no node shares its host with another node",
-    "the nodes run the simulator",
-)
-"""Fragments of the reasons for which a drill does not apply, whatever the user configures."""
 
 
 class Applicability(Record, frozen=True):
@@ -111,12 +95,14 @@ def assess(session: Session, drills: Sequence[tuple[Step, Playbook]]) -> Iterato
             missing = session.privileges_missing_for([playbook])
             reason = next((f"{p}; {p.hint}" for p in missing if p.use != "read"), "")
         if reason:
-            yield Applicability(reason, inherent=_is_inherent(control.system, reason))
+            yield Applicability(str(reason), inherent=_is_inherent(reason))
             continue
         (plan,) = dry_run(session, [step], healthy, unsupported, supervised=True)
-        precautions = tuple(effect for effect in plan.side_effects if PRECAUTION in effect)
+        precautions = tuple(
+            str(effect) for effect in plan.side_effects if Cause.PRECAUTION in causes_of(effect)
+        )
         reason, seconds = _why_incomplete(plan), impact_of(plan.actions).seconds
-        yield Applicability(reason, seconds, precautions, _is_inherent(control.system, reason))
+        yield Applicability(str(reason), seconds, precautions, _is_inherent(reason))
 
 
 def refusal_of(session: Session, step: Step, playbook: Playbook) -> TaskError | None:
@@ -145,14 +131,14 @@ def why_fault_inapplicable(control: Control, module: str, requirements: Iterable
             control.host_faults.check_watchdogs(module.removeprefix("raft_"), names)
         except TaskError as error:
             return f"{error.message}; {error.hint}"
-    return _why_unmet(control, requirements) or _first(
+    unsupported = (
         fault.why_unsupported(control, node) for fault in injected_by([module]) for node in names
     )
+    return str(_why_unmet(control, requirements) or _first(unsupported))
 
 
-def _is_inherent(system: System, reason: str) -> bool:
-    fragments = filter(None, (*_INHERENT, *system.why_lacking.values()))
-    return any(fragment in reason for fragment in fragments)
+def _is_inherent(reason: str) -> bool:
+    return not {Cause.INHERENT, Cause.ADAPTER_INCOMPLETE}.isdisjoint(causes_of(reason))
 
 
 def _first(reasons: Iterable[str]) -> str:
@@ -167,7 +153,8 @@ def _why_unverifiable(system: System, drill: Declaration) -> str:
             continue
         if part in PARTS and getattr(system, part) is None and part not in system.inapplicable:
             missing = f"the adapter of {system.name} does not support {part}"
-            return f"{missing}: {why}" if (why := system.why_lacking.get(part)) else missing
+            why = system.why_lacking.get(part)
+            return Reason(f"{missing}: {why}" if why else missing, Cause.ADAPTER_INCOMPLETE)
     return ""
 
 
@@ -182,7 +169,8 @@ def _on_every_node(
     everywhere: dict[tuple[str, str], str] = {}
     for kind in {kind for kind, _ in unsupported}:
         reasons = {key: why for key, why in unsupported.items() if key[0] == kind}
-        reason = by_reason(reasons)[0].removeprefix(f"{', '.join(nodes)}: ")
+        text = by_reason(reasons)[0].removeprefix(f"{', '.join(nodes)}: ")
+        reason = Reason(text, *causes_of(_first(reasons.values())))
         everywhere |= {(kind, node): reason for node in nodes}
     return everywhere
 
@@ -190,10 +178,12 @@ def _on_every_node(
 def _why_incomplete(plan: DryRun) -> str:
     """Return why a dry run skipped or failed a task, or "" if it carried out all tasks."""
     skipped = (
-        reason.partition(phrases.SKIPPED)[2] or reason for reason in plan.inconclusive_reasons
+        reason.missing if isinstance(reason, FaultSkipped) else reason
+        for reason in plan.inconclusive_reasons
     )
-    reason = _first([*skipped, *plan.failures]).replace("\nhint: ", "; ")
-    return "; ".join(dict.fromkeys(reason.split("; ")))  # a reason is repeated for each target node
+    reason = _first([*skipped, *plan.failures])
+    parts = reason.replace("\nhint: ", "; ").split("; ")  # they are repeated for each target node
+    return Reason("; ".join(dict.fromkeys(parts)), *causes_of(reason))
 
 
 # --- the requirements that a drill can list under `requires:` ----------------------------------
@@ -210,7 +200,10 @@ def _data_disk(control: Control) -> str:
 def _dcs_hosts(control: Control) -> str:
     system = control.system
     if not system.votes(control.nodes[0]).elsewhere:
-        return f"{system.name} does not use a DCS or other coordinator to choose its leader"
+        return Reason(
+            f"{system.name} does not use a DCS or other coordinator to choose its leader",
+            Cause.INHERENT,
+        )
     if control.dependent_nodes.neighbour() is None:
         return "the inventory does not list the DCS members; set `store_group` to their inventory group"
     return ""
@@ -228,7 +221,10 @@ def _known_log_size(control: Control) -> str:
     system = control.system
     if system.writes and system.writes.log_keeps:
         return ""
-    return f"the number of writes that forces a snapshot transfer in {system.name} is unknown"
+    return Reason(
+        f"the number of writes that forces a snapshot transfer in {system.name} is unknown",
+        Cause.INHERENT,
+    )
 
 
 def _maintenance(control: Control, *, discarding: bool = False) -> str:
@@ -240,7 +236,7 @@ def _maintenance(control: Control, *, discarding: bool = False) -> str:
     system = control.system
     commands = [each for each in system.maintenance if bool(each.discards) is discarding]
     if not commands and discarding:
-        return f"no maintenance command of {system.name} discards history"
+        return Reason(f"no maintenance command of {system.name} discards history", Cause.INHERENT)
     reasons, operations = [], control.operations
     for command in commands or system.maintenance:
         for node in control.cluster.names:
@@ -263,7 +259,10 @@ def _switchover(control: Control) -> str:
 
 def _membership_changes(control: Control) -> str:
     if control.system.membership is None:
-        return f"raftfleet cannot change the membership of a {control.system.name} cluster"
+        return Reason(
+            f"raftfleet cannot change the membership of a {control.system.name} cluster",
+            Cause.INHERENT,
+        )
     return _first(RemoveMember.cannot_put_back(control, node) for node in control.view.voters)
 
 
@@ -276,7 +275,9 @@ def _own_hosts(control: Control) -> str:
 
 
 def _real_product(control: Control) -> str:
-    return "the nodes run the simulator" if control.cluster.simulated() else ""
+    return (
+        Reason("the nodes run the simulator", Cause.INHERENT) if control.cluster.simulated() else ""
+    )
 
 
 def _replicated_writes(control: Control) -> str:
@@ -310,7 +311,11 @@ def _host_facts(control: Control, node: str) -> dict[str, Any]:
 
 def _several_processes(control: Control) -> str:
     system = control.system
-    return "" if system.processes[1:] else f"a node of {system.name} has only one process"
+    return (
+        ""
+        if system.processes[1:]
+        else Reason(f"a node of {system.name} has only one process", Cause.INHERENT)
+    )
 
 
 def _separate_controller(control: Control) -> str:
@@ -327,8 +332,9 @@ def _shared_hosts(control: Control) -> str:
     placements = others.topology.placements
     machines = {placement.machine for placement in placements if placement.cluster == others.name}
     if len(others.topology.on_machines(machines)) == len(machines):
-        return (
-            "no node shares its host with another node, so the drills for single nodes cover this"
+        return Reason(
+            "no node shares its host with another node, so the drills for single nodes cover this",
+            Cause.INHERENT,
         )
     return why_quorum_at_risk(control, "host")
 

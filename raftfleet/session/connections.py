@@ -205,7 +205,9 @@ class Connections:
             if self._fail_fast and not isinstance(options, LocalOptions):
                 _check_login(transport, options.connect_timeout)
         except UnreachableError as error:
-            self._recorder.record(HostLost(host=transport.host, reason=error.message))
+            self._recorder.record(
+                HostLost(host=transport.host, reason=error.message, causes=error.causes)
+            )
             raise
         if not isinstance(options, LocalOptions):
             # The connection has already evaluated ssh_config.

@@ -94,7 +94,7 @@ class SignalHandler:
         if self._immediately:
             raise KeyboardInterrupt(name)
         drill = self._recorder.cluster_state.drill
-        heals = drill is not None and drill.leaves == "running" and not drill.observes
+        heals = drill is not None and drill.leaves == "running" and drill.run_kind.controls_faults
         more = "; restarting the nodes that the drill stopped" if heals else ""
         say(f"{name}: stopping the run{more} (repeat to exit immediately)")
         # The handler runs on the main thread, which may hold the journal's lock right now.

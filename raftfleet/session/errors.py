@@ -26,4 +26,5 @@ def as_event(error: Exception) -> RunError:
         exit_code=error.exit_code,
         hint=error.hint or "",
         where=str(mark) if mark is not None else "",
+        causes=error.causes,
     )

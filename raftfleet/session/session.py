@@ -32,6 +32,7 @@ from raftfleet.errors import (
 )
 from raftfleet.journal import Recorder, make_run_folder, set_latest
 from raftfleet.journal.events import DrillStarted, RunEnded, RunStarted
+from raftfleet.journal.old_formats import FORMAT
 from raftfleet.playbook import Engine, FactCache, Options, index_of_start_playbook, undefined
 from raftfleet.playbook.syntax.problems import raise_together
 from raftfleet.playbook.templating.other_functions import close_ansible_fallback
@@ -145,6 +146,7 @@ class Session:
         self.recorder.record(
             RunStarted(
                 run=self.run_name,
+                format=FORMAT,
                 argv=without_secrets(sys.argv),
                 versions={"raftfleet": __version__} | {n: metadata.version(n) for n in _PACKAGES},
                 seed=int.from_bytes(os.urandom(4), "big"),

@@ -16,6 +16,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from raftfleet.errors import TaskError
+from raftfleet.reasons import Cause, Reason
 
 from .capabilities.access import (
     Access,
@@ -249,7 +250,10 @@ def needed(part: Part | None, name: str, system: System) -> Part:
     """
     if part is None:
         raise TaskError(
-            f"the adapter of {system.name} does not implement `{name}`, which this task needs",
+            Reason(
+                f"the adapter of {system.name} does not implement `{name}`, which this task needs",
+                Cause.ADAPTER_INCOMPLETE,
+            ),
             hint=f"remove the task, or add `{name}` to the adapter as docs/guides/write-an-adapter.md explains",
         )
     return part

@@ -60,6 +60,7 @@ from raftfleet.journal.values import (
     VoteOrder,
 )
 from raftfleet.journal.writer import Recorder
+from raftfleet.reasons import causes_of
 from raftfleet.testing.story_system import GRACEFUL, MARKERS, POLL, RULES, TIMING, story_cluster
 
 if TYPE_CHECKING:
@@ -409,7 +410,7 @@ class Story:
         for name in self.nodes:
             self.found(name)
         self.collect(missing=missing)
-        self.record(DrillEnded(drill="told", aborted=aborted))
+        self.record(DrillEnded(drill="told", aborted=str(aborted), causes=causes_of(aborted)))
         return self
 
     def journal(self, *, ended: bool = True) -> Journal:

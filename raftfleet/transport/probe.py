@@ -14,9 +14,9 @@ from msgspec import field
 from msgspec.structs import asdict
 
 from raftfleet.errors import TaskError, UnreachableError
+from raftfleet.reasons import Cause
 from raftfleet.record import Record
 from raftfleet.transport.protocol import Command, Exited
-from raftfleet.transport.retry import NO_SESSION
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -144,7 +144,7 @@ def _one_session(transport: Transport) -> bool:
         try:
             return not transport.run(Command(":"), timeout=_SECOND_SESSION_TIMEOUT).ok
         except UnreachableError as error:
-            return NO_SESSION in error.message
+            return Cause.NO_SSH_SESSION in error.causes
 
 
 def _clock(transport: Transport) -> tuple[float, float] | None:

@@ -15,12 +15,10 @@ if TYPE_CHECKING:
     from raftfleet.clock import Deadline
     from raftfleet.transport.protocol import Outcome
 
-__all__ = ["ATTEMPTS", "CLOSED", "CONNECTION_HINT", "NO_SESSION", "attempts", "interrupted"]
+__all__ = ["ATTEMPTS", "CLOSED", "CONNECTION_HINT", "attempts", "interrupted"]
 
 ATTEMPTS = 8
 _MAX_BACKOFF_ATTEMPT = 20  # the backoff stops growing at this attempt
-NO_SESSION = "does not open a session"
-"""The part of an error message that shows that sshd refused a session."""
 CLOSED = "the connection was closed by raftfleet"
 CONNECTION_HINT = (
     "check that the host is up and not overloaded, and that the network between it and the "

@@ -18,11 +18,12 @@ import paramiko
 
 from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import ForwardingError, UnreachableError
+from raftfleet.reasons import Cause, Reason
 from raftfleet.transport.commands import CommandTransport
 from raftfleet.transport.connect import connect
 from raftfleet.transport.forward import Forwarder
 from raftfleet.transport.resumable_command import ResumableRunner
-from raftfleet.transport.retry import CLOSED, CONNECTION_HINT, NO_SESSION
+from raftfleet.transport.retry import CLOSED, CONNECTION_HINT
 from raftfleet.transport.running_command import ConnectionLostError, Prohibited, Refused
 from raftfleet.transport.ssh_command import SshCommand
 from raftfleet.transport.ssh_connection import GRACE
@@ -161,7 +162,7 @@ class SshTransport(CommandTransport):
 
     def _no_session(self, error: Refused) -> UnreachableError:
         return UnreachableError(
-            f"{self._host} {NO_SESSION}: {error}",
+            Reason(f"{self._host} does not open a session: {error}", Cause.NO_SSH_SESSION),
             hint="check MaxSessions in the host's sshd_config",
         )
 

@@ -14,7 +14,6 @@ from raftfleet.checks.recommendations import Recommendation
 from raftfleet.errors import ExitCode
 from raftfleet.history.samples import Sample
 from raftfleet.history.state import State
-from raftfleet.journal import phrases
 from raftfleet.journal.audit import Audit
 from raftfleet.journal.events.drills import Acceptance
 
@@ -53,6 +52,7 @@ class Problem(msgspec.Struct, frozen=True):
     """A violation, a gap in the evidence or a warning that a check reported in a drill.
 
     ``explains`` marks the warning that quotes the most probable cause from the nodes' logs.
+    ``abort_causes`` has each `Cause` of the abort, if the problem is that the drill was aborted.
     """
 
     check: str
@@ -60,6 +60,7 @@ class Problem(msgspec.Struct, frozen=True):
     message: str
     hint: str = ""
     explains: bool = False
+    abort_causes: tuple[str, ...] = ()
 
 
 class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
@@ -93,6 +94,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
             messaging client, `kubectl`, a health probe or the write rate.
         samples: The timings that `--baseline` compares. Results of 1.1.0 have none.
         state: The versions and settings of the cluster, which `--baseline` also compares.
+        refused: Whether the drill did not start, because the audit predicted lasting damage.
     """
 
     outcome: Outcome
@@ -121,11 +123,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     recommendations: tuple[Recommendation, ...] = ()
     samples: tuple[Sample, ...] = ()
     state: State = {}
-
-    @property
-    def refused(self) -> bool:
-        """Whether the drill did not start, because the audit predicted lasting damage."""
-        return self.reason.startswith(phrases.REFUSED)
+    refused: bool = False
 
     @property
     def violated(self) -> set[str]:

@@ -14,6 +14,7 @@ from raftfleet.history.extract import entries_of
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import RunEnded, RunError
 from raftfleet.journal.run_folder import REPORT
+from raftfleet.reasons import Cause
 from raftfleet.report.verdict_lines import result_rows
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.suggestions import runnable
@@ -79,7 +80,14 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
     results = summarize_verdict(judgement, journal)
     summary = results.whole
     problems = tuple(
-        Problem(f.check, f.severity, f.message, runnable(f.hint, results.argv), f.explains)
+        Problem(
+            f.check,
+            f.severity,
+            f.message,
+            runnable(f.hint, results.argv),
+            f.explains,
+            f.abort_causes,
+        )
         for f in summary.look_at
     )
     ended = journal.of(RunEnded)
@@ -106,6 +114,7 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         *(client.total_lost for client in clients),
     ]
     data_loss = _worst([*map(_data_loss, drills), *(_bounds(c.data_loss) for c in clients)])
+    refused = any(Cause.AUDIT_REFUSAL in error.causes for error in journal.of(RunError))
     entries = entries_of(judgement, journal)
     return AttemptResult(
         outcome=outcome,
@@ -145,6 +154,7 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         recommendations=judgement.recommendations,
         samples=tuple(sample for entry in entries for sample in entry.run.samples),
         state=entries[0].state if entries else {},
+        refused=refused and outcome is Outcome.INCONCLUSIVE,
     )
 
 

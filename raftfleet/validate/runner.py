@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from raftfleet.checks import Severity, halting_checks
 from raftfleet.errors import ExitCode, UsageError
-from raftfleet.journal import phrases
+from raftfleet.reasons import Cause
 from raftfleet.record import Record
 
 from .jobs import Drill, Recover, Survey
@@ -357,7 +357,7 @@ class _Run:
                 return "" if accepted else f"the {problem.message}"
             if problem.check in halting and problem.severity is Severity.GAP:
                 return f"the {problem.message}"
-            if phrases.PROBE_FAILING in problem.message or phrases.PROBE_TRIPPED in problem.message:
+            if {Cause.PROBE_FAILING, Cause.PROBE_TRIPPED}.intersection(problem.abort_causes):
                 return problem.message
         return ""
 

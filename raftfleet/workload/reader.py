@@ -104,7 +104,10 @@ class Reader:
         except AccessError as error:
             reason = str(error)
         except Exception as error:  # noqa: BLE001 - kept, and raised by `end`
-            if not (isinstance(error, RaftfleetError) and self._recorder.cluster_state.observes):
+            if not (
+                isinstance(error, RaftfleetError)
+                and self._recorder.cluster_state.run_kind.tolerates_access_errors
+            ):
                 _log.exception("a reader failed")
                 self.defect = self.defect or error
                 return

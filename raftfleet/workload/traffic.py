@@ -103,7 +103,11 @@ class Traffic:
         if rates.only_creates and "create" in self._kinds:
             self._kinds = ("create",)
         # A procedure can keep a node down for any time, and must not throttle the writers.
-        if most is None and writes.log_keeps is not None and not recorder.cluster_state.observes:
+        if (
+            most is None
+            and writes.log_keeps is not None
+            and recorder.cluster_state.run_kind.controls_faults
+        ):
             most = writes.log_keeps // 2
         self.budget = EntryBudget(most)
         state = recorder.cluster_state
@@ -128,7 +132,7 @@ class Traffic:
             accesses,
             clock,
             lambda node: node in recorder.cluster_state.silent_hosts,
-            tolerant=state.observes,
+            tolerant=state.run_kind.tolerates_access_errors,
         )
         self._reading = ReadBack(
             system,

@@ -5,7 +5,9 @@ from __future__ import annotations
 import pytest
 
 from raftfleet.checks import CHECKS, Severity, judge
+from raftfleet.journal import Journal
 from raftfleet.journal import events as ev
+from raftfleet.journal.old_formats import translated
 from raftfleet.testing.journal import Story
 
 
@@ -35,6 +37,7 @@ def test_missing_evidence_has_a_hint_that_does_not_blame_the_system() -> None:
     ],
 )
 def test_abort_reasons_in_stored_journals_get_their_hints(reason: str, advice: str) -> None:
-    (drill,) = judge(Story().running().drill("starts").end(aborted=reason).journal()).drills
+    stored = Story().running().drill("starts").end(aborted=reason).journal()
+    (drill,) = judge(Journal(tuple(map(translated, stored.events)))).drills
     (finding,) = (finding for finding in drill.findings if reason in finding.message)
     assert advice in finding.hint

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.analysis.operations import PRECAUTION
 from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import MayLose
+from raftfleet.reasons import Cause
 from raftfleet.report.page.timeline import timeline
 from raftfleet.report.verdict_lines import result_rows
 from raftfleet.report.verdict_summary import summarize_verdict
@@ -118,13 +118,15 @@ def test_a_failed_maintenance_command_fails_and_an_election_is_a_warning() -> No
 
 
 @pytest.mark.parametrize(
-    ("reason", "warnings"),
-    [(f"{PRECAUTION}the disk is nearly full", ["maintenance-completes"]), ("no AOF", [])],
+    ("causes", "warnings"),
+    [((Cause.PRECAUTION,), ["maintenance-completes"]), ((), [])],
 )
 def test_a_command_that_was_skipped_as_a_precaution_is_a_warning(
-    reason: str, warnings: list[str]
+    causes: tuple[Cause, ...], warnings: list[str]
 ) -> None:
     story = ended(requested("maintenance", "n2", "maintenance-completes"), "n2")
-    story.record(ev.OperationSkipped(name="defragment", node="n1", reason=reason))
+    story.record(
+        ev.OperationSkipped(name="defragment", node="n1", reason="no space", causes=causes)
+    )
     journal = story.end().journal()
     assert (judge(journal).verdict, checks(journal, Severity.WARNING)) == (Verdict.PASS, warnings)

@@ -62,7 +62,7 @@ def test_the_time_for_which_the_controller_was_suspended_widens_the_range() -> N
     cluster = limited("outage", 10).writes(2, via="n2")
     reason = "this controller was suspended for 60.0 s"
     for node in ("n1", "n2", "n3"):
-        cluster.record(ev.StatusMissed(node=node, since=cluster.now, reason=reason))
+        cluster.record(ev.StatusMissed(node=node, since=cluster.now, reason=reason, suspended=60))
         cluster.say(node)
     drill = answers(cluster.writes(2, via="n2").end().journal())
     assert drill.verdict is Verdict.INCONCLUSIVE

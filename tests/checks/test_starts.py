@@ -55,7 +55,7 @@ def test_a_start_fails_only_after_its_whole_timeout(
     story = (
         Story().running().drill("starts", "rejoins").stop("n3").spawn("n3", lines=["recovering"])
     )
-    with story.recorder.waiting("n2, n3 to be up", 12) as wait:
+    with story.recorder.waiting("the nodes", 12, starting=("n2", "n3")) as wait:
         story.let(waited).say("n3")
         wait.met = False
     journal = story.let(10).end().journal()

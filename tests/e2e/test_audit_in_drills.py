@@ -51,7 +51,9 @@ def test_only_a_drill_that_restarts_the_affected_node_is_refused(
     assert refused.code == 2, refused.text
     assert "its key is missing" in refused.text
     assert "--ignore-finding cannot-start" in refused.text
-    assert '"drill.started"' not in (cluster.runs / "latest/journal.jsonl").read_text()
+    journal = (cluster.runs / "latest/journal.jsonl").read_text()
+    assert '"drill.started"' not in journal
+    assert '"causes":["audit-refusal"]' in journal
     for words, code in [
         (("-e", "victim=n2"), 2),
         (("-e", "victim=n3"), 0),

@@ -9,6 +9,7 @@ import pytest
 
 from raftfleet.checks import judge
 from raftfleet.journal.values import Role
+from raftfleet.reasons import Cause, Reason
 from raftfleet.report import show_cluster_state, show_judgement
 from raftfleet.testing.journal import Story
 
@@ -119,7 +120,11 @@ def test_a_drill_on_a_cluster_that_is_down_names_the_command_that_helps_and_no_m
 ) -> None:
     why = "no steady state to begin with: no node is up: n1, n2, n3 not running"
     cluster = Story().drill("leader-moves", "writes-survive", evidence={"stops": 1})
-    text = summary(cluster.end(aborted=why).journal(), paper, terminal)
+    text = summary(
+        cluster.end(aborted=Reason(why, Cause.NO_STEADY_STATE, Cause.NO_NODE_UP)).journal(),
+        paper,
+        terminal,
+    )
     drill = text[text.index("DRILL [told]") : text.index("verdict: ")].split("\n", 1)[1]
     assert drill.split("\n") == [
         "  missing evidence",

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from raftfleet.checks import judge
 from raftfleet.journal.events import Event, RunStarted
 from raftfleet.journal.values import Interval
+from raftfleet.reasons import Cause, Reason
 from raftfleet.report import show_end
 from raftfleet.report.text import cells, duration_range
 from raftfleet.report.verdict_lines import result_rows
@@ -160,7 +161,7 @@ def test_the_page_of_a_run_is_named_once_it_is_there(show: Show, tmp_path: Path)
 def test_a_drill_that_never_began_names_only_why(show: Show) -> None:
     why = "no steady state to begin with: no node is up: n1, n2, n3 not running"
     story = Story().drill("leader-moves", "writes-survive", evidence={"stops": 1})
-    screen = show(story.end(aborted=why))
+    screen = show(story.end(aborted=Reason(why, Cause.NO_STEADY_STATE, Cause.NO_NODE_UP)))
     assert answer(screen, "reason") == f"the drill did not start: {why}"
     assert answer(screen, "next") == "start the cluster with `raftfleet up -i 'my hosts.yml'`"
 

@@ -10,6 +10,7 @@ import pytest
 
 from raftfleet.cluster.inspection.privileges import MissingPrivilege
 from raftfleet.plan.dry_run_cluster import fresh_view
+from raftfleet.reasons import Cause, Reason
 from raftfleet.session import RunOptions, Session, Step
 from raftfleet.session.applicability import assess
 from raftfleet.session.shipped_drills import playbook_of
@@ -87,3 +88,23 @@ def test_a_drill_does_not_apply_if_the_adapter_cannot_support_its_checks(tmp_pat
     session.control().system = without_writes = copy.copy(session.fleet.system)
     without_writes.writes = None
     assert set(reasons(session).values()) == {"the adapter of etcd does not support writes"}
+
+
+@pytest.mark.parametrize("drill", ["lose-store", "store-outage", "crash-process"])
+def test_a_drill_that_the_product_rules_out_is_inherently_inapplicable(
+    tmp_path: Path, drill: str
+) -> None:
+    session = offline_session(tmp_path)
+    (result,) = assess(session, session.prepare([Step(playbook_of(drill))]))
+    assert result.inherent, result
+    assert type(result.reason) is str, "JSON encoders reject subclasses"
+
+
+@pytest.mark.parametrize("causes", [(), (Cause.INHERENT,)])
+def test_the_cause_of_an_unsupported_fault_decides_whether_it_is_inherent(
+    tmp_path: Path, causes: tuple[Cause, ...]
+) -> None:
+    session = offline_session(tmp_path)
+    session.unsupported_faults = lambda _: {("partition", "n3"): Reason("impossible", *causes)}
+    (result,) = assess(session, session.prepare([Step(playbook_of("isolate-leader"))]))
+    assert (result.reason, result.inherent) == ("n3: impossible", bool(causes))

@@ -15,8 +15,9 @@ from raftfleet.cli import run
 from raftfleet.errors import ExitCode
 from raftfleet.features.messaging.events import MessagingOmitted
 from raftfleet.features.probes.events import ProbeStarted, ProbeTripped
-from raftfleet.journal.events import ClusterDescribed, RunEnded
+from raftfleet.journal.events import ClusterDescribed, RunEnded, RunError
 from raftfleet.journal.values import Role
+from raftfleet.reasons import Cause, Reason
 from raftfleet.session import Session
 from raftfleet.session.accepted_failures import accepted_failures
 from raftfleet.testing.journal import Story, journal_bytes, with_changes
@@ -52,12 +53,20 @@ def journal_of(kind: str, cluster: str, election: float = 4.0) -> Journal:
 
     The kind ``probe`` fails because of a health probe. ``unusable`` passes after it gave up a
     messaging client, and ``uninstalled`` passes without starting one. With the suffix
-    `` interrupted`` or `` killed``, the run ended in that way.
+    `` interrupted`` or `` killed``, the run ended in that way. With ``refused`` or
+    ``unhealthy-application``, the drill did not start.
     """
     verdict, _, ending = kind.partition(" ")
+    if verdict == "refused":
+        story = Story()
+        story.record(RunError(message="no key", exit_code=2, causes=(Cause.AUDIT_REFUSAL,)))
+        story.record(RunEnded(exit_code=2))
+        return story.journal(ended=False)
     story = (
         Story().running().drill("writes-survive", evidence={"kills": 2 if verdict == "gap" else 1})
     )
+    if verdict == "unhealthy-application":
+        return story.end(aborted=Reason("shop is down", Cause.PROBE_FAILING)).journal()
     story.writer("n1").write("kept", "1").write("last", "2")
     if verdict == "unusable":
         MessagingStory(story)

@@ -112,6 +112,20 @@ def test_no_drill_follows_one_that_a_health_probe_ended_unless_that_is_accepted(
     assert project.outcomes("west") == PASSED
 
 
+def test_no_drill_follows_one_that_a_failing_probe_prevented(project: Project) -> None:
+    project.workers.runs = {"east crash": ["unhealthy-application"]}
+    assert project.validate() == 6
+    assert project.outcomes("east") == ["passed", "inconclusive", "not run"]
+    assert "after the drill crash: the drill did not start: shop is down" in project.unwrapped
+
+
+def test_a_refused_drill_is_not_retried(project: Project) -> None:
+    project.workers.runs = {"east crash": ["refused"]}
+    assert project.validate() == 6
+    assert project.outcomes("east") == ["passed", "inconclusive", "passed"]
+    assert "1 refused" in project.unwrapped
+
+
 def test_a_cluster_whose_dependency_is_not_healthy_is_not_drilled(project: Project) -> None:
     def west_needs_east(plan: ClusterPlan) -> None:
         plan.depends_on = ("east",) * (plan.name == "west")

@@ -3,11 +3,7 @@
 from __future__ import annotations
 
 import re
-from pathlib import Path
 from typing import TYPE_CHECKING
-
-import raftfleet
-from raftfleet.session import applicability
 
 from .test_audit import WARNING, audit_with
 
@@ -48,12 +44,6 @@ def test_a_drill_that_cannot_be_made_applicable_is_listed_only_on_request(projec
         assert project.validate(*words, "-v") == 0
         assert "not applicable: a-remove (it has no DCS)" in project.text
     assert project.outcomes("east")[0] == "not applicable"
-
-
-def test_every_inherent_reason_is_still_worded_as_its_fragment() -> None:
-    files = Path(raftfleet.__file__).parent.rglob("*.py")
-    source = "".join(file.read_text() for file in files)
-    assert [text for text in applicability._INHERENT if source.count(text) < 2] == []
 
 
 def test_a_limit_on_lost_writes_is_reported_as_a_number(project: Project) -> None:

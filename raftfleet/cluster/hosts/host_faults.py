@@ -22,7 +22,6 @@ from raftfleet.cluster.inspection.watchdogs import Watchdogs, refuse_host_reset
 from raftfleet.cluster.process.reboots import LONGEST_BOOT, RebootWatch
 from raftfleet.errors import NodeError, RaftfleetError, try_all
 from raftfleet.journal import events as ev
-from raftfleet.journal import phrases
 from raftfleet.journal.values import REBOOT, Interval
 from raftfleet.record import Record
 
@@ -187,7 +186,7 @@ class HostFaults:
                 replies = self._on_each(plan, "inject", fault, moments)
                 holds = self._on_each(plan, "holds", fault)
                 held = all("holds" in reply for reply in holds.values())
-                failed = "" if held and plan.in_effect() else phrases.EFFECT_NOT_SEEN
+                failed = "" if held and plan.in_effect() else "its effect was not seen"
                 if plan.concurrently and not failed:
                     injected_at = {
                         node: self._injected_at(node, reply) for node, reply in replies.items()
@@ -327,7 +326,7 @@ def _how_to_allow(refused: Sequence[MissingPrivilege]) -> str:
     Sudoers lines that would grant broad access are not quoted. The advice describes their risk and
     names the raftfleet command that prints them.
     """
-    if not refused[0].message.startswith("sudo does not allow"):
+    if not refused[0].denied_by_sudo:
         return refused[0].hint
     if grants := next(filter(None, (privilege.grants for privilege in refused)), ""):
         return f"`{PRINT_ALL}` prints the sudoers lines. They grant {grants}"

@@ -76,6 +76,7 @@ class MissingPrivilege(Record, frozen=True):
     ``use`` is what it is needed for, such as ``start``, ``stop``, ``kill``, ``ask`` (querying the
     node) or ``read`` (reading its log). ``sudoers`` is the sudoers line that would allow the
     command. ``grants`` describes any broader access that this line would give.
+    ``denied_by_sudo`` is false if sudo is not installed or not used, so that the line is not enough.
     """
 
     node: str
@@ -84,6 +85,7 @@ class MissingPrivilege(Record, frozen=True):
     hint: str
     sudoers: str = ""
     grants: str = ""
+    denied_by_sudo: bool = False
 
     def __str__(self) -> str:
         return f"{self.node}: {self.message}"
@@ -132,7 +134,9 @@ def missing_privileges(
             )
             line = _sudoers_line(reply, number, words)
             grants = _broad_grant(use, words)
-            missing.append(MissingPrivilege(node.name, use, message, hint, line, grants))
+            missing.append(
+                MissingPrivilege(node.name, use, message, hint, line, grants, _used_sudo(reply))
+            )
     if isinstance(supervisor, ExternalUnit):
         missing += _for_dependents(system, shell, supervisor)
     return tuple(missing)
@@ -166,7 +170,7 @@ def _for_dependents(
             message = (
                 f"{reason} `{words}`: the drill would be unable to {cost}. Add to sudoers: {line}"
             )
-            yield MissingPrivilege(node, use, message, hint, line)
+            yield MissingPrivilege(node, use, message, hint, line, denied_by_sudo=_used_sudo(reply))
 
 
 def _closed_logs(system: System, node: Node, shell: HostShell) -> Iterator[MissingPrivilege]:
@@ -186,6 +190,10 @@ def _broad_grant(use: str, command: str) -> str:
     """
     has_wildcard = any(character in command for character in "*?[")
     return _GRANTS.get(use, _ANY_ARGUMENTS if has_wildcard else "")
+
+
+def _used_sudo(reply: Reply) -> bool:
+    return reply.last("sudo") == "asked"
 
 
 def _why(reply: Reply, node: Node) -> tuple[str, str]:

@@ -36,7 +36,6 @@ if TYPE_CHECKING:
 
 __all__ = ["RunningNode", "listening_services", "running_nodes"]
 
-_IN_CONTAINER = "in the container"
 _TIMEOUT: Final = 20.0
 _SSH_PORT: Final = 22
 _LOGIN_UNITS: Final = ("ssh.service", "sshd.service")
@@ -54,6 +53,7 @@ class RunningNode(Record, frozen=True):
         place: Otherwise, a phrase for error messages that describes where the process runs.
         pid: The PID, set only if the process belongs to no service at all.
         deployed: Set if raftfleet deployed the node and runs it without a service manager.
+        in_container: Whether ``place`` is a container whose name could not be read.
     """
 
     program: str
@@ -62,6 +62,7 @@ class RunningNode(Record, frozen=True):
     place: str
     pid: str = ""
     deployed: DeployedNode | None = None
+    in_container: bool = False
 
     def is_deployed_as(self, host: Host) -> bool:
         """Return whether ``host`` is the inventory entry with which raftfleet deployed the node."""
@@ -80,7 +81,7 @@ def running_nodes(transport: Transport, programs: Collection[str]) -> tuple[Runn
     forks. Raises `UnreachableError` if the host does not respond.
     """
     nodes = _running_nodes(transport, programs, None)
-    if any(node.place.startswith(_IN_CONTAINER) for node in nodes):
+    if any(node.in_container for node in nodes):
         # The script can inspect root's containers only if it runs as root or sudo needs no password.
         as_root = _running_nodes(transport, programs, ROOT_IF_PERMITTED)
         if sum(not node.place for node in as_root) > sum(not node.place for node in nodes):
@@ -184,7 +185,9 @@ def _node(
                 needed = {ExternalUnit.variable: runner, **become}
             return RunningNode(program, name, {ExternalContainer.variable: name, **needed}, "")
         if container:
-            return RunningNode(program, pid, {}, f"{_IN_CONTAINER} {container[1][:12]}")
+            return RunningNode(
+                program, pid, {}, f"in the container {container[1][:12]}", in_container=True
+            )
         if not unit or "/user.slice/" in group:
             continue
         name = unit[1].removesuffix(".service")

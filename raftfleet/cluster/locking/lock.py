@@ -29,8 +29,8 @@ from raftfleet.clock import Deadline
 from raftfleet.cluster.hosts.host_shell import number
 from raftfleet.errors import LockHeldError, RaftfleetError, TaskError, UnreachableError
 from raftfleet.journal import events as ev
-from raftfleet.journal import phrases
 from raftfleet.journal.values import majority
+from raftfleet.reasons import Cause, Reason
 
 from .lock_holder import Holder, LockStatus
 
@@ -307,10 +307,10 @@ class ClusterLock:
 
     def _record_loss(self, held: int, late: float) -> None:
         reason = (
-            f"{phrases.LOCK_LOST}: {held} of {len(self._hosts)} hosts still hold it for this run, "
+            f"the cluster lock is lost: {held} of {len(self._hosts)} hosts still hold it for this run, "
             f"{late:.1f} s after the last renewal"
         )
-        self._fence.close(reason)
+        self._fence.close(Reason(reason, Cause.LOCK_LOST))
         self._record(ev.LockLost(reason=reason))
 
     def regain(self, *, timeout: float) -> None:

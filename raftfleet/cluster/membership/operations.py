@@ -9,6 +9,7 @@ from raftfleet.clock import Deadline
 from raftfleet.errors import TaskError
 from raftfleet.journal import events as ev
 from raftfleet.journal import no_failover, no_successor
+from raftfleet.reasons import Cause, Reason, causes_of
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown, UnsentError
 
 from .maintenance_guard import why_unsafe
@@ -49,7 +50,9 @@ def why_unsupported(system: System, kind: str) -> str:
     """
     if getattr(system, kind):
         return ""
-    return system.why_lacking.get(kind) or f"the adapter of {system.name} has no {kind} command"
+    if documented := system.why_lacking.get(kind):
+        return Reason(documented, Cause.INHERENT)
+    return Reason(f"the adapter of {system.name} has no {kind} command", Cause.ADAPTER_INCOMPLETE)
 
 
 class Operations:
@@ -148,7 +151,11 @@ class Operations:
 
     def skip(self, operation: MaintenanceOperation, node: str, reason: str) -> None:
         """Record that a maintenance command was left out on a node, and why."""
-        self._recorder.record(ev.OperationSkipped(name=operation.name, node=node, reason=reason))
+        self._recorder.record(
+            ev.OperationSkipped(
+                name=operation.name, node=node, reason=str(reason), causes=causes_of(reason)
+            )
+        )
 
     def _end(self, node: str, problem: str) -> str:
         self._recorder.record(ev.OperationEnded(node=node, problem=problem))

@@ -10,9 +10,10 @@ import threading
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import RaftfleetError
-from raftfleet.journal import ProcessState, phrases
+from raftfleet.journal import ProcessState
 from raftfleet.journal.events import AfterStartEnded
 from raftfleet.journal.fold import same_process
+from raftfleet.reasons import Cause, Reason
 from raftfleet.systems.protocol import AccessError, UnsentError
 
 if TYPE_CHECKING:
@@ -35,7 +36,10 @@ def after_start_obstacle(system: System, nodes: Sequence[Node]) -> str:
     if step is None:
         return ""
     why = next(filter(None, map(step.obstacle, nodes)), "")
-    return why and f"{phrases.NEEDS_STEP} `{step.name}`, which cannot run: {why}"
+    return why and Reason(
+        f"a restarted node needs the step `{step.name}`, which cannot run: {why}",
+        Cause.AFTER_START_IMPOSSIBLE,
+    )
 
 
 def host_undo_warning(system: System, nodes: Sequence[Node]) -> str:

@@ -157,7 +157,9 @@ class NodeProcess:
         """Record that the node's host is unreachable, unless the same error was just recorded."""
         if self._lost != error.message:
             self._lost = error.message
-            self._recorder.record(ev.HostLost(host=self.shell.host, reason=error.message))
+            self._recorder.record(
+                ev.HostLost(host=self.shell.host, reason=error.message, causes=error.causes)
+            )
 
     def _explain_end(self, process: Process | None) -> None:
         """If the last known process has ended unexpectedly, check whether systemd killed it."""

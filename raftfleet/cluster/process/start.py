@@ -12,12 +12,12 @@ from msgspec import field
 from raftfleet.clock import Deadline
 from raftfleet.cluster.hosts.pace import back_off
 from raftfleet.errors import InterruptedRun, NodeError, RaftfleetError
-from raftfleet.journal import phrases
 from raftfleet.journal.agreement import awaits_quorum
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.events import NodeReady
 from raftfleet.journal.fold import same_process
 from raftfleet.journal.values import Role
+from raftfleet.reasons import LAST_LINES
 from raftfleet.record import Record
 
 from .ports import holders, look
@@ -139,7 +139,7 @@ class Readiness(Record):
         The text quotes the node's last output, and names any other process that occupies its ports.
         """
         status = look(self.process.shell, self._ports())
-        lines = [phrases.LAST_LINES, self.process.last_output(status.process)]
+        lines = [LAST_LINES, self.process.last_output(status.process)]
         lines += holders(self.process.shell, status.foreign)
         return "\n".join(lines)
 
@@ -320,7 +320,9 @@ class Starter:
         names = ", ".join(self._pending)
         deadline = Deadline.after(timeout, self._clock)
         quorum_deadline: Deadline | None = None
-        with self._recorder.waiting(names + phrases.TO_BE_UP, timeout) as wait:
+        with self._recorder.waiting(
+            f"{names} to be up", timeout, starting=(*self._pending,)
+        ) as wait:
             while not self._all_up():
                 wait.last_seen = "; ".join(
                     f"{n}: {readiness.unmet}" for n, readiness in self._pending.items()

@@ -142,11 +142,11 @@ def stop(
             perl=host_script("end_process.pl"),
         )
     except ConnectionBrokenError as error:
-        recorder.record(ev.HostLost(host=shell.host, reason=error.message))
+        recorder.record(ev.HostLost(host=shell.host, reason=error.message, causes=error.causes))
         _record_running(shell, recorder)
         return Stopped(shell.node.name, Ending.UNKNOWN, led=led)
     except UnreachableError as error:
-        recorder.record(ev.HostLost(host=shell.host, reason=error.message))
+        recorder.record(ev.HostLost(host=shell.host, reason=error.message, causes=error.causes))
         raise
     clocks.learn(shell, reply)
     if "refused" in reply:

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Self
 
 from raftfleet.cluster.hosts.pace import back_off
 from raftfleet.errors import RaftfleetError
-from raftfleet.journal import phrases
 from raftfleet.journal.events import CoverageSampled
 from raftfleet.portability import pin_thread_to_one_cpu
 
@@ -196,7 +195,7 @@ class Observer:
             asleep += slept
             if slept > _SUSPENDED:
                 for poller in self._pollers.values():
-                    poller.interrupted(f"this {phrases.SUSPENDED_FOR} {slept:.1f} s")
+                    poller.record_suspension(slept)
             self.sample()
 
     def _asleep(self) -> float:

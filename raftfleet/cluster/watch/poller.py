@@ -175,7 +175,7 @@ class Poller:
         except AccessError as error:
             self._record_miss(began, str(error))
         except RaftfleetError as error:
-            if not self._recorder.cluster_state.observes:  # a procedure can replace certificates
+            if not self._recorder.cluster_state.run_kind.tolerates_access_errors:
                 self.defect = self.defect or error
             self._password_rejected = isinstance(error, AuthenticationError)
             self._record_miss(began, error.message)
@@ -265,9 +265,12 @@ class Poller:
         self._missing_since = began if self._missing_since is None else self._missing_since
         self.tally.count(now, answered=False)
 
-    def interrupted(self, reason: str) -> None:
-        """Record a gap in polling that the controller caused, for example by being suspended."""
-        self._status_recorder.missed(self.name, self._last_answer, self._clock.monotonic(), reason)
+    def record_suspension(self, seconds: float) -> None:
+        """Record a gap in polling, because the controller was suspended for ``seconds``."""
+        now, reason = self._clock.monotonic(), f"this controller was suspended for {seconds:.1f} s"
+        self._status_recorder.missed(
+            self.name, self._last_answer, now, reason, suspended=round(seconds, 1)
+        )
 
     def _next(self, began: float) -> float:
         """Return the time of the next status poll, skipping scheduled times that have passed.

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.clock import Deadline
-from raftfleet.journal import phrases
+from raftfleet.reasons import Cause, Reason
 from raftfleet.workload.participants import Participant
 
 from .analysis import RELEVANT, AlertHistory, describe_state, incident_in
@@ -161,7 +161,9 @@ class DrillAlerts(Participant):
         longest = max(expected.resolve_deadline for expected in self._expected)
         self._await(undecided, "the alerts to be inactive", longest)
         obstacles = "; ".join(filter(None, map(obstacle, self._expected)))
-        return obstacles and f"{phrases.ALERT_UNUSABLE}: {obstacles}"
+        return obstacles and Reason(
+            f"an alert cannot be checked: {obstacles}", Cause.ALERT_UNUSABLE
+        )
 
     def _await(self, undecided: Callable[[AlertExpected], bool], what: str, seconds: float) -> None:
         timeout = max(seconds, 0.0) + self._grace

@@ -77,7 +77,11 @@ class AlertsRun(FeatureRun):
         return read_alerts(values, fleet.system_folders)
 
     def _alerts_of(self, drill: Declaration) -> list[Alert]:
-        return [alert for alert in self._alerts if drill.id in alert.drills and not drill.observes]
+        return [
+            alert
+            for alert in self._alerts
+            if drill.id in alert.drills and drill.run_kind.controls_faults
+        ]
 
     def _obstacle(self, alert: Alert) -> str:
         from .participant import obstacle_in, poll  # noqa: PLC0415 - it imports requests

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import TaskError
-from raftfleet.journal import phrases
 from raftfleet.journal.audit import Hazard
+from raftfleet.reasons import Cause, Reason
 
 from .hazards import ANY_NODE
 
@@ -51,7 +51,10 @@ def refusal(
     fixes = ". ".join(dict.fromkeys(finding.fix for finding in refusing))
     options = " ".join(dict.fromkeys(f"--ignore-finding {finding.rule}" for finding in refusing))
     return TaskError(
-        f"{phrases.REFUSED}: {'. Also, '.join(reasons)}",
+        Reason(
+            f"the drill was refused, because it could cause lasting damage: {'. Also, '.join(reasons)}",
+            Cause.AUDIT_REFUSAL,
+        ),
         hint=f"{fixes}. To run the drill anyway, pass `{options}`, or set `raft_ignore_findings`",
     )
 

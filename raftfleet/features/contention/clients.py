@@ -103,8 +103,11 @@ class Clients:
             raise self._error
 
     def _work(self, via: str) -> None:
-        # An observed procedure can replace logins and certificates.
-        tolerated = [UnreachableError] if self._recorder.cluster_state.observes else []
+        tolerated = (
+            [UnreachableError]
+            if self._recorder.cluster_state.run_kind.tolerates_access_errors
+            else []
+        )
         try:
             while not self._ending:
                 now = self._clock.monotonic()

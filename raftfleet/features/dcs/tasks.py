@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from raftfleet.errors import TaskError
 from raftfleet.modules.raft.base import RaftModule
 from raftfleet.playbook.module import Argument, Result, Status
+from raftfleet.reasons import Cause
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -43,7 +44,8 @@ class RaftStopStore(RaftModule):
         if not control.system.votes(control.nodes[0]).elsewhere:
             name = control.system.name
             return self.skipped(
-                f"{name} does not use a DCS or other coordinator to choose its leader"
+                f"{name} does not use a DCS or other coordinator to choose its leader",
+                Cause.INHERENT,
             )
         if control.limit is not None:
             raise TaskError(

@@ -6,7 +6,7 @@ import os
 from typing import TYPE_CHECKING
 
 from raftfleet.cluster.concurrently import on_each
-from raftfleet.journal import phrases
+from raftfleet.reasons import Cause, Reason, joined
 from raftfleet.workload.participants import Participant
 
 from .workload.traffic import EndpointTraffic
@@ -58,13 +58,16 @@ class DrillEndpoints(Participant):
             for number, endpoint in enumerate(self._endpoints, 1)
         }
         problems = [
-            f"endpoint {name} {phrases.ENDPOINT_UNUSABLE}: {problem}"
+            Reason(
+                f"endpoint {name} does not work before any fault: {problem}",
+                Cause.ENDPOINT_UNUSABLE,
+            )
             for name, through in self._through.items()  # in turn, as they may create the same table
             if (problem := through.begin())
         ]
         traffic.on_pause.append(lambda paused: self._on_each(lambda each: each.set_paused(paused)))
         self._control.waits.raise_if_interrupted()
-        return "; ".join(problems)
+        return joined(problems)
 
     def await_recovery(self, without: str = "") -> str:
         """Wait until writes succeed again through each endpoint, if the cluster can accept writes."""

@@ -13,6 +13,7 @@ from raftfleet.clock import seconds_in
 from raftfleet.errors import UsageError
 from raftfleet.inventory.booleans import as_boolean
 from raftfleet.inventory.marked import mark_of, plain
+from raftfleet.reasons import Cause, Reason
 from raftfleet.systems.client import Target
 from raftfleet.systems.drivers import MESSAGING_DRIVERS, MissingLibraryError, load_messaging_client
 from raftfleet.systems.messaging import Guarantees, Listener
@@ -122,7 +123,9 @@ class Selection:
         Raises `UsageError` if there is no such client, or if it cannot be loaded.
         """
         if name not in self.builders:
-            raise UsageError(f"the product has no messaging client named {name}")
+            raise UsageError(
+                Reason(f"the product has no messaging client named {name}", Cause.INHERENT)
+            )
         return self.builders[name]()
 
 

@@ -9,6 +9,7 @@ from raftfleet.cluster import select
 from raftfleet.errors import TaskError, UsageError
 from raftfleet.modules.raft.base import RaftModule
 from raftfleet.playbook.module import Argument, Result
+from raftfleet.reasons import joined
 
 from .participant import DrillMessaging
 from .plan import PlannedMessaging
@@ -47,7 +48,7 @@ class _MessagingModule(RaftModule):
         try:
             workload = self.messaging.workload(name)
         except UsageError as error:
-            return self.skipped("; ".join(filter(None, (error.message, error.hint))))
+            return self.skipped(joined((error.as_reason(), error.hint or "")))
         problem = "" if context.check_mode else act(workload)
         return Result(msg=problem, values={"met": not problem}, timed_out=bool(problem))
 

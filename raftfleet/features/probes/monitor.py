@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final, Protocol, Self
 
 from raftfleet.clock import Deadline
 from raftfleet.errors import ExitCode, InterruptedRun, RaftfleetError
-from raftfleet.journal import phrases
+from raftfleet.reasons import Cause, Reason
 
 from .attempts import Health, attempt, no_response
 from .events import ProbeEnded, ProbeStarted, ProbeTripped
@@ -187,7 +187,11 @@ class Monitor:
             self._watching = not failing
         if failing and self._run.interrupted:
             return "interrupted by a signal"
-        return f"{phrases.PROBE_FAILING}: {'; '.join(failing)}" if failing else ""
+        return (
+            Reason(f"a health probe is failing: {'; '.join(failing)}", Cause.PROBE_FAILING)
+            if failing
+            else ""
+        )
 
     def arm(self, undo: Callable[[], object]) -> None:
         """From now on, abort the drill's tasks if a health probe fails for longer than its limit.
@@ -327,11 +331,12 @@ class Monitor:
             probe=probe.name, since=progress.since, reason=health.reason, unknown=not failed
         )
         self._recorder.record(tripped)
-        if self.reason or self._recorder.cluster_state.observes:  # its procedure keeps running
+        if self.reason or not self._recorder.cluster_state.run_kind.controls_faults:
             return
-        self.reason = (
-            f"{phrases.PROBE_TRIPPED}: {probe.name} {'failed' if failed else 'could not run'} "
-            f"for more than {probe.limit:g} s: {health.reason}"
+        self.reason = Reason(
+            f"a health probe exceeded its limit: {probe.name} {'failed' if failed else 'could not run'} "
+            f"for more than {probe.limit:g} s: {health.reason}",
+            Cause.PROBE_TRIPPED,
         )
         if undo := self._undo:
             self._run.halt()

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.checks.finding import Check, Finding, Prerequisite, Severity, Topic
 from raftfleet.journal import events as ev
+from raftfleet.reasons import Cause
 
 from .result import Procedures
 
@@ -52,7 +53,8 @@ def _degraded(drill: DrillFacts, awaited: ev.RecoveryAwaited) -> Finding:
     if any(started.read_from for started in drill.of(ev.ProcedureStarted)):
         text = f"the source of the restore is not healthy: {awaited.problem}"
         return Finding(name, Severity.WARNING, text, hint="restart it, if the procedure stopped it")
-    lost = {event.host: event.reason for event in drill.of(ev.HostLost)}
+    lost = {event.host: event for event in drill.of(ev.HostLost)}
+    rejected = {host for host, event in lost.items() if Cause.HOST_KEY_REJECTED in event.causes}
     missing = [node for node in awaited.members if node in awaited.excluded]
     unknown, hint = "", ""
     if awaited.undecidable:
@@ -64,8 +66,8 @@ def _degraded(drill: DrillFacts, awaited: ev.RecoveryAwaited) -> Finding:
             "no node responds",
             "check the connection to the hosts with `raftfleet ping`",
         )
-    elif missing and all("host key" in lost.get(node, "") for node in missing):
-        unknown = lost[missing[0]]
+    elif missing and {*missing} <= rejected:
+        unknown = lost[missing[0]].reason
         hint = "keep the SSH host keys when you rebuild a host, or use host certificates"
     if unknown:
         text = f"it is unknown whether the cluster recovered: {unknown}"

@@ -39,7 +39,7 @@ def downtimes(drill: DrillFacts) -> dict[str, Periods]:
         down[observed.node].possible.append((observed.lo, observed.hi))
         if observed.gone.hi < observed.back:
             down[observed.node].certain.append((observed.gone.hi, observed.back))
-    for absence in () if drill.drill.observes else drill.absences:
+    for absence in () if drill.drill.run_kind.infers_absences else drill.absences:
         if not absence.isolated and absence.hi > drill.start and absence.lo < drill.end:
             certain, possible = _process_down(drill, absence)
             down[absence.node].certain.extend(certain)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, Self
 
 from raftfleet.analysis.feature_results import FeatureResult
 from raftfleet.journal import events as ev
-from raftfleet.journal import phrases
+from raftfleet.reasons import LAST_LINES
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 __all__ = ["Upgrade", "Upgrades"]
 
 _UPGRADE_MODULE: Final = "raft_upgrade"
-_LOG: Final = f"\n{phrases.LAST_LINES}\n"
+_LOG: Final = f"\n{LAST_LINES}\n"
 
 
 class Upgrade(Record, frozen=True):

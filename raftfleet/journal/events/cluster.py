@@ -127,12 +127,14 @@ class ClusterGeneration(Event, frozen=True, kw_only=True, tag="cluster.generatio
 class WaitBegan(Event, frozen=True, kw_only=True, tag="cluster.wait_began"):
     """raftfleet began to wait for the condition ``what``, for at most ``timeout`` seconds.
 
-    ``wait`` is a number that links this event to its `WaitEnded`.
+    ``wait`` is a number that links this event to its `WaitEnded`. In a wait for started nodes to
+    become ready, ``starting`` names these nodes.
     """
 
     wait: int
     what: str
     timeout: float
+    starting: tuple[str, ...] = ()
 
 
 class WaitEnded(Event, frozen=True, kw_only=True, tag="cluster.wait_ended"):
@@ -225,3 +227,4 @@ class OperationSkipped(Event, frozen=True, kw_only=True, tag="operation.skipped"
     name: str
     node: str
     reason: str
+    causes: tuple[str, ...] = ()

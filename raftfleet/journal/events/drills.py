@@ -6,6 +6,8 @@ import datetime as dt
 
 import msgspec
 
+from raftfleet.journal.run_kinds import RunKind, run_kind
+
 from .base import Event
 
 __all__ = [
@@ -36,8 +38,7 @@ class DrillStarted(Event, frozen=True, kw_only=True, tag="drill.started"):
             it.
         stated: For each limit that the user set explicitly, how it was set. Such a limit is
             enforced regardless of ``expects``.
-        observes: Whether raftfleet only observes a procedure of the user. Stops and membership
-            changes are then expected, and are inferred from the observations.
+        observes: Whether raftfleet only observes a procedure of the user. See ``run_kind``.
     """
 
     drill: str
@@ -52,16 +53,22 @@ class DrillStarted(Event, frozen=True, kw_only=True, tag="drill.started"):
     stated: dict[str, str] = {}
     observes: bool = False
 
+    @property
+    def run_kind(self) -> RunKind:
+        """The rules that differ between a drill and an observation."""
+        return run_kind(observes=self.observes)
+
     def limit_source(self, key: str, seconds: float) -> str:
         """Return how the user set a time limit, or only its ``seconds`` if that is not recorded."""
         return self.stated.get(key, f"limit {seconds:g} s")
 
 
 class DrillEnded(Event, frozen=True, kw_only=True, tag="drill.ended"):
-    """A drill ended. If it was aborted, ``aborted`` gives the reason."""
+    """A drill ended. If it was aborted, ``aborted`` is the message and ``causes`` has each `Cause`."""
 
     drill: str
     aborted: str = ""
+    causes: tuple[str, ...] = ()
 
 
 class Acceptance(msgspec.Struct, frozen=True, kw_only=True):

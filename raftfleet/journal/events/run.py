@@ -17,6 +17,7 @@ class RunStarted(Event, frozen=True, kw_only=True, tag="run.started"):
         seed: The seed for the run's random choices.
         inventory: The address of each inventory host.
         recording: The directory that `raftfleet import` read, or "" if raftfleet ran the drill.
+        format: The version of the journal's format. `old_formats` translates earlier versions.
     """
 
     run: str
@@ -25,6 +26,7 @@ class RunStarted(Event, frozen=True, kw_only=True, tag="run.started"):
     seed: int
     inventory: dict[str, str] = {}
     recording: str = ""
+    format: int = 1
 
 
 class RunError(Event, frozen=True, kw_only=True, tag="run.error"):
@@ -38,6 +40,7 @@ class RunError(Event, frozen=True, kw_only=True, tag="run.error"):
     exit_code: int
     hint: str = ""
     where: str = ""
+    causes: tuple[str, ...] = ()
 
 
 class RunEnded(Event, frozen=True, kw_only=True, tag="run.ended"):
@@ -60,6 +63,7 @@ class HostLost(Event, frozen=True, kw_only=True, tag="host.lost"):
 
     host: str
     reason: str
+    causes: tuple[str, ...] = ()
 
 
 class HostClockRead(Event, frozen=True, kw_only=True, tag="host.clock"):

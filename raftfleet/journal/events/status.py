@@ -30,12 +30,14 @@ class StatusSeen(Event, frozen=True, kw_only=True, tag="status.seen"):
 class StatusMissed(Event, frozen=True, kw_only=True, tag="status.missed"):
     """A node stopped responding to status polls. Only the first failure of a streak is recorded.
 
-    ``since`` is the time of its last response.
+    ``since`` is the time of its last response. If the polls were missed because the controller was
+    suspended, ``suspended`` is the duration of that in seconds.
     """
 
     node: str
     since: float
     reason: str
+    suspended: float = 0.0
 
 
 class CoverageSampled(Event, frozen=True, kw_only=True, tag="status.coverage"):

@@ -8,6 +8,7 @@ from raftfleet.cluster.supervisors import external_supervisor
 from raftfleet.errors import TaskError
 from raftfleet.modules.base import TaskModule
 from raftfleet.playbook.module import Result, Status
+from raftfleet.reasons import Cause, prefixed
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -86,7 +87,8 @@ class RaftModule(TaskModule):
         verdict INCONCLUSIVE, because one of its tasks did not run.
         """
         return self.skipped(
-            f"the adapter of {self.control.system.name} does not implement `{part}`"
+            f"the adapter of {self.control.system.name} does not implement `{part}`",
+            Cause.ADAPTER_INCOMPLETE,
         )
 
     def skip_without_writes(self) -> Result:
@@ -106,13 +108,13 @@ class RaftModule(TaskModule):
             raise TaskError(f"{self.name}: {problem}", hint=hint)
         return self.skipped(f"{problem}. Run the drill with `--messaging`")
 
-    def skipped(self, reason: str) -> Result:
+    def skipped(self, reason: str, *causes: Cause) -> Result:
         """Return a "skipped" task result with ``reason`` as its message.
 
         A running drill gets the verdict INCONCLUSIVE, because one of its tasks did not run.
         """
-        self.control.declare_inconclusive(f"{self.name}: {reason}")
-        return Result(Status.SKIPPED, reason)
+        self.control.declare_inconclusive(prefixed(self.name, reason, *causes))
+        return Result(Status.SKIPPED, str(reason))
 
     def operation_result(
         self, problem: str, values: Mapping[str, Any], nodes: Iterable[str]

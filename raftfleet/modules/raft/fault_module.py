@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.cluster import select, why_undetectable
 from raftfleet.errors import RaftfleetError, TaskError
-from raftfleet.journal import phrases
 from raftfleet.journal.conditions import CONDITIONS
 from raftfleet.playbook.module import Argument, Result, Status
+from raftfleet.reasons import Cause, prefixed
 
 from .base import RaftModule
 
@@ -105,8 +105,8 @@ class FaultModule(RaftModule):
             return self.inject_fault(view, arguments, context)
         (node,) = select(view, "any")
         result = self.inject_fault(view, {**arguments, "node": node}, context)
-        chosen = f"{phrases.SELECTED_ANY} {node}; specify that node by name to repeat this run"
-        return replace(result, values={**result.values, "warnings": [chosen]})
+        chosen = f"`any` selected {node}; specify that node by name to repeat this run"
+        return replace(result, values={**result.values, "warnings": [chosen], "random": True})
 
     def check(self, arguments: Mapping[str, Any]) -> None:
         """Raise `TaskError` if the task's arguments are invalid. Subclasses override this method.
@@ -146,7 +146,8 @@ class FaultModule(RaftModule):
     ) -> Result:
         node = trigger.wait()
         if not node:
-            in_drill = self.control.declare_inconclusive(f"{self.name}: {trigger.missed}")
+            reason = prefixed(self.name, trigger.missed, Cause.CONDITION_NOT_SEEN)
+            in_drill = self.control.declare_inconclusive(reason)
             status = Status.SKIPPED if in_drill else Status.FAILED
             return Result(status, trigger.missed, {"node": "", "nodes": [], "groups": []})
         chosen = {**arguments, "node": node} if arguments["who"] is None else arguments

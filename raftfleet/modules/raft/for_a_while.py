@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import PrerequisiteError
 from raftfleet.faults import inject
-from raftfleet.journal import phrases
 from raftfleet.playbook.module import Argument, Result, Status
+from raftfleet.reasons import Cause, FaultSkipped, Reason
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -42,19 +42,19 @@ def inject_temporarily(
         return Result(values=values)
     if context.check_mode:
         if missing := fault.missing(control):
-            return Result(Status.SKIPPED, missing, values=values)
+            return Result(Status.SKIPPED, str(missing), values=values)
     else:
         context.progress(f"{fault.kind}: {', '.join(nodes)}")
         what = f"{fault.kind} of {', '.join(nodes)}"
         try:
             seen = inject(control, fault)
         except PrerequisiteError as error:
-            if not control.declare_inconclusive(f"{what}{phrases.SKIPPED}{error.message}"):
+            if not control.declare_inconclusive(FaultSkipped(what, error.as_reason())):
                 raise
             return Result(Status.SKIPPED, error.message, values=values)
         if not seen:
-            why = f"{what}: {phrases.EFFECT_NOT_SEEN}, so it was undone"
-            in_drill = control.declare_inconclusive(why)
+            why = f"{what}: its effect was not seen, so it was undone"
+            in_drill = control.declare_inconclusive(Reason(why, Cause.EFFECT_NOT_SEEN))
             status = Status.OK if in_drill else Status.FAILED
             return Result(status, why, values=values, timed_out=in_drill)
         if seconds is not None:

@@ -8,8 +8,8 @@ from raftfleet.cluster.related.topology import stays_in_cluster
 from raftfleet.errors import PrerequisiteError, TaskError
 from raftfleet.faults import injected, undo
 from raftfleet.faults.across_clusters import AcrossClusters
-from raftfleet.journal import phrases
 from raftfleet.playbook.module import Result, Status
+from raftfleet.reasons import Cause, FaultSkipped, Reason
 
 from .fault_module import FaultModule
 
@@ -71,7 +71,7 @@ class HostWideModule(FaultModule):
                 return self._inject(fault, view, arguments, context)
         except PrerequisiteError as error:
             if not self.control.declare_inconclusive(
-                f"{self._kind} of {selection}{phrases.SKIPPED}{error.message}"
+                FaultSkipped(f"{self._kind} of {selection}", error.as_reason())
             ):
                 raise
             values = {"node": "", "nodes": [], "groups": [], "clusters": {}, "exited": False}
@@ -138,8 +138,10 @@ class HostWideModule(FaultModule):
         values["exited"] = self.inject_across_clusters(fault, arguments)
         if not values["exited"]:
             undo(control, keep=before)
-            why = f"{self._kind} of {', '.join(everyone)}: {phrases.EFFECT_NOT_SEEN}, so it was undone"
-            control.declare_inconclusive(why)
+            why = (
+                f"{self._kind} of {', '.join(everyone)}: its effect was not seen, so it was undone"
+            )
+            control.declare_inconclusive(Reason(why, Cause.EFFECT_NOT_SEEN))
             return Result(Status.OK, why, values=values, timed_out=True)
         if (seconds := arguments.get("seconds")) is not None:
             try:

@@ -5,12 +5,12 @@ from __future__ import annotations
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
 
-from raftfleet.analysis.operations import PRECAUTION
 from raftfleet.cluster import select
 from raftfleet.cluster.membership.operations import why_unsupported
 from raftfleet.errors import TaskError
 from raftfleet.faults import injected
 from raftfleet.playbook.module import Argument
+from raftfleet.reasons import Cause, Reason
 
 from .base import RaftModule
 
@@ -56,11 +56,14 @@ class RaftMaintenance(RaftModule):
         """Run the selected maintenance commands on the selected nodes."""
         control = self.checked_control(context)
         if reason := why_unsupported(control.system, "maintenance"):
-            return self.skipped(reason)
+            return self.skipped(reason, Cause.OPERATION_SKIPPED)
         chosen = self._chosen(arguments["operations"])
         nodes = self.within_limit(select(control.look(), arguments["node"]))
         if lag := control.waits.converged(None, control.view.up):
-            return self.skipped(f"the nodes did not catch up before the first command: {lag}")
+            return self.skipped(
+                f"the nodes did not catch up before the first command: {lag}",
+                Cause.OPERATION_SKIPPED,
+            )
         maintained, skipped, problem = [], [], ""
         for operation, node in self._steps(chosen, nodes):
             if operation.discards and not arguments["discard_history"]:
@@ -81,12 +84,18 @@ class RaftMaintenance(RaftModule):
                 break
             if lag := control.waits.converged(None, control.view.up):
                 control.declare_inconclusive(
-                    f"{self.name}: the nodes did not catch up after `{operation.name}`: {lag}"
+                    Reason(
+                        f"{self.name}: the nodes did not catch up after `{operation.name}`: {lag}",
+                        Cause.OPERATION_SKIPPED,
+                    )
                 )
                 break
         if not maintained:
             reasons = "; ".join(dict.fromkeys(skipped))
-            return self.skipped(reasons or "no maintenance command applies to the selected nodes")
+            return self.skipped(
+                reasons or "no maintenance command applies to the selected nodes",
+                Cause.OPERATION_SKIPPED,
+            )
         maintained = list(dict.fromkeys(maintained))
         return self.operation_result(problem, {"nodes": maintained}, maintained)
 
@@ -96,7 +105,7 @@ class RaftMaintenance(RaftModule):
             return reason
         during_fault = bool(control.view.down or injected(control) or control.triggers.armed)
         reason = control.operations.why_unsafe(operation, node, during_fault=during_fault)
-        return reason and f"{PRECAUTION}{reason}"
+        return reason and Reason(f"as a precaution, because {reason}", Cause.PRECAUTION)
 
     def _chosen(self, names: Sequence[str] | None) -> list[MaintenanceOperation]:
         system = self.control.system

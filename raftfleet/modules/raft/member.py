@@ -10,6 +10,7 @@ from raftfleet.errors import TaskError
 from raftfleet.faults import RemoveMember, inject
 from raftfleet.journal.values import MemberState
 from raftfleet.playbook.module import Argument, Result, Status
+from raftfleet.reasons import prefixed
 
 from .base import RaftModule
 
@@ -65,8 +66,8 @@ class RaftMember(RaftModule):
             fault = RemoveMember(node, arguments["timeout"])
             if to is MemberState.ABSENT:
                 if why := fault.missing(control):
-                    control.declare_inconclusive(f"{self.name}: {why}")
-                    return Result(Status.SKIPPED, why)
+                    control.declare_inconclusive(prefixed(self.name, why))
+                    return Result(Status.SKIPPED, str(why))
                 control.members.check_removal(node)
             else:
                 _check_addition(control, node, to, allow_lag=arguments["allow_lag"])

@@ -8,8 +8,8 @@ from raftfleet.cluster import select
 from raftfleet.errors import PrerequisiteError, UnreachableError
 from raftfleet.faults import Stop, inject
 from raftfleet.faults.stop_quorum import stop_together, voters_to_stop_together
-from raftfleet.journal import phrases
 from raftfleet.playbook.module import Argument, Result, Status
+from raftfleet.reasons import FaultSkipped
 
 from .fault_module import fault_arguments
 from .host_wide import HostWideModule
@@ -101,7 +101,7 @@ class RaftStop(HostWideModule):
                     alive.append(node)
             except PrerequisiteError as error:
                 if not control.declare_inconclusive(
-                    f"stop of {node}{phrases.SKIPPED}{error.message}"
+                    FaultSkipped(f"stop of {node}", error.as_reason())
                 ):
                     raise
                 wanted.remove(node)

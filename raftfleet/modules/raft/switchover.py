@@ -9,6 +9,7 @@ from raftfleet.cluster import select
 from raftfleet.cluster.membership.operations import why_unsupported
 from raftfleet.errors import TaskError
 from raftfleet.playbook.module import Argument, Result
+from raftfleet.reasons import Cause
 
 from .base import RaftModule
 
@@ -45,7 +46,9 @@ class RaftSwitchover(RaftModule):
         control = self.checked_control(context)
         command, operations = control.system.switchover, control.operations
         if command is None:
-            return self.skipped(why_unsupported(control.system, "switchover"))
+            return self.skipped(
+                why_unsupported(control.system, "switchover"), Cause.OPERATION_SKIPPED
+            )
         if control.look().leader is None:
             control.waits.leaders()
         (leader,) = select(control.view, "leader")
@@ -53,10 +56,14 @@ class RaftSwitchover(RaftModule):
         if candidate == leader:
             unchanged = {"met": True, "node": leader, "leader": leader}
             reason = f"{leader} is already the leader, so set `to` to another node"
-            return self.skipped(reason) if control.in_drill else Result(values=unchanged)
+            return (
+                self.skipped(reason, Cause.OPERATION_SKIPPED)
+                if control.in_drill
+                else Result(values=unchanged)
+            )
         self.within_limit(filter(None, (leader, candidate)))
         if reason := operations.why_unavailable(command, leader):
-            return self.skipped(reason)
+            return self.skipped(reason, Cause.OPERATION_SKIPPED)
         problem = ""
         if not context.check_mode:
             control.acquire_lock()

@@ -312,4 +312,5 @@ def test_a_suspended_controller_is_a_gap(bench: Bench) -> None:
         until(lambda: bench.all(StatusMissed), "the gap")
     (missed,) = bench.all(StatusMissed)
     assert missed.reason == "this controller was suspended for 90.0 s"
+    assert missed.suspended == 90
     assert missed.since <= missed.t

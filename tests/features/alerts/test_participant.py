@@ -20,6 +20,7 @@ from raftfleet.features.alerts.settings import read_alerts
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import DrillEnded, FaultConfirmed, FaultIntent, FaultUndone
 from raftfleet.journal.values import Interval
+from raftfleet.reasons import Cause
 from raftfleet.workload.participants import Participants
 from tests.drills.test_run import DRILL, Scene
 
@@ -137,6 +138,7 @@ def test_a_firing_or_unreadable_alert_prevents_the_drill(
     bench.before = repeat(response)
     bench.run(resolve_deadline="200ms", headers={"X-Key": "top-secret-key"})
     assert bench.aborted.startswith("an alert cannot be checked: Down")
+    assert bench.events(DrillEnded)[-1].causes == (Cause.ALERT_UNUSABLE,)
     assert reason in bench.aborted
     assert not bench.events(FaultIntent)
 

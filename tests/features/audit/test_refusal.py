@@ -11,6 +11,7 @@ from raftfleet.features.audit.refusal import refusal
 from raftfleet.journal.audit import AuditFinding, Evidence, Hazard
 from raftfleet.plan.dry_run import dry_run
 from raftfleet.plan.hazards import PlannedHazard
+from raftfleet.reasons import Cause
 from raftfleet.session import RunOptions, Session
 from raftfleet.session.shipped_drills import steps_of
 from tests.cli.test_plan import INVENTORY
@@ -93,6 +94,7 @@ def test_a_refusal_names_the_cluster_the_evidence_and_the_option() -> None:
     assert refusal(findings, [PlannedHazard(Hazard.RESTART, "e1")]) is None
     error = refusal(findings, [PlannedHazard(Hazard.RESTART, "e1", "dcs")])
     assert error is not None
+    assert error.causes == (Cause.AUDIT_REFUSAL,)
     assert "can stop e1 in the cluster dcs" in error.message
     assert "missing-file on e1: /etc/tls.crt does not exist" in error.message
     assert "--ignore-finding missing-file" in str(error.hint)

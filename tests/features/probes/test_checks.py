@@ -10,8 +10,8 @@ import pytest
 
 from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.features.probes.events import ProbeEnded, ProbeStarted, ProbeTripped
-from raftfleet.journal import phrases
 from raftfleet.metrics import run_metrics
+from raftfleet.reasons import Cause, Reason
 from raftfleet.report.junit import junit_xml
 from raftfleet.report.summary_json import judgement_json
 from raftfleet.report.verdict_lines import result_rows
@@ -40,7 +40,7 @@ def journal(attempts: str, *, fault: bool = True, aborted: str = "") -> Journal:
         story.record(
             ProbeTripped(probe="shop", since=0, reason=reason, unknown=outcome != "failed")
         )
-        aborted = f"{phrases.PROBE_TRIPPED}: shop"
+        aborted = Reason("shop is down", Cause.PROBE_TRIPPED)
     if fault:
         story.undo("pause", "n3")
     return story.let(1).end(aborted=aborted).journal()
@@ -94,7 +94,12 @@ def test_a_probe_beyond_its_limit_is_the_only_finding_and_is_in_every_output() -
     [
         (lambda: journal(".????!"), "shop could not run for longer than its limit"),
         (lambda: journal(".xxxx!", fault=False), "the drill did not start"),
-        (lambda: journal("xxx", fault=False, aborted=phrases.PROBE_FAILING), "did not start"),
+        (
+            lambda: journal(
+                "xxx", fault=False, aborted=Reason("shop is down", Cause.PROBE_FAILING)
+            ),
+            "did not start",
+        ),
     ],
     ids=["unobserved", "before the fault", "from the start"],
 )

@@ -21,6 +21,7 @@ from raftfleet.features.probes.participant import DrillProbes
 from raftfleet.features.probes.settings import Probe
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import DrillEnded, Event
+from raftfleet.reasons import Cause
 from raftfleet.session.ctrl_c import SignalHandler
 from raftfleet.workload.participants import Participants
 from tests.drills.test_run import DRILL, Scene
@@ -98,6 +99,7 @@ def test_a_failing_probe_prevents_the_drill(bench: Bench) -> None:
     bench.results = repeat(BAD)
     bench.run(lambda: pytest.fail("the tasks ran"), PATIENCE)
     assert bench.aborted == "a health probe is failing: shop: HTTP 503"
+    assert bench.events(DrillEnded)[-1].causes == (Cause.PROBE_FAILING,)
     assert not bench.halted.is_set()
 
 
@@ -118,6 +120,7 @@ def test_a_probe_beyond_its_limit_ends_the_drill_and_the_run(bench: Bench) -> No
     assert trip.t - trip.since >= 0.299
     assert bench.undone.is_set()
     assert bench.aborted.endswith("shop failed for more than 0.3 s: HTTP 503")
+    assert bench.events(DrillEnded)[-1].causes == (Cause.PROBE_TRIPPED,)
 
 
 def test_a_request_that_never_returns_ends_the_drill(bench: Bench) -> None:

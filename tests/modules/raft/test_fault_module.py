@@ -11,6 +11,7 @@ from raftfleet.errors import SourceError, TaskError
 from raftfleet.modules.raft import raft_modules
 from raftfleet.modules.raft.fault_module import WAITING, FaultModule
 from raftfleet.playbook.module import Status
+from raftfleet.reasons import Cause, causes_of
 from raftfleet.session.playbooks import check_syntax
 from tests.modules.raft.test_raft import Scene, run
 
@@ -92,6 +93,7 @@ def test_an_unmet_condition_injects_nothing_and_aborts_the_drill() -> None:
     result = run(control, "raft_kill", node="any", **{"while": "rejoining"})
     assert result.status is Status.SKIPPED
     assert control.inconclusive_reason == "raft_kill: no node was seen rejoining within 5 s"
+    assert causes_of(control.inconclusive_reason) == (Cause.CONDITION_NOT_SEEN,)
     assert len(control.did) == 1
     control.guarded = False  # outside of a drill there is no verdict that could say it
     result = run(control, "raft_kill", node="any", **{"while": "rejoining"})

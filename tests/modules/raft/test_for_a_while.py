@@ -11,6 +11,7 @@ from raftfleet.cluster import RaftView
 from raftfleet.errors import InterruptedRun, PrerequisiteError
 from raftfleet.modules.raft.for_a_while import inject_temporarily
 from raftfleet.playbook.module import Status
+from raftfleet.reasons import Cause, causes_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -97,6 +98,7 @@ def test_without_an_effect_the_drill_is_inconclusive_and_no_task_fails() -> None
     result = scene.run(3.0)
     assert (result.status, result.timed_out) == (Status.OK, True)
     assert "pause of n1: its effect was not seen" in scene.inconclusive_reason
+    assert causes_of(scene.inconclusive_reason) == (Cause.EFFECT_NOT_SEEN,)
     assert Scene(works=False, drill=False).run(3.0).status is Status.FAILED
 
 
@@ -105,6 +107,7 @@ def test_a_missing_prerequisite_skips_the_task_in_a_drill_and_fails_it_elsewhere
     result = scene.run(3.0)
     assert (result.status, result.values["node"]) == (Status.SKIPPED, "n1")
     assert scene.inconclusive_reason == "pause of n1 was skipped: n1: nft is missing"
+    assert causes_of(scene.inconclusive_reason) == (Cause.FAULT_SKIPPED,)
     assert scene.did == ["guard"]
     with pytest.raises(PrerequisiteError, match="nft"):
         Scene(reason="n1: nft is missing", drill=False).run(3.0)

@@ -1,0 +1,90 @@
+"""Messages that carry their causes as typed values, so that no decision depends on their wording."""
+
+from __future__ import annotations
+
+import enum
+from typing import TYPE_CHECKING, Final, Self
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+__all__ = ["LAST_LINES", "Cause", "FaultSkipped", "Reason", "causes_of", "joined", "prefixed"]
+
+LAST_LINES: Final = "its last lines:"
+"""The line between the error of a failed start and the node's output. Reports shorten the text there."""
+
+
+class Cause(enum.StrEnum):
+    """Why something was aborted, refused or skipped. Journals store these values.
+
+    Events declare them as strings, so that the causes of a newer version remain readable.
+    """
+
+    ADAPTER_INCOMPLETE = "adapter-incomplete"
+    AFTER_START_IMPOSSIBLE = "after-start-impossible"
+    ALERT_UNUSABLE = "alert-unusable"
+    AUDIT_REFUSAL = "audit-refusal"
+    COMMAND_LEFT_RUNNING = "command-left-running"
+    CONDITION_NOT_SEEN = "condition-not-seen"
+    EFFECT_NOT_SEEN = "effect-not-seen"
+    ENDPOINT_UNUSABLE = "endpoint-unusable"
+    FAULT_SKIPPED = "fault-skipped"
+    HOST_KEY_REJECTED = "host-key-rejected"
+    INHERENT = "inherent"
+    """The product or the topology rules the action out, whatever the user configures."""
+    LOCK_LOST = "lock-lost"
+    NO_NODE_UP = "no-node-up"
+    NO_SSH_SESSION = "no-ssh-session"
+    NO_STEADY_STATE = "no-steady-state"
+    OPERATION_SKIPPED = "operation-skipped"
+    PRECAUTION = "precaution"
+    PROBE_FAILING = "probe-failing"
+    PROBE_TRIPPED = "probe-tripped"
+
+
+class Reason(str):
+    """A message with its causes.
+
+    String operations drop the causes, so combine reasons with `prefixed` and `joined`. Convert a
+    reason with `str` before you store it or return it to a playbook.
+    """
+
+    __slots__ = ("causes",)
+    causes: tuple[Cause, ...]
+
+    def __new__(cls, text: str, *causes: Cause) -> Self:
+        """Create the message. If ``text`` is itself a reason, its causes are kept."""
+        reason = super().__new__(cls, text)
+        reason.causes = tuple(dict.fromkeys((*causes, *causes_of(text))))
+        return reason
+
+
+class FaultSkipped(Reason):
+    """The reason that a ``fault``, such as "stop of n1", was skipped for a ``missing`` prerequisite."""
+
+    __slots__ = ("fault", "missing")
+    fault: str
+    missing: str
+
+    def __new__(cls, fault: str, missing: str) -> Self:
+        """Create the message, and keep its two parts."""
+        text = prefixed(f"{fault} was skipped", missing)
+        reason = super().__new__(cls, text, Cause.FAULT_SKIPPED)
+        reason.fault, reason.missing = fault, missing
+        return reason
+
+
+def causes_of(*texts: str) -> tuple[Cause, ...]:
+    """Return the causes of these messages. A plain string has none."""
+    return tuple(cause for text in texts if isinstance(text, Reason) for cause in text.causes)
+
+
+def prefixed(prefix: str, text: str, *causes: Cause) -> Reason:
+    """Return "PREFIX: TEXT", with ``causes`` and the causes of ``text``."""
+    return Reason(f"{prefix}: {text}", *causes, *causes_of(text))
+
+
+def joined(texts: Iterable[str], separator: str = "; ") -> Reason:
+    """Join the messages that are not empty, and keep all their causes."""
+    parts = list(filter(None, texts))
+    return Reason(separator.join(parts), *causes_of(*parts))
