@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import graphlib
 import re
+from functools import cache
 from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -115,13 +116,22 @@ def modules() -> list[Path]:
     ]
 
 
+@cache
+def imports_in(text: str) -> list[ast.Import | ast.ImportFrom]:
+    """Return all import statements of a module. Skipping its expressions makes this much faster."""
+    nodes: list[ast.AST] = [ast.parse(text)]
+    for node in nodes:
+        nodes += (child for child in ast.iter_child_nodes(node) if not isinstance(child, ast.expr))
+    return [node for node in nodes if isinstance(node, ast.Import | ast.ImportFrom)]
+
+
 def imported_names(path: Path, text: str) -> Iterator[list[str]]:
     """Yield the parts of each dotted name that a module imports, also for annotations only."""
     parents = ("raftfleet", *path.relative_to(PACKAGE).parts[:-1])
-    for node in ast.walk(ast.parse(text)):
+    for node in imports_in(text):
         if isinstance(node, ast.Import):
             yield from (alias.name.split(".") for alias in node.names)
-        elif isinstance(node, ast.ImportFrom):
+        else:
             base = parents[: len(parents) - node.level + 1] if node.level else ()
             head = [*base, *filter(None, (node.module or "").split("."))]
             yield from ([*head, alias.name] for alias in node.names)
@@ -150,9 +160,8 @@ def breaches(path: Path, text: str) -> list[str]:
     ]
 
 
-@pytest.mark.parametrize("path", modules(), ids=lambda p: str(p.relative_to(PACKAGE)))
-def test_a_package_imports_only_from_layers_below(path: Path) -> None:
-    assert breaches(path, path.read_text()) == []
+def test_a_package_imports_only_from_layers_below() -> None:
+    assert {p: imports for p in modules() if (imports := breaches(p, p.read_text()))} == {}
 
 
 @pytest.mark.parametrize(
@@ -164,6 +173,7 @@ def test_a_package_imports_only_from_layers_below(path: Path) -> None:
         ("cluster/stop.py", "from raftfleet import testing"),
         ("features/watches/result.py", "from raftfleet.checks import judge"),
         ("features/messaging/report/text.py", "from raftfleet.cluster import Control"),
+        ("journal/fold.py", "def f():\n  try: pass\n  except OSError: import raftfleet.cli"),
         ("simulator/node.py", "from raftfleet import clock"),
     ],
 )
@@ -249,8 +259,9 @@ OF_ANSIBLE = {"inventory/vault.py", "modules/ansible_library/installed_ansible.p
 
 def products_in(text: str) -> set[str]:
     """Return the products that code names. A lower-case `vault` on its own is Ansible Vault."""
-    named = {product for product in (*PRODUCTS, *INTERNALS) if product in text.lower()}
-    is_product = re.search(
+    lower = text.lower()
+    named = {product for product in (*PRODUCTS, *INTERNALS) if product in lower}
+    is_product = "vault" in named and re.search(
         r"(?<![\w-])(?<!Ansible )Vault\b(?! password)|vault_(token|unseal|addr)", text
     )
     return named if is_product else named - {"vault"}
@@ -303,7 +314,7 @@ def test_no_module_hides_a_function_of_its_package() -> None:
 def imported_files(path: Path, text: str) -> set[Path]:
     """Files of raftfleet that a module imports, also for annotations only."""
     imported = set()
-    for node in ast.walk(ast.parse(text)):
+    for node in imports_in(text):
         if isinstance(node, ast.ImportFrom):
             folder = path.parents[node.level - 1] if node.level else PACKAGE.parent
             base = folder.joinpath(*(node.module or "").split("."))

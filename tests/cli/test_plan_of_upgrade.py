@@ -88,7 +88,10 @@ def closed_port() -> Iterator[int]:
 
 
 @pytest.mark.needs("ssh")
-def test_externally_managed_nodes_need_an_upgrade_method(plan: Plan, closed_port: int) -> None:
+def test_externally_managed_nodes_need_an_upgrade_method(
+    plan: Plan, closed_port: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("raftfleet.transport.connect.ATTEMPTS", 1)
     plan.write(raft_system="nats", raft_service="nats-server", ansible_port=str(closed_port))
     # A plan connects to the hosts of externally managed nodes.
     plan.hosts.write_text(plan.hosts.read_text().replace("198.51.100.", "127.0.0."))

@@ -31,7 +31,8 @@ _OPENS_PROC = re.compile(r"""\b(?:Path|open|readlink|listdir|scandir)\(f?["']/(?
 
 def linux_only_names(source: str) -> set[str]:
     names = set()
-    for node in ast.walk(ast.parse(source)):
+    may_use = any(name.rpartition(".")[2] in source for name in FORBIDDEN)  # parsing is slow
+    for node in ast.walk(ast.parse(source)) if may_use else ():
         if isinstance(node, ast.Attribute) and isinstance(node.value, ast.Name):
             names.add(f"{node.value.id}.{node.attr}")
         elif isinstance(node, ast.ImportFrom):

@@ -32,9 +32,8 @@ def test_control_characters_are_shown_not_sent(text: str, shown: str) -> None:
 def test_nothing_harmful_is_left_of_any_character_there_is() -> None:
     left = plain("".join(map(chr, range(sys.maxunicode + 1))))
     left.encode()
-    categories = {c: unicodedata.category(c) for c in set(left)}
-    assert {c for c, category in categories.items() if category in {"Cc", "Cs"}} == {"\n", "\t"}
-    assert not set("\u200b\u200e\u202e\u2028\u2066\ufeff") & set(left)
+    assert {c for c in left if unicodedata.category(c) in {"Cc", "Cs"}} == {"\n", "\t"}
+    assert not any(c in left for c in "\u200b\u200e\u202e\u2028\u2066\ufeff")
     assert plain(left) == left
 
 

@@ -176,10 +176,13 @@ def _replaced(value: Any, way: tuple[Any, ...], new: Any) -> Any:
     return copied
 
 
+_DOCUMENT = yaml.safe_load(PLAYBOOK.replace('msg="{{ port }}"', ""))
+
+
 @given(data=st.data())
 @_SLOW
 def test_a_value_of_any_kind_anywhere(book: Path, data: st.DataObject) -> None:
-    document = yaml.safe_load(PLAYBOOK.replace('msg="{{ port }}"', ""))
+    document = _DOCUMENT
     for _ in range(data.draw(st.integers(1, 2))):
         way = data.draw(st.sampled_from(_places(document)))
         document = _replaced(document, way, data.draw(st.sampled_from(_WEIRD)))
