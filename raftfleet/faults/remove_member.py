@@ -48,7 +48,7 @@ class RemoveMember:
         if isinstance(system.membership, Conditional) and (
             reason := control.operations.why_unavailable(system.membership, node)
         ):
-            return f"raftfleet cannot change the membership: {reason}"
+            return Reason(f"raftfleet cannot change the membership: {reason}", Cause.INHERENT)
         if system.rejoins_with_data and is_externally_managed(control.node(node).variables):
             return ""
         if system.deploy is None:
