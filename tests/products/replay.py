@@ -113,6 +113,7 @@ def replay(recorded: recorder.RecordedCluster) -> Replay:
     nodes = [_node(node, node.variables) for node in recorded.nodes]
     players = [_Player(node) for node in recorded.nodes]
     cluster = recorder.cluster_of(system_named(recorded.system), nodes, players, recorded.now)
+    cluster.system.check(nodes)  # this also gives the adapter the addresses of all nodes
     target = Target(
         name=recorded.name,
         cluster=cluster,
