@@ -138,6 +138,8 @@ class Cluster(ProductCluster):
     def reset(self, server: str = "") -> None:
         """Set up the cluster again on the same hosts, with further settings for the servers."""
         self.on_all(
+            # A server that cannot save its data refuses to stop.
+            f"systemctl stop --no-block {UNITS}; systemctl kill -s KILL {UNITS}; "
             f"systemctl stop {UNITS}; rm -rf /etc/redis/* /var/lib/redis/* "
             f"/etc/systemd/system/redis-*.service.d/test.conf; cp -aT {_ORIGINAL} /etc/redis"
         )

@@ -1,0 +1,2 @@
+redis: {}
+redis-sentinel: {}
