@@ -50,6 +50,7 @@ on_boot_clock() {
 on_host() {
   mounts='{{range .Mounts}}{{.Destination}} {{.Source}}{{println}}{{end}}'
   container_says && as_root "$engine" container inspect --format "$mounts" "$container" | while read -r inside outside; do
+    [ -n "$outside" ] || continue # the final empty line, or a tmpfs
     case $1/ in "${inside%/}"/*) echo "${#inside} $outside${1#"${inside%/}"}" ;; esac
   done | sort -n | tail -n 1 | cut -d ' ' -f 2-
 }

@@ -30,6 +30,7 @@ case "$1 $2" in
   "container inspect")
     for last; do :; done
     [ "$last" = etcd-1 ] || { echo "Error: no such container $last" >&2; exit 125; }
+    case $4 in *.Mounts*) printf '/data %s\\n\\n' "$PWD"; exit ;; esac
     read -r pid <pid
     if [ -e ended ]; then echo "main 0"; echo "active exited"; else echo "main $pid"; fi
     cat said ;;
@@ -161,3 +162,10 @@ def test_the_end_of_the_log_is_shown_if_the_container_printed_nothing(
 def test_an_invalid_container_name_is_refused(bench: Bench) -> None:
     with pytest.raises(UsageError, match="raft_container must be the name of a container"):
         node(bench, "etcd; reboot")
+
+
+@pytest.mark.usefixtures("pid")
+def test_only_a_directory_in_a_volume_has_a_path_on_the_host(bench: Bench) -> None:
+    shell = node(bench).shell
+    assert "free" in shell.ask("free_space.sh", timeout=10, data="/data")
+    assert "free" not in shell.ask("free_space.sh", timeout=10, data="/tmp")
