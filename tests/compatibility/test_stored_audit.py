@@ -14,8 +14,7 @@ from raftfleet.journal import read_journal
 from raftfleet.journal.events import UnknownEvent
 from raftfleet.report.audit import audit_json
 from tests.audit.helpers import stored_audits
-
-from .test_released import HERE, changed, samples_in
+from tests.compatibility.test_released import HERE, changed, samples_in
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -100,7 +100,7 @@ def test_the_runs_of_earlier_releases_are_imported_once(path: Path) -> None:
     assert run(["history", "import", str(RELEASED), "copy"]) == 0
     assert run(["history", "import", str(RELEASED)]) == 0
     runs = read_history(path).runs
-    assert [stored.kind for stored in runs] == ["drill"] * 3 + ["validation"] * 3
+    assert [stored.kind for stored in runs] == ["drill"] * 3 + ["validation"] * 3 + ["observation"]
     assert all(stored.samples for stored in runs)
 
 

@@ -108,7 +108,7 @@ class Cluster(ProductCluster):
         """Return the command that creates and starts the container of a member."""
         return (
             f"{self.release} run --detach --name etcd --network {_NETWORK[self.release]} {options}"
-            f" --cgroup-parent /{self.fleet.name} --cap-drop ALL --env-file {FILE}"
+            f" --cgroup-parent /{self.fleet.name}/{self.release} --cap-drop ALL --env-file {FILE}"
             " --ulimit nofile=1024:1024 --ulimit nproc=1000:1000 localhost/etcd /usr/bin/etcd"
         )
 

@@ -15,8 +15,7 @@ import yaml
 from tests.audit.helpers import findings_of, run_audit
 from tests.kubernetes.control_planes import on
 from tests.products.etcd.cluster import FILE
-
-from .cluster import (
+from tests.products.general.cluster import (
     ALL,
     AS_ETCD,
     DATA,

@@ -11,8 +11,18 @@ import json
 import pytest
 
 from tests.audit.helpers import findings_of
-
-from .cluster import ALL, DATA, DROP_IN, RELOAD, RESTART, STOP, TWO, UNDO, Cluster, drop_in
+from tests.products.general.cluster import (
+    ALL,
+    DATA,
+    DROP_IN,
+    RELOAD,
+    RESTART,
+    STOP,
+    TWO,
+    UNDO,
+    Cluster,
+    drop_in,
+)
 
 # This stops the node, drops what a reboot drops, and starts the default target.
 REBOOT = (

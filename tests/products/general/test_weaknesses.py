@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from tests.audit.helpers import findings_of
-
-from .cluster import (
+from tests.products.general.cluster import (
     ALL,
     DATA,
     DROP_IN,
