@@ -41,7 +41,7 @@ MEMBERS = [f"rabbit@n{number}" for number in range(1, 6)]
         ("erlang-cookie", {"start_problem": "cannot be read"}, True),
         ("maintenance-mode", {"drained": True}, False),
         ("feature-flags-disabled", {"disabled_flags": ["rabbitmq_4.1.0"]}, False),
-        ("new-queues-not-replicated", {"new_queue_members": 1}, False),
+        ("new-queues-not-replicated", {"new_queue_members": 2}, False),
     ],
 )
 @pytest.mark.covers("open-files-limit")  # a sandbox host cannot exceed the machine's hard limit
