@@ -51,9 +51,10 @@ discovery:
   zookeeper_election_port: peer_ports[1] | int
   zookeeper_data_dir: config.dataDir
   zookeeper_data_log_dir: config.dataLogDir if config.dataLogDir is match('/') else none
-  zookeeper_tick_time: config.tickTime | int
-  zookeeper_init_limit: config.initLimit | int
-  zookeeper_sync_limit: config.syncLimit | int
+  # A malformed number counts as not set, so that the audit can run and report it.
+  zookeeper_tick_time: config.tickTime | int or none
+  zookeeper_init_limit: config.initLimit | int or none
+  zookeeper_sync_limit: config.syncLimit | int or none
   zookeeper_logs: >-
     options['Dzookeeper.log.dir'] ~ '/zookeeper*.log' if options['Dzookeeper.root.logger'] is match('\w+, *ROLLINGFILE$') else none
 

@@ -165,3 +165,8 @@ def test_nats_with_an_included_file_and_options() -> None:
 )
 def test_nested_blocks_are_parsed(text: str, config: dict[str, object]) -> None:
     assert parse_config("blocks", [text]) == config
+
+
+def test_zookeeper_ignores_a_malformed_number() -> None:
+    files = {"/zoo.cfg": "tickTime=500\nsyncLimit=5s\n"}
+    assert discovered("zookeeper", "java Main /zoo.cfg", files) == {"zookeeper_tick_time": 500}
