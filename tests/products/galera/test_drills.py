@@ -1,4 +1,4 @@
-"""MariaDB Galera, set up by its role and drilled by its description: every node takes writes."""
+"""Drills on MariaDB Galera, in which every node accepts writes."""
 
 from __future__ import annotations
 
@@ -6,20 +6,12 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.e2e.conftest import Fleet, only_in_soak, shipped_fleet, soak_only
 from tests.e2e.operations import maintain
-from tests.e2e.test_existing_cluster import on
 from tests.e2e.test_planted_defects import ALONE, violated
-from tests.requirements import need
-
-from .audit_proofs.sql import check_sound
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from tests.products.galera.cluster import Cluster
 
-pytestmark = pytest.mark.hosts
-
-HOSTS = ("n1", "n2", "n3")
 CHANGED = """
 - hosts: raft
   gather_facts: false
@@ -32,72 +24,87 @@ CHANGED = """
 """
 
 
-@pytest.fixture(scope="module")
-def galera(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
-    """A three-node cluster with the settings of the bundled inventory."""
-    need("galera_new_cluster")
-    with shipped_fleet(tmp_path_factory.mktemp("galera"), "galera") as made:
-        yield made
-
-
-def test_the_audit_finds_nothing_critical(galera: Fleet) -> None:
-    check_sound(galera, "galera")
-
-
-def test_keys_are_read_in_batches(galera: Fleet) -> None:
-    output = galera.run("check-system", "galera", "-i", galera.inventory)
+@pytest.mark.in_ci
+def test_keys_are_read_in_batches(cluster: Cluster) -> None:
+    output = cluster.fleet.run("check-system", "galera", "-i", cluster.fleet.inventory)
     assert "read_many reads several keys with one query" in output.text
 
 
-def test_a_node_with_changed_data_is_found(galera: Fleet) -> None:
-    assert "writes-survive" in violated(galera, str(galera.write("changed.yml", CHANGED)))
+@pytest.mark.in_ci
+def test_a_node_with_changed_data_is_found(cluster: Cluster) -> None:
+    assert "writes-survive" in violated(
+        cluster.fleet, str(cluster.fleet.write("changed.yml", CHANGED))
+    )
 
 
 @pytest.mark.parametrize(
     "drill",
     [
-        "crash",
-        *soak_only("a-remove", "b-rejoin", "d-rolling", "fast-restart", "freeze-leader"),
-        *soak_only("isolate-leader", "isolate-follower", "flapping-link", "quorum-loss", "mix"),
+        "b-rejoin",
+        "d-rolling",
+        "fast-restart",
+        "freeze-leader",
+        "isolate-leader",
+        "isolate-follower",
+        "flapping-link",
+        "quorum-loss",
+        "mix",
     ],
 )
-def test_drills_pass(galera: Fleet, drill: str) -> None:
-    galera.up()
-    output = galera.run("drill", drill, "-i", galera.inventory, timeout=600)
+def test_drills_pass(cluster: Cluster, drill: str) -> None:
+    output = cluster.fleet.run("drill", drill, "-i", cluster.fleet.inventory, timeout=600)
     assert output.code == 0, output.text
+    cluster.check_user_data()
 
 
-@only_in_soak
-def test_maintenance_rebuilds_the_table(galera: Fleet) -> None:
-    galera.up()
-    assert maintain(galera) == ["optimize"]
+def test_a_crash_restarts_the_named_node_and_leaves_no_database(cluster: Cluster) -> None:
+    views = int(cluster.status("n1", "cluster_conf_id"))
+    pid = cluster.hosts.on("n2", "systemctl show -P MainPID mariadb")
+    cluster.sql("n1", "DROP DATABASE IF EXISTS raftfleet")
+    output = cluster.drill("crash", victim=cluster.hosts.addresses["n2"])
+    assert output.code == 0, output.text
+    assert cluster.hosts.on("n2", "systemctl show -P MainPID mariadb") not in {pid, "0"}
+    assert int(cluster.status("n1", "cluster_conf_id")) > views
+    for host in cluster.hosts:
+        assert cluster.status(host, "local_state_comment") == "Synced"
+        assert "raftfleet" not in cluster.sql(host, "SHOW DATABASES")
 
 
-@pytest.mark.parametrize("ends", ["stopped in order", "killed"])
-@only_in_soak
-def test_a_fully_stopped_cluster_restarts_with_all_its_data(galera: Fleet, ends: str) -> None:
-    galera.up()
-    on(galera, "n1", "mariadb -e 'CREATE DATABASE kept'")
-    if ends == "killed":
-        for host in HOSTS:
-            on(galera, host, "systemctl kill --signal KILL mariadb; systemctl stop mariadb")
+def test_drills_keep_other_objects_in_their_database(cluster: Cluster) -> None:
+    cluster.sql(
+        "n1", "CREATE OR REPLACE DATABASE raftfleet; CREATE TABLE raftfleet.notes (id SERIAL)"
+    )
+    cluster.sql(
+        "n1", "CREATE SQL SECURITY INVOKER VIEW raftfleet.raftfleet AS SELECT '' name, '' value"
+    )
+    assert "is a view" in cluster.drill("a-remove").text
+    cluster.sql("n1", "DROP VIEW raftfleet.raftfleet")
+    output = cluster.drill("a-remove")
+    assert "verdict:" in output.text, output.text
+    assert cluster.sql("n1", "SHOW TABLES FROM raftfleet") == "notes", output.text
+    cluster.sql("n1", "DROP DATABASE raftfleet")
+
+
+def test_maintenance_rebuilds_the_table(cluster: Cluster) -> None:
+    assert maintain(cluster.fleet) == ["optimize"]
+
+
+@pytest.mark.parametrize("ending", ["stopped", "killed"])
+def test_a_fully_stopped_cluster_restarts_with_all_its_data(cluster: Cluster, ending: str) -> None:
+    cluster.sql("n1", "CREATE DATABASE kept")
+    if ending == "killed":
+        cluster.crash(*cluster.hosts)
     else:
-        assert galera.run("drill", "c-shutdown", "-i", galera.inventory).code == 0
-    galera.up()
-    for host in HOSTS:
-        on(galera, host, "mariadb -e 'USE kept'")
-    on(galera, "n1", "mariadb -e 'DROP DATABASE kept'")
+        output = cluster.fleet.run("drill", "c-shutdown", "-i", cluster.fleet.inventory)
+        assert output.code == 0, output.text
+    cluster.fleet.up()
+    cluster.check_user_data()
+    cluster.on_each(lambda host: cluster.sql(host, "USE kept"))
+    cluster.sql("n1", "DROP DATABASE kept")
 
 
-@only_in_soak
-def test_a_node_that_takes_writes_without_a_majority_is_found(galera: Fleet) -> None:
-    def ignore_quorum(value: str) -> None:
-        options = f"pc.ignore_quorum={value}; pc.ignore_sb={value}"
-        for host in HOSTS:
-            on(galera, host, f"mariadb -e \"SET GLOBAL wsrep_provider_options = '{options}'\"")
-
-    ignore_quorum("true")
-    try:
-        assert ALONE in violated(galera, "isolate-leader")
-    finally:
-        ignore_quorum("false")
+@pytest.mark.spoils_cluster
+def test_a_node_that_takes_writes_without_a_majority_is_found(cluster: Cluster) -> None:
+    for host in cluster.hosts:
+        cluster.set_provider_options(host, "pc.ignore_quorum=true; pc.ignore_sb=true")
+    assert ALONE in violated(cluster.fleet, "isolate-leader")
