@@ -269,9 +269,9 @@ logs:
     terminating: ready to exit
     recovering: DB loaded from
     joining: Creating AOF base file
-    snapshot_receiving: Full resync from master
-    snapshot_received: "MASTER <-> REPLICA sync: Finished"
-  problems: [REDIS BUG REPORT, "Can't save in background", Bad file format, Out Of Memory, MISCONF]
+    snapshot_receiving: Full resync from          # Valkey logs "primary" in place of "master"
+    snapshot_received: "<-> REPLICA sync: Finished"
+  problems: [(REDIS|VALKEY) BUG REPORT, "Can't save in background", Bad file format, Out Of Memory, MISCONF]
 
 stop: {signal: TERM, within: redis_shutdown_timeout + 2 * redis_save_time + 5}
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -219,3 +220,12 @@ def test_a_replica_without_its_leader_is_passed_over_if_the_leader_is_up() -> No
     assert cannot_lead("master_link_down_since_seconds:300") is None
     assert "leader 301 s ago" in str(cannot_lead("master_link_down_since_seconds:301"))
     assert cannot_lead("master_link_down_since_seconds:301", leader="s_down,master") is None
+
+
+@pytest.mark.parametrize(("product", "role"), [("REDIS", "master"), ("VALKEY", "primary")])
+def test_the_log_messages_of_both_products_are_recognized(product: str, role: str) -> None:
+    logs = system_named("redis").logs
+    assert logs is not None
+    assert logs.markers["snapshot_receiving"] in f"Full resync from {role}: 964e:0"
+    assert logs.markers["snapshot_received"] in f"{role.upper()} <-> REPLICA sync: Finished"
+    assert any(re.search(rule.message, f"=== {product} BUG REPORT START") for rule in logs.rules())
