@@ -142,8 +142,8 @@ def test_the_files_move_to_writable_directories_and_a_sentinel_into_a_unit(redis
         "/etc/redis/server/redis.conf",
         "/etc/redis/sentinel/sentinel.conf",
     )
-    by_hand = f"systemd-run -q --scope --uid redis {redis.binary} {SENTINEL_CONFIG} --sentinel"
-    hosts.on("n3", f"systemctl stop redis-sentinel; {by_hand}")
+    by_hand = f"redis-sentinel {SENTINEL_CONFIG} --supervised no --daemonize yes"
+    hosts.on("n3", f"systemctl stop redis-sentinel; systemd-run -q --scope --uid redis {by_hand}")
     redis.settle()
     redis.on_all("chmod 550 /etc/redis; install -d -o redis /etc/redis/server /etc/redis/sentinel")
     findings = redis.findings_without_store()
@@ -152,7 +152,7 @@ def test_the_files_move_to_writable_directories_and_a_sentinel_into_a_unit(redis
 
     for host in hosts:
         redis.override(
-            host, "redis-sentinel", starting(f"{redis.binary} {sentinel} --sentinel --daemonize no")
+            host, "redis-sentinel", starting(f"{redis.binary} {sentinel} --daemonize no --sentinel")
         )
         hosts.on(
             host, f"{SENTINEL_CLI} shutdown" if host == "n3" else "systemctl stop redis-sentinel"

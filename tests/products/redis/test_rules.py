@@ -412,3 +412,8 @@ def test_a_line_break_in_a_value_does_not_shift_the_other_settings() -> None:
 def test_a_configuration_that_was_not_read_is_unknown() -> None:
     with pytest.raises(UnknownFactError, match="does not name"):
         server(files={})["next_text"]
+
+
+@pytest.mark.parametrize("field", ["aof_last_write_status", "aof_last_bgrewrite_status"])
+def test_a_failure_of_the_append_only_file(field: str) -> None:
+    assert finding_on("persistence-fails", server(info={field: "err"})).items == (field,)

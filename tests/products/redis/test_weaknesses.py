@@ -120,11 +120,13 @@ def test_replicas_and_sentinels_that_prevent_a_failover(redis: Cluster) -> None:
     assert_found(redis, redis.findings_without_store("no-failover"), expected)
 
 
-def test_a_master_that_is_alone(redis: Cluster) -> None:
+def test_a_master_that_is_alone_and_has_a_wrapper_script(redis: Cluster) -> None:
     master, *replicas = redis.settle()
     for replica in replicas:
         redis.hosts.on(replica, f"systemctl stop {UNITS}")
     redis.run(master, *NO_PERSISTENCE)
+    redis.hosts.put(master, "/etc/redis/start", f"exec {redis.binary} {CONFIG} --daemonize no\n")
+    redis.override(master, "redis-server", starting("/bin/sh /etc/redis/start"))
     redis.hosts.until(master, f"{SENTINEL_CLI} sentinel ckquorum mymaster | grep NOQUORUM", 30)
     expected = {
         "only-copy-in-memory": [master],
