@@ -259,9 +259,10 @@ rules:
     evidence: >-
       member {{ item.name or item.id }} ({{ item.peer_urls | join(', ') }}) is a learner{{ '' if item.name else ' that has never started' }}
     consequence: it does not vote, and by default etcd refuses to add another learner to replace a failed member
+    # With authentication, a follower cannot forward a promotion (etcd#20757).
     fix: >-
-      if the member is meant to vote, wait until it has caught up, and run `etcdctl member promote ID`. It then counts towards the
-      quorum. If it is not needed, run `etcdctl member remove ID`, which shuts it down
+      if the member is meant to vote, wait until it has caught up, and run `etcdctl member promote ID` on the leader. The member then
+      counts towards the quorum. If it is not needed, run `etcdctl member remove ID`, which shuts it down
 
   # --- the fixes of general rules ----------------------------------------------------------------------------------------
   settings-differ:

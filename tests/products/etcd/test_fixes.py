@@ -84,6 +84,7 @@ def test_a_rolling_restart_applies_a_changed_configuration_file(cluster) -> None
     cluster.reconfigure()
 
 
+@pytest.mark.spoils_cluster  # the ID of the new member does not follow from `initial-cluster`
 @pytest.mark.parametrize("option", ["", "--learner"])
 def test_a_member_without_its_files_is_replaced(cluster, option: str) -> None:
     cluster.run("n3", f"rm {DATA}/member/snap/db")
@@ -100,17 +101,16 @@ def test_a_member_without_its_files_is_replaced(cluster, option: str) -> None:
         finding = findings_of(cluster.audit())["learner-not-promoted"]
         assert finding.items == ("n3",)
         member = cluster.run("n1", "etcdctl member list | grep ', n3,' | cut -d, -f1")
-        follower = (
-            "n2" if f"{cluster.status('n1')['leader']:x}" == cluster.member_id("n1") else "n1"
-        )
-        cluster.until(follower, quoted(finding.fix, "etcdctl member promote", ID=member))
+        leader_id = f"{cluster.status('n1')['leader']:x}"
+        (leader,) = [host for host in ("n1", "n2") if cluster.member_id(host) == leader_id]
+        cluster.until(leader, quoted(finding.fix, "etcdctl member promote", ID=member))
     cluster.check_user_data()
     assert {"data-not-found-at-restart", "learner-not-promoted"} <= {*cluster.audit().passed}
     cluster.run("n2", "systemctl stop etcd")  # the quorum now depends on the new member
     cluster.check_user_data("n1", "n3")
-    cluster.restart("n2")
 
 
+@pytest.mark.spoils_cluster  # the ID of the new member does not follow from `initial-cluster`
 def test_replacing_a_corrupt_member_ends_the_alarm(cluster) -> None:
     cluster.reconfigure("ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME=2s")
     corrupt, _, leader = cluster.leader_last()
@@ -136,7 +136,6 @@ def test_replacing_a_corrupt_member_ends_the_alarm(cluster) -> None:
     cluster.run(leader, quoted(finding.fix, "etcdctl alarm disarm"))
     cluster.check_user_data()
     assert "alarm-active" in cluster.audit().passed
-    cluster.reconfigure()
 
 
 @pytest.mark.spoils_cluster
