@@ -274,7 +274,8 @@ class Cluster(ProductCluster):
             saved = self.on_each(
                 lambda host: self.hosts.on(host, f"cat {DATA}/patroni.dynamic.json")
             )
-            return [*map(json.loads, saved)] == [wanted] * len(saved)
+            ignored = {"retry_timeout": None}  # Patroni 4 lowers a value that does not fit into ttl
+            return all(json.loads(text) | ignored == wanted | ignored for text in saved)
 
         key = "ETCDCTL_API=3 etcdctl get --print-value-only /service/orders/config"
         wanted = json.loads(self.hosts.on("n1", key))

@@ -1,0 +1,51 @@
+patroni:
+  data-lost-at-reboot: unchecked
+  file-lost-at-reboot: unchecked
+  data-not-mounted-at-boot: unchecked
+  data-mount-not-awaited: unchecked
+  data-in-container: unchecked
+  data-not-writable: unchecked
+  missing-file: unchecked
+  invalid-configuration: unchecked
+  pending-changes: unchecked
+  certificate-expiry: unchecked
+  settings-differ: unchecked
+  versions-differ: unchecked
+  disk-inodes: unchecked
+  disk-space:
+    warning: 10.77.224.12
+    evidence:
+    - /var/lib has 59.62 MB free of 973.42 MB
+  known-defects: unchecked
+  slot-lost-in-failover: unchecked
+  fsync-off: unchecked
+  failover-paused: unchecked
+  no-spare-synchronous-standby: unchecked
+  replica-not-streaming: unchecked
+  ttl-too-short: unchecked
+  archive-command-unusable: unchecked
+  archiving-fails: unchecked
+  primary-does-not-archive: unchecked
+  script-unusable: unchecked
+  missing-library: unchecked
+  cannot-rewind: unchecked
+  peer-login-fails:
+    warning: 10.77.224.12, 10.77.224.13
+    evidence:
+    - 'the replication login to n1 fails: Connection refused'
+    - 'the rewind login to n1 fails: Connection refused'
+    - also replication on n1, rewind on n1
+    blocks_restarts: true
+  configuration-not-reloadable: unchecked
+  postgresql-unit-enabled: unchecked
+  inactive-slot: unchecked
+  node-down:
+    warning: 10.77.224.11
+    evidence:
+    - the node's process is not running
+    blocks_restarts: true
+  no-watchdog:
+    warning: 10.77.224.11, 10.77.224.12, 10.77.224.13
+    evidence:
+    - watchdog.mode is off
+    fix_restarts: true
