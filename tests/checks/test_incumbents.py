@@ -46,9 +46,7 @@ ELSEWHERE = {
         "tests/checks/test_verdict.py::test_a_task_that_failed_leaves_the_drill_inconclusive_by_its_name"
     ],
     "S5": ["tests/cluster/test_logs.py::test_a_log_that_shrank_is_a_gap_and_its_rest_is_read"],
-    "S7": [
-        "tests/e2e/test_live_drills.py::test_all_writes_are_read_back_from_every_node_and_removed"
-    ],
+    "S7": ["tests/e2e/test_outputs.py::test_all_writes_are_read_back_from_every_node_and_removed"],
     "S8": ["tests/cluster/test_processes.py::test_a_recycled_pid_is_no_node"],
     "S9": [
         "tests/e2e/test_heal.py::test_a_running_drill_locks_out_other_controllers",

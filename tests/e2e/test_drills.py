@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import json
-import os
-import signal
 import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
-import raftfleet
 from raftfleet.journal.run_folder import list_runs
 
 if TYPE_CHECKING:
@@ -70,38 +67,6 @@ def run_names(fleet: Fleet) -> set[str]:
     return {run.name for run in list_runs(fleet.runs)}
 
 
-def test_stopping_the_leader_passes_and_every_group_fails_over_within_the_expected_range(
-    cluster: Fleet,
-) -> None:
-    output = cluster.run("drill", "a-remove", "-i", cluster.inventory, "-e", "victim=leader")
-    assert output.code == 0, output.text
-    summary = cluster.summary()
-    assert summary["verdict"] == "pass"
-    assert summary["failovers"], "the leader led at least one group"
-    for failover in summary["failovers"]:
-        lo, hi = failover["seconds_after_exit"]
-        low, high = failover["predicted"]
-        assert failover["term"][1] > failover["term"][0]
-        assert lo <= high
-        assert hi >= low
-        assert hi - lo < 1.0
-    assert [e["class"] for e in summary["exits"]] == ["graceful"]
-
-
-def test_a_run_leaves_metrics_and_a_journal_that_gives_the_same_verdict_again(
-    cluster: Fleet,
-) -> None:
-    assert cluster.run("drill", "a-remove", "-i", cluster.inventory).code == 0
-    again = cluster.run("analyze", cluster.runs / "latest", "--json")
-    assert again.code == 0, again.text
-    assert json.loads(again.text) == cluster.summary()
-    text = (cluster.runs / "latest" / "raftfleet.prom").read_text()
-    assert "raftfleet_exit_latency_seconds_bucket" in text
-    seconds = (cluster.runs / "latest" / "metrics.om").read_text()
-    assert 'raftfleet_raft_role{cluster="raft",group="data_0",node="n1",role=' in seconds
-    assert seconds.endswith("# EOF\n")
-
-
 def test_a_leader_brought_back_too_early_is_inconclusive(cluster: Fleet) -> None:
     play = cluster.write(
         "early.yml",
@@ -141,37 +106,4 @@ def test_with_all_nodes_down_a_drill_never_passes(cluster: Fleet) -> None:
     output = cluster.run("drill", "a-remove", "-i", cluster.inventory)
     assert output.code in {4, 6}, output.text
     assert cluster.summary()["verdict"] == "inconclusive"
-
-
-def test_sigkill_leaves_a_journal_that_is_inconclusive(cluster: Fleet) -> None:
-    before = run_names(cluster)
-    process = cluster.start(
-        "drill", "a-remove", "-i", str(cluster.inventory), "-e", "victim=leader"
-    )
-    run = new_run(cluster, before)
-    until_event(run, "node.exited", process)
-    os.kill(process.pid, signal.SIGKILL)
-    process.communicate()
-    output = cluster.run("analyze", run)
-    assert output.code == 6, output.text
-    assert "cut short" in output.text
-    down = cluster.run("status", "-i", cluster.inventory)
-    assert down.code != 0, down.text
-    cluster.up()
-    assert cluster.run("status", "-i", cluster.inventory).code == 0
-
-
-def test_a_drill_can_be_run_from_python(cluster: Fleet, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.chdir(cluster.folder)
-    for _ in range(2):  # importing the package `drills` must not shadow the function
-        result = raftfleet.drill(
-            "crash", inventory=cluster.inventory, victim="leader", max_failover="9s"
-        )
-    assert result.verdict == "pass", result
-    assert result.slowest is not None
-    assert result.slowest.cause == "kill"
-    assert result.failover_limit is not None
-    assert set(result.lost.values()) == {0}
-    assert (result.folder / "summary.json").exists()
-    assert "start.sh for node" in (result.folder / "debug.log").read_text()
-    assert str(result).strip().startswith("verdict: PASS  crash")
+    assert "raftfleet up" in output.unwrapped

@@ -99,8 +99,15 @@ def running_drill(cluster: Fleet) -> tuple[Popen[str], Path]:
     return process, run
 
 
-def test_heal_restarts_and_reports_the_node_that_a_killed_drill_stopped(cluster: Fleet) -> None:
-    run = killed_drill(cluster)
+def test_heal_restarts_the_node_of_a_killed_drill_and_removes_only_its_keys(cluster: Fleet) -> None:
+    kept = cluster.write(
+        "kept.yml", DRILL.format(expects="writes-survive") + "    - raft_status:\n"
+    )
+    done = cluster.run("drill", kept, "-i", cluster.inventory, "-e", "keep_data=true")
+    assert done.code == 0, done.text
+    run = killed_drill(cluster, "writes-survive")
+    wrote = {e["key"] for e in events(run) if e["event"] == "write.ended" and e["outcome"] == "ok"}
+    assert wrote
     victim = next(e["node"] for e in events(run) if e["event"] == "node.exited")
     seen = cluster.run("status", "-i", cluster.inventory)
     assert seen.code == 2, seen.text
@@ -112,6 +119,9 @@ def test_heal_restarts_and_reports_the_node_that_a_killed_drill_stopped(cluster:
     assert f"run {run.name}" in output.text
     assert "whose process is dead" in output.text
     assert f"{victim} started" in output.text
+    (line,) = [entry for entry in output.text.splitlines() if entry.startswith("removed ")]
+    assert int(line.split()[1]) >= len(wrote)
+    assert line.endswith(f"run {run.name} had written")
     again = cluster.run("heal", "-i", cluster.inventory)
     assert again.code == 0
     assert again.text == "nothing to heal\n"
@@ -169,25 +179,6 @@ def test_a_drill_whose_heal_failed_does_not_pass(cluster: Fleet) -> None:
     assert "n2: partition undone" in healed.text
 
 
-def test_heal_removes_the_keys_of_a_killed_drill_but_not_those_kept_earlier(
-    cluster: Fleet,
-) -> None:
-    kept = cluster.write(
-        "kept.yml", DRILL.format(expects="writes-survive") + "    - raft_status:\n"
-    )
-    done = cluster.run("drill", kept, "-i", cluster.inventory, "-e", "keep_data=true")
-    assert done.code == 0, done.text
-    run = killed_drill(cluster, "writes-survive")
-    wrote = {e["key"] for e in events(run) if e["event"] == "write.ended" and e["outcome"] == "ok"}
-    assert wrote
-    output = cluster.run("heal", "-i", cluster.inventory)
-    assert output.code == 0, output.text
-    (line,) = [entry for entry in output.text.splitlines() if entry.startswith("removed ")]
-    assert int(line.split()[1]) >= len(wrote)
-    assert line.endswith(f"run {run.name} had written")
-    assert cluster.run("heal", "-i", cluster.inventory).text == "nothing to heal\n"
-
-
 @only_in_soak
 def test_heal_keeps_the_keys_of_a_killed_drill_with_keep_data(cluster: Fleet) -> None:
     killed_drill(cluster, "writes-survive", "-e", "keep_data=true")
@@ -198,9 +189,14 @@ def test_heal_keeps_the_keys_of_a_killed_drill_with_keep_data(cluster: Fleet) ->
     assert "not removed" not in output.text
 
 
-def test_heal_does_not_restart_a_node_that_was_started_in_the_meantime(cluster: Fleet) -> None:
-    killed_drill(cluster)
+def test_a_killed_drill_is_inconclusive_and_up_leaves_nothing_to_heal(cluster: Fleet) -> None:
+    judged = cluster.run("analyze", killed_drill(cluster, target="leader"))
+    assert judged.code == 6, judged.text
+    assert "cut short" in judged.text
+    down = cluster.run("status", "-i", cluster.inventory)
+    assert down.code != 0, down.text
     cluster.up()
+    assert cluster.run("status", "-i", cluster.inventory).code == 0
     output = cluster.run("heal", "-i", cluster.inventory)
     assert output.code == 0
     assert output.text == "nothing to heal\n"

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+import raftfleet
 from raftfleet.errors import ExitCode
 from raftfleet.session.options import RunOptions
 from raftfleet.session.session import Session
@@ -117,12 +118,23 @@ def with_something_of_somebody_elses(session: Session) -> dict[str, list[str]]:
     return stores_at(session, lambda held: all(FOREIGN in names for names in held.values()))
 
 
-def test_a_drill_leaves_the_data_of_every_node_unchanged(cluster: Fleet, looking: Session) -> None:
+def test_a_drill_from_python_passes_and_leaves_the_data_of_every_node_unchanged(
+    cluster: Fleet, looking: Session
+) -> None:
     before = with_something_of_somebody_elses(looking)
-    output = cluster.run("drill", "b-rejoin", "-i", cluster.inventory)
-    assert output.code == 0, output.text
+    drill = raftfleet.drill
+    result = drill("crash", inventory=cluster.inventory, victim="leader", max_failover="9s")
+    assert raftfleet.drill is drill, "no imported package shadows the function"
+    assert result.verdict == "pass", result
+    assert result.slowest is not None
+    assert result.slowest.cause == "kill"
+    assert result.failover_limit is not None
+    assert set(result.lost.values()) == {0}
+    assert (result.folder / "summary.json").exists()
+    assert "start.sh for node" in (result.folder / "debug.log").read_text()
+    assert str(result).strip().startswith("verdict: PASS  crash")
     assert stores_at(looking, before.__eq__) == before
-    assert registers(looking, cluster.runs / "latest") == {}
+    assert registers(looking, result.folder) == {}
 
 
 def test_an_interrupted_drill_restarts_nodes_and_removes_its_keys(

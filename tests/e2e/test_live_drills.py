@@ -51,18 +51,6 @@ def test_a_rolling_restart_keeps_every_write_and_reports_a_timeline_per_failover
         assert timeline["started"][0] < timeline["ready"][1] <= timeline["caught_up"][1]
 
 
-def test_all_writes_are_read_back_from_every_node_and_removed(cluster: Fleet) -> None:
-    drilled(cluster, "crash")
-    writes = events(cluster, "write.ended")
-    assert {write["via"] for write in writes} == {"n1", "n2", "n3"}
-    assert {event["node"] for event in events(cluster, "read.store")} == {"n1", "n2", "n3"}
-    (removed,) = events(cluster, "write.removed")
-    assert removed["count"] == len({w["key"] for w in writes if w["outcome"] != "refused"})
-    assert not removed["left"].get("count")
-    assert {event["node"] for event in events(cluster, "node.cpu")} == {"n1", "n2", "n3"}
-    assert {event["host"] for event in events(cluster, "host.clock")} == {"n1", "n2", "n3"}
-
-
 @pytest.fixture
 def slow_to_elect(fleet: Fleet) -> Iterator[Fleet]:
     """The fleet with a leader lease of 10 s.

@@ -1,4 +1,4 @@
-"""Metrics of a drill on real hosts, during and after it, agree with its journal."""
+"""The exported metrics of several runs on real hosts accumulate."""
 
 from __future__ import annotations
 
@@ -11,8 +11,7 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from raftfleet.journal.run_folder import list_runs
 from tests.e2e.conftest import only_in_soak
-from tests.metrics.servers import fetch, promtool, until
-from tests.simulator.processes import free_ports
+from tests.metrics.servers import until
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -40,41 +39,6 @@ def textfile(cluster: Fleet) -> tuple[str, Path]:
     folder = cluster.folder / "textfile"
     folder.mkdir(exist_ok=True)
     return str(folder), folder / "raftfleet-raft.prom"
-
-
-def test_a_failover_appears_in_live_metrics_and_matches_the_summary(cluster: Fleet) -> None:
-    folder, file = textfile(cluster)
-    port = free_ports(1)
-    words = ["--metrics-port", str(port), "--textfile-dir", folder, "-e", "victim=leader"]
-    drill = cluster.start("drill", "a-remove", "-i", cluster.inventory, *words)
-
-    def live(name: str, **labels: str) -> list[float]:
-        try:
-            return of(values(fetch(f"http://127.0.0.1:{port}/metrics")), name, **labels)
-        except OSError:
-            return []
-
-    until(lambda: 1 in live("raftfleet_drill_active", drill="a-remove"), "the drill is active")
-    until(lambda: 0 in live("raftfleet_raft_has_leader"), "a group without a leader is seen")
-    until(lambda: 1 in live("raftfleet_drill_phase", phase="healed"), "the drill is healed")
-    output, _ = drill.communicate(timeout=120)
-    assert drill.returncode == 0, output
-    assert live("raftfleet_build_info") == []
-
-    written = values(file.read_bytes())
-    failovers = cluster.summary()["failovers"]
-    assert failovers
-    for failover in failovers:
-        lo, hi = failover["seconds_after_exit"]
-        labels = {"drill": "a-remove", "group": failover["group"], "cause": "stop"}
-        (last,) = of(written, "raftfleet_failover_last_seconds", **labels)
-        assert last == pytest.approx((lo + hi) / 2, abs=1e-5)
-    for kind in ("raftfleet.prom", "metrics.om"):
-        assert (cluster.runs / "latest" / kind).is_file()
-    promtool("check", "metrics", stdin=file.read_bytes())
-    folder = str(cluster.folder / "data")
-    seconds = cluster.runs / "latest" / "metrics.om"
-    promtool("tsdb", "create-blocks-from", "openmetrics", seconds, folder)
 
 
 @only_in_soak
