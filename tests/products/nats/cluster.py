@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 
     from raftfleet.journal.audit import AuditFinding
 
+DEFAULT = "2.15"
 FILES = Path(__file__).with_name("files")
 CONFIG = "/etc/nats-server.conf"
 MESSAGE = "first message"
@@ -63,6 +64,10 @@ def _built(package: str, version: str) -> Path:
     return go_installed(f"github.com/nats-io/{package}", f"v{version}")
 
 
+def server_binary(release: str = DEFAULT) -> Path:
+    return _built("nats-server/v2", Cluster.RELEASES[release])
+
+
 def cli_binary() -> Path:
     return _built("natscli/nats", "0.2.4")
 
@@ -71,8 +76,8 @@ class Cluster(ProductCluster):
     """Three servers, with the stream `orders` and its durable consumer `billing`."""
 
     SYSTEM = "nats"
-    # Debian's 2.9.10 has defects that a drill reports at random, so only test_layouts.py uses it.
-    RELEASES: ClassVar = {"2.15": "2.15.3", "2.9": "2.9.25"}
+    # A drill can fail on 2.9, because a restarted server sometimes skips a message. See the manual.
+    RELEASES: ClassVar = {DEFAULT: "2.15.3", "2.9": "2.9.25"}
 
     zones = "abc"
     client_host = "n1"
@@ -80,7 +85,7 @@ class Cluster(ProductCluster):
 
     def install(self) -> None:
         need_hosts()
-        self.binary = _built("nats-server/v2", self.RELEASES[self.release])
+        self.binary = server_binary(self.release)
 
     def start(self) -> None:
         for host in hosts_of(self.fleet):
@@ -116,6 +121,12 @@ class Cluster(ProductCluster):
         self.systemctl("reload", host)
         eventually(lambda: self.monitor(host, "varz")["config_load_time"] != loaded, 20)
         self.await_healthy()
+
+    def restart(self, host: str, **settings: Any) -> None:
+        """Like `reconfigure`, but restart the server, and check the user's data."""
+        self.configure(host, **settings)
+        self.systemctl("restart", host)
+        self.check_user_data()
 
     def systemctl(self, verb: str, *hosts: str) -> None:
         for host in hosts:
@@ -232,9 +243,9 @@ class Cluster(ProductCluster):
 
 
 @contextmanager
-def separate_cluster(folder: Path, release: str = "", zones: str = "abc") -> Iterator[Cluster]:
+def separate_cluster(folder: Path, release: str = DEFAULT, zones: str = "abc") -> Iterator[Cluster]:
     """Run a cluster without user data. It has one server for each letter in ``zones``."""
-    cluster = Cluster(release or next(iter(Cluster.RELEASES)))
+    cluster = Cluster(release)
     cluster.zones = zones
     cluster.install()
     with empty_hosts(folder, "nats", "--hosts", str(len(zones))) as cluster.hosts:

@@ -102,9 +102,7 @@ def test_messages_survive_the_fixes_that_restart_servers_or_move_streams(tmp_pat
         limits = {"max_payload": "2MB", "max_file_store": "90MB"}
         cluster.create_stream("unfixed", 1, storage="memory")
         for host in cluster.hosts:
-            cluster.configure(host, jetstream=f'unique_tag: "az:", {sync}', **limits)
-            cluster.systemctl("restart", host)
-            cluster.check_user_data()
+            cluster.restart(host, jetstream=f'unique_tag: "az:", {sync}', **limits)
             assert cluster.await_stream("durable")["state"]["messages"] == 2
         assert cluster.await_stream("unfixed", 1)["state"]["messages"] == 0
         cluster.delete_streams("unfixed", "durable")

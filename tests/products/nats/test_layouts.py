@@ -23,7 +23,7 @@ from tests.e2e.conftest import Fleet, only_in_soak, shipped_fleet
 from tests.e2e.many_kills import check_many_kills
 from tests.e2e.test_existing_cluster import on
 from tests.products.audited_hosts import assert_fit_for_production
-from tests.products.nats.cluster import FILES, request
+from tests.products.nats.cluster import FILES, request, server_binary
 from tests.requirements import need
 
 if TYPE_CHECKING:
@@ -130,10 +130,12 @@ def violations_of(nats: Fleet, drill: str) -> list[dict[str, Any]]:
 
 
 @pytest.mark.in_ci
-def test_the_role_deploys_a_sound_cluster(nats: Fleet) -> None:
-    assert_fit_for_production(nats)
-    assert violations_of(nats, "a-remove") == []
-    assert nats.summary()["failovers"]
+def test_the_role_deploys_a_sound_cluster(tmp_path: Path) -> None:
+    need("nats-server")
+    with shipped_fleet(tmp_path, "nats", server_program=str(server_binary())) as nats:
+        assert_fit_for_production(nats)
+        assert violations_of(nats, "a-remove") == []
+        assert nats.summary()["failovers"]
 
 
 def make_a_replica_diverge(nats: Fleet) -> None:
@@ -158,6 +160,7 @@ def make_a_replica_diverge(nats: Fleet) -> None:
 def test_a_diverged_stream_does_not_block_drills(nats: Fleet) -> None:
     if "v2.9.10" not in on(nats, "n1", "nats-server -v"):
         pytest.skip("this needs a defect of NATS 2.9.10")
+    assert_fit_for_production(nats)
     config = {**api(nats, "STREAM.INFO.raftfleet")["config"], "description": "ours"}
     api(nats, "STREAM.UPDATE.raftfleet", config)
     make_a_replica_diverge(nats)

@@ -6,11 +6,13 @@ from tests.products.nats.cluster import CONFIG, Cluster
 
 
 def test_fragile_streams_and_edited_servers(cluster: Cluster) -> None:
+    cluster.create_stream("jobs", discard="new", max_msgs=1, placement={"tags": ["SSD"]})
+    # After a reload, 2.9 would still report its earlier tags.
+    cluster.restart("n3", seeds=["n1"], tags=[], max_payload="2MB")
     streams = {
         "pair": {"replicas": 2},
         "sessions": {"replicas": 1, "storage": "memory"},
         "cache": {"storage": "memory"},
-        "jobs": {"discard": "new", "max_msgs": 1, "placement": {"tags": ["SSD"]}},
         "short": {},
     }
     for name, config in streams.items():
@@ -18,7 +20,6 @@ def test_fragile_streams_and_edited_servers(cluster: Cluster) -> None:
     cluster.configure_consumer("jobs", "single", num_replicas=1)
     cluster.configure_consumer("jobs", "volatile", mem_storage=True)
     assert "error" not in cluster.request("cache", "x" * 960_000)
-    cluster.reconfigure("n3", seeds=["n1"], tags=[], max_payload="2MB")
     cluster.hosts.put("n2", CONFIG, "no_such_key: 1\n", append=True)
     # Without a spare server, 2.15 rejects the removal.
     loses_peer = cluster.release == "2.9"
@@ -46,9 +47,9 @@ def test_fragile_streams_and_edited_servers(cluster: Cluster) -> None:
     assert cluster.affected(findings["invalid-configuration"]) == ["n2"]
     assert cluster.affected(findings["configuration-not-loaded"]) == ["n2"]
 
-    cluster.delete_streams(*streams)
-    for host in ("n2", "n3"):
-        cluster.reconfigure(host)
+    cluster.delete_streams("jobs", *streams)
+    cluster.reconfigure("n2")
+    cluster.restart("n3")
 
 
 def test_a_stopped_server(cluster: Cluster) -> None:
