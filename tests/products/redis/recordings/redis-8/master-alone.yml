@@ -1,0 +1,71 @@
+redis:
+  data-lost-at-stop: unchecked
+  data-lost-at-reboot: unchecked
+  file-lost-at-reboot: unchecked
+  data-not-mounted-at-boot: unchecked
+  data-mount-not-awaited: unchecked
+  data-in-container: unchecked
+  data-not-writable: unchecked
+  missing-file: unchecked
+  invalid-configuration: unchecked
+  pending-changes: unchecked
+  certificate-expiry: unchecked
+  settings-differ: unchecked
+  versions-differ: unchecked
+  disk-inodes: unchecked
+  disk-space: unchecked
+  only-copy-in-memory:
+    critical: 10.77.63.11
+    evidence:
+    - persistence is off (`appendonly no` and `save ""`), and no replica is online
+    refuses: restart
+    blocks_restarts: true
+  restart-empties-cluster:
+    critical: 10.77.63.11
+    evidence:
+    - persistence is off (`appendonly no` and `save ""`), so the server is empty after a restart
+    refuses: quick-restart, restart-all
+    blocks_restarts: true
+  restart-rolls-back-cluster: unchecked
+  appendonly-not-saved: unchecked
+  data-path-changed: unchecked
+  persistence-fails: unchecked
+  failover-unavailable:
+    critical: 10.77.63.11
+    evidence:
+    - 'too few Sentinels are up (1): start the others'
+    blocks_restarts: true
+  sentinel-quorum: unchecked
+  replica-not-promotable: unchecked
+  promotion-command-unavailable: unchecked
+  replication-down: unchecked
+  replication-login: unchecked
+  acl-users-differ: unchecked
+  acl-users-not-saved: unchecked
+  configuration-not-rewritable: unchecked
+  sentinel-monitors-loopback: unchecked
+  maxmemory: unchecked
+  host-memory: unchecked
+  node-down:
+    critical: 10.77.63.12, 10.77.63.13
+    evidence:
+    - the node's process is not running
+    blocks_restarts: true
+redis-sentinel:
+  data-lost-at-reboot: unchecked
+  data-not-mounted-at-boot: unchecked
+  data-mount-not-awaited: unchecked
+  data-in-container: unchecked
+  data-not-writable: unchecked
+  pending-changes: unchecked
+  certificate-expiry: unchecked
+  settings-differ: unchecked
+  versions-differ: unchecked
+  disk-inodes: unchecked
+  disk-space: unchecked
+  sentinel-directory-not-writable: unchecked
+  node-down:
+    critical: 10.77.63.12-redis-sentinel, 10.77.63.13-redis-sentinel
+    evidence:
+    - the node's process is not running
+    blocks_restarts: true
