@@ -108,7 +108,7 @@ def test_messages_survive_the_fixes_that_restart_servers_or_move_streams(tmp_pat
         cluster.delete_streams("unfixed", "durable")
         follow(cluster, findings["stream-in-one-zone"], "peer-remove", NAME="orders", SERVER="n2")
         await_servers(cluster, "orders", "n1", "n3", "n4")
-        assert cluster.findings(*objective) == {}
+        assert cluster.findings(*objective).keys() == {"quorum-in-one-zone"}  # of the four servers
 
         # n1 is lost for good, and n2 is the spare server in its zone.
         cluster.systemctl("stop", "n1")

@@ -1,0 +1,34 @@
+nats:
+  quorum-in-one-zone: unchecked
+  data-lost-at-reboot: unchecked
+  data-not-mounted-at-boot: unchecked
+  data-mount-not-awaited: unchecked
+  data-in-container: unchecked
+  data-not-writable: unchecked
+  certificate-expiry: unchecked
+  settings-differ: unchecked
+  versions-differ: unchecked
+  disk-inodes: unchecked
+  disk-space: unchecked
+  known-defects: unchecked
+  stream-not-replicated: unchecked
+  stream-lost-at-restart: unchecked
+  stream-missing-peers: unchecked
+  consumer-not-replicated: unchecked
+  stream-replica-offline:
+    critical: 10.77.101.11
+    evidence:
+    - the replica of SHOP/orders on n3 is offline
+    blocks_restarts: true
+  stream-in-memory: unchecked
+  stream-in-one-zone: unchecked
+  placement-tags-unmatched: unchecked
+  jetstream-storage-limit: unchecked
+  stream-nearly-full: unchecked
+  routes-incomplete: unchecked
+  configuration-not-loaded: unchecked
+  node-down:
+    critical: 10.77.101.13
+    evidence:
+    - the node's process is not running
+    blocks_restarts: true
