@@ -165,19 +165,19 @@ def test_one_restart_adds_a_watchdog_dcs_endpoints_and_wal_log_hints(tmp_path: P
         "initdb": ["no-data-checksums", {"wal-segsize": "2"}],
         "dcs": {"postgresql": {"parameters": {"wal_log_hints": "off"}}},
     }
-    with separate_cluster(
-        tmp_path, "4.1", bootstrap=bootstrap, etcd3={"hosts": "n1:2379"}
-    ) as cluster:
+    with separate_cluster(tmp_path, "4.1", bootstrap=bootstrap) as cluster:
+        for host in cluster.hosts:
+            cluster.write_config(host, etcd3={"hosts": f"{cluster.hosts.addresses['n1']}:2379"})
+            cluster.hosts.on(host, "systemctl reload patroni")
         findings = cluster.findings()
         for rule in ("no-watchdog", "single-dcs-endpoint", "cannot-rewind"):
             assert "patronictl switchover" in findings[rule].fix
         fix = findings["cannot-rewind"].fix
         cluster.patronictl(quoted(fix, "patronictl edit-config"))
         cluster.set_parameters(**{quoted(fix, "wal_log"): "on"})
-        cluster.on_each(lambda host: cluster.hosts.on(host, CREATE_WATCHDOG))
-        cluster.on_each(
-            lambda host: cluster.write_config(host, watchdog=WATCHDOG)
-        )  # with all endpoints
+        for host in cluster.hosts:
+            cluster.hosts.on(host, CREATE_WATCHDOG)
+            cluster.write_config(host, watchdog=WATCHDOG)  # lists all endpoints again
         follow_restart_procedure(cluster, is_synchronous=False)
 
         assert cluster.findings().keys() <= {"known-defects"}

@@ -186,11 +186,13 @@ class TestPairWithSeparateDcs:
             for command in (["status"], ["drill", "crash", "--plan"]):
                 output = fleet.run(*command, "-i", fleet.inventory)
                 assert "patronictl resume" in output.unwrapped
+            earlier_runs = {*fleet.runs.glob("2*")}
             output = fleet.run("drill", "crash", "-i", fleet.inventory)
             assert output.code == 2, output.text
             assert "would not fail over: paused" in output.unwrapped
             assert "Kill leader" not in output.text
-            assert not read_journal(fleet.runs / "latest").of(ev.WriteEnded)
+            for run in {*fleet.runs.glob("2*")} - earlier_runs:
+                assert not read_journal(run).of(ev.WriteEnded)
         finally:
             configure(fleet, pause=False)
 
