@@ -18,7 +18,7 @@ facts:
     value: fields if fields.Uptime is defined else undef('the query failed')
   provider:
     secret: true
-    function: galera.provider
+    value: Galera.provider_options(server.wsrep_provider_options)
 
   # --- the next restart ------------------------------------------------------------------------------------------------
   plugins:
@@ -86,7 +86,7 @@ facts:
   # --- the quorum ------------------------------------------------------------------------------------------------------
   weight:
     about: The node's `pc.weight`.
-    value: provider['pc.weight'] | int
+    value: Galera.provider_option(provider, 'pc.weight') | int
   total_weight:
     about: The weight of the primary component, including arbitrators.
     once: true
@@ -96,7 +96,7 @@ facts:
     function: galera.node_state
   site:
     about: The node's `raft_zone`, or else its `gmcast.segment`.
-    value: "'zone ' ~ declared_zone if declared_zone else 'segment ' ~ provider['gmcast.segment']"
+    value: "'zone ' ~ declared_zone if declared_zone else 'segment ' ~ Galera.provider_option(provider, 'gmcast.segment')"
   quorum_options:
     about: The provider's options that decide what a node does without a quorum.
     function: galera.quorum_options

@@ -13,13 +13,6 @@ if TYPE_CHECKING:
 
 _SUSPECT_TIMEOUT: Final = "evs.suspect_timeout"
 _QUORUM_OPTIONS: Final = ("pc.ignore_sb", "pc.ignore_quorum", "pc.recovery")
-_ALWAYS_LISTED: Final = {
-    *_QUORUM_OPTIONS,
-    _SUSPECT_TIMEOUT,
-    "pc.weight",
-    "gmcast.segment",
-    "gcache.size",
-}
 _LISTED_ONLY_IF_SET: Final = re.compile(
     r"(socket|repl|ist|protonet)[.]|dbug|signal|pc.bootstrap|gcache.debug"
     r"|evs.(evict|consensus_timeout)|gcs.(stateless|vote_policy)"
@@ -82,17 +75,19 @@ def provider_options(text: str) -> dict[str, str]:
     return dict(re.findall(r"([\w.]+)\s*=\s*([^;]*?)\s*(?:;|$)", text))
 
 
-def provider(server: Mapping[str, str]) -> dict[str, str]:
-    """Return the options of the running Galera provider."""
-    options = provider_options(server.get("wsrep_provider_options", ""))
-    if _ALWAYS_LISTED - options.keys():
+def provider_option(provider: Mapping[str, str], name: str) -> str:
+    """Return an option that every running provider lists."""
+    if name not in provider:
         raise UnknownFactError("the server has not started Galera replication")
-    return options
+    return provider[name]
 
 
 def quorum_options(provider: Mapping[str, str]) -> dict[str, bool]:
     """Return the provider's switches that decide what a node does without a quorum."""
-    return {name: _normalized(provider[name]) in {"on", "1"} for name in _QUORUM_OPTIONS}
+    return {
+        name: _normalized(provider_option(provider, name)) in {"on", "1"}
+        for name in _QUORUM_OPTIONS
+    }
 
 
 def planned(parsed: str) -> dict[str, str]:
@@ -146,7 +141,10 @@ def running_settings(
     provider_defaults: Mapping[str, str],
 ) -> dict[str, str | float]:
     """Return the compared variables and provider options of the running server."""
-    return _comparable(_subset(server, compared), provider, provider_defaults)
+    options = {
+        name: provider_option(provider, name) for name in (*provider_defaults, _SUSPECT_TIMEOUT)
+    }
+    return _comparable(_subset(server, compared), options, provider_defaults)
 
 
 def next_settings(

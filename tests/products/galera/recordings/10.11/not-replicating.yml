@@ -13,7 +13,13 @@ galera:
     - pc.weight is 1 in the option files, but 2 in the running process
     fix_restarts: true
   certificate-expiry: unchecked
-  settings-differ: unchecked
+  settings-differ:
+    warning: 10.77.76.11, 10.77.76.12, 10.77.76.13
+    evidence:
+    - evs.inactive_timeout is PT15S on 10.77.76.11; not set on 10.77.76.13
+    - evs.suspect_timeout is PT5S on 10.77.76.11; not set on 10.77.76.13
+    - gcs.fc_limit is 16 on 10.77.76.11; not set on 10.77.76.13
+    fix_restarts: true
   versions-differ: unchecked
   disk-inodes: unchecked
   disk-space: unchecked
