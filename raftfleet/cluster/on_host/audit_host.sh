@@ -112,7 +112,14 @@ for directory; do
     case $path/ in /tmp/*) place=tmp ;; esac
     [ -z "$manifest" ] || [ "$(mode_of "$path")" != missing ] || place=unknown # the volume has another path on the host
   fi
-  usage=$(df --block-size=1 --output=size,avail,itotal,iavail,fstype,source,target -- "$(nearest_accessible "$path")" | tail -n 1)
+  # df would look up a container's mount point among those of the host.
+  if [ "$place" = container ]; then
+    inspect='stat --file-system --format "%S %b %a %c %d %T" -- "$1"'
+    usage=$({ sh -c "$inspect" sh "$path" || { can_be_node && as_node "$inspect" "$path"; }; } 2>/dev/null)
+    usage="$(echo "$usage" | awk 'NF {printf "%.0f %.0f %s %s %s", $1 * $2, $1 * $3, $4, $5, $6}') - $directory"
+  else
+    usage=$(df --block-size=1 --output=size,avail,itotal,iavail,fstype,source,target -- "$(nearest_accessible "$path")" | tail -n 1)
+  fi
   read -r _ _ _ _ type _ mount_point <<END
 $usage
 END

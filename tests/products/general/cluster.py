@@ -8,7 +8,7 @@ import subprocess
 import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -227,3 +227,9 @@ def static_pods(folder: Path, name: str) -> Iterator[Fleet]:
         subprocess.run([sys.executable, control_planes.HERE / "image.py", *arguments], check=True)
     with control_planes.control_planes(folder, name, built) as fleet:
         yield fleet
+        listed = (control_planes.on(fleet, host, "ctr -n k8s.io containers ls -q") for host in ALL)
+        containers = re.findall("[0-9a-f]{64}", " ".join(listed))
+    for container in containers:  # their cgroups outlast the hosts
+        for cgroup in Path("/sys/fs/cgroup").glob(f"*/k8s.io/{container}"):
+            with suppress(OSError):
+                cgroup.rmdir()
