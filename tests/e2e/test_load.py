@@ -16,9 +16,8 @@ from raftfleet.journal import read_journal
 from raftfleet.journal.events import WritesRemoved
 from tests.products.etcd.cluster import AS_USER, secured_fleet
 from tests.requirements import need
-from tests.systems.etcd.versions import VERSIONS
 
-from .conftest import SOAK, only_in_soak, shipped_fleet
+from .conftest import only_in_soak, shipped_fleet
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -51,9 +50,9 @@ def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
         yield made
 
 
-@pytest.fixture(params=VERSIONS if SOAK else VERSIONS[-1:])
-def secured(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Fleet]:
-    with secured_fleet(tmp_path, request.param) as made:
+@pytest.fixture
+def secured(tmp_path: Path) -> Iterator[Fleet]:
+    with secured_fleet(tmp_path, "3.4") as made:
         yield made
 
 
@@ -89,7 +88,6 @@ def test_the_load_ends_with_a_killed_controller_and_heal_deletes_its_keys(etcd: 
 
 
 @only_in_soak
-@pytest.mark.parametrize("secured", ["3.4"], indirect=True)
 def test_the_load_generator_uses_client_certificates_and_logins(secured: Fleet) -> None:
     words = ("drill", "crash", "-i", secured.inventory, "-e", "victim=follower", *FAST, *AS_USER)
     output = secured.run(*words)
