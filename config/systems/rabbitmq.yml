@@ -1,4 +1,4 @@
-# RabbitMQ 4.0 or later with quorum queues and the metadata store Khepri, which is the default since 4.2. The metadata store
+# RabbitMQ with quorum queues and the metadata store Khepri, which is the default since 4.2. The metadata store
 # and each quorum queue are Raft groups. The selector `leader` refers to the metadata store.
 #
 # Drills publish to quorum queues of their own, so `rabbitmq_user` needs all three permissions for their names:
