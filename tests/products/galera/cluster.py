@@ -19,6 +19,8 @@ _SUITES = {"10.11": None, "11.8": "trixie"}
 """The Debian release with each MariaDB release. None stands for the machine's own packages."""
 # One abandoned handshake blocks a host, and one wrong password locks a user out.
 _CONFIG = f"""\
+[client]
+skip-ssl-verify-server-cert
 [sst]
 ssl-mode = DISABLED
 [galera]
