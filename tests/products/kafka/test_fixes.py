@@ -81,7 +81,7 @@ LAST_REPLICA_LOSES_POWER = """
     - raft_start: {node: down}
     - raft_wait: {for: agreement}
 """
-ADVICE = "change `min.insync.replicas` from 1 to 2"
+ADVICE = "warning: min-insync-replicas"
 
 
 def run(hosts: Hosts, command: str) -> str:
@@ -221,5 +221,5 @@ def test_min_insync_replicas(tmp_path: Path) -> None:
         apply_recommendation(kafka, "-e @options.json", kafka_min_insync_replicas=2)
         send(config, ["orders"], b"after")
         assert stored_payloads(config, "orders") == {b"before", b"after"}
-        assert "change `min.insync.replicas`" not in plan(kafka)
+        assert ADVICE not in plan(kafka)
         assert not lost_with_the_last_replica(kafka)
