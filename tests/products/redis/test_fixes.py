@@ -8,7 +8,7 @@ import yaml
 
 from tests.audit.helpers import findings_of
 from tests.e2e.conftest import REPOSITORY
-from tests.products.quoted import quoted
+from tests.products.advice import quoted
 from tests.products.redis.cluster import (
     CLI,
     CONFIG,
@@ -130,6 +130,9 @@ def test_the_sentinels_get_the_network_address_of_the_master(redis: Cluster) -> 
         hosts.until(
             host, f"{SENTINEL_CLI} {quoted(fix, 'SENTINEL REPLICAS')} | grep -cx name | grep 2", 30
         )
+    for host in hosts:
+        hosts.on(host, f"{SENTINEL_CLI} {quoted(fix, 'SENTINEL RESET')}")
+        hosts.until(host, f"{SENTINEL_CLI} info sentinel | grep slaves=2,sentinels=3", 30)
     redis.check_user_data()
     assert redis.findings() == {}
     redis.sentinels("sentinel set mymaster failover-timeout 6000")  # in case of a split vote

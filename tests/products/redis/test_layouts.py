@@ -15,13 +15,13 @@ from tests.e2e.conftest import REPOSITORY, Fleet, only_in_soak
 from tests.e2e.many_kills import check_many_kills
 from tests.e2e.test_existing_cluster import on
 from tests.e2e.test_planted_defects import ALONE, violated
+from tests.products.audited_hosts import assert_fit_for_production
 from tests.products.redis.cluster import (
     CERTIFICATES,
     redis_from_role,
     redis_pair,
     start_redis,
 )
-from tests.products.sql import check_sound
 from tests.requirements import need
 
 if TYPE_CHECKING:
@@ -297,7 +297,7 @@ class TestSentinelsElsewhere:
     @pytest.mark.in_ci
     @pytest.mark.parametrize("system", ["redis", "redis-sentinel"])
     def test_the_audit_finds_no_weakness(self, pair: Fleet, system: str) -> None:
-        check_sound(pair, system)
+        assert_fit_for_production(pair, system)
 
     @pytest.mark.in_ci
     def test_init_finds_the_sentinels(self, pair: Fleet) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.products.quoted import quoted
+from tests.products.advice import quoted
 from tests.products.redis.cluster import (
     CLI,
     CONFIG,
