@@ -8,32 +8,37 @@ from tests.audit.helpers import findings_of, stored_audits
 
 if TYPE_CHECKING:
     from raftfleet.journal.audit import Audit
+    from tests.e2e.by_hand.hosts import Hosts
     from tests.e2e.conftest import Fleet
 
 MOST_WARNINGS = 3
 
 
-def audit(fleet: Fleet) -> Audit:
+def audit(fleet: Fleet, *options: str, system: str = "") -> Audit:
+    """Run `raftfleet audit`. ``system`` selects the result if there are several clusters."""
     path = fleet.folder / "audit.json"
     path.unlink(missing_ok=True)
-    output = fleet.run("audit", "-i", fleet.inventory, "-v", "--json", path)
+    output = fleet.run("audit", "-i", fleet.inventory, "-v", "--json", path, *options)
     print(output.text)  # noqa: T201 - shown if the test fails
-    (result,) = stored_audits(path).values()
+    (result,) = [result for name, result in stored_audits(path).items() if system in {"", name}]
     return result
 
 
-def assert_critical(fleet: Fleet, rule: str) -> None:
-    assert findings_of(audit(fleet))[rule].critical
-
-
-def assert_passes(fleet: Fleet, rule: str) -> None:
-    assert rule in audit(fleet).passed
-
-
-def assert_fit_for_production(fleet: Fleet) -> Audit:
+def assert_fit_for_production(fleet: Fleet, system: str = "") -> Audit:
     """Assert that every rule was checked, and that there are only a few warnings."""
-    result = audit(fleet)
+    result = audit(fleet, system=system)
     assert (result.unchecked, result.facts.errors) == ((), ())
     assert not result.fails
     assert len(result.findings) <= MOST_WARNINGS
     return result
+
+
+def check_unprivileged(hosts: Hosts, system: str, unchecked: str) -> None:
+    """Check that a login without sudo gets no false alarm, and learns what a rule needs."""
+    for host in hosts:
+        hosts.on(
+            host, "useradd -m -p '*' auditor; cp -rL ~/.ssh ~auditor; chown -R auditor ~auditor"
+        )
+    result = audit(hosts.fleet, "-e", "ansible_user=auditor", system=system)
+    assert findings_of(result).keys() <= {"known-defects", "no-watchdog"}
+    assert any(entry.needs for entry in result.unchecked if entry.rule == unchecked)

@@ -7,6 +7,8 @@ from pathlib import Path
 import msgspec
 import pytest
 
+from tests.products import FOR_EVERY_RELEASE
+
 
 class Passed(msgspec.Struct):
     revision: str
@@ -42,6 +44,12 @@ class Progress(msgspec.Struct):
     @property
     def is_complete(self) -> bool:
         return bool(self.due) and not self.remaining
+
+    @property
+    def meets_contract(self) -> bool:
+        """Whether the tests that run on every release have passed."""
+        files = {Path(name.partition("::")[0]).name for name in self.remaining}
+        return bool(self.due) and files.isdisjoint(FOR_EVERY_RELEASE)
 
     @property
     def seconds(self) -> float:

@@ -104,8 +104,8 @@ def main() -> int:
     lines, steps = [], []
     for product in products:
         results = check(product, options, [*for_pytest, "-k", options.k])
-        if all(progress.is_complete for progress in results.values()) and not options.status:
-            tested_versions.update(product, [progress.versions for progress in results.values()])
+        if not options.status:
+            tested_versions.update(product, [*results.values()])
         for release, progress in results.items():
             steps.append(progress)
             lines += [f"{product} {release}: {progress}", *(f"  {n}" for n in progress.remaining)]

@@ -9,7 +9,7 @@ import sys
 import yaml
 
 from tests.products import PRODUCTS, tested_versions
-from tests.products.progress import Progress
+from tests.products.progress import Passed, Progress
 from tests.products.release_check import REPOSITORY
 
 TESTS = """
@@ -61,15 +61,20 @@ def test_an_interrupted_check_resumes_with_the_tests_that_have_not_passed(tmp_pa
     assert not Progress().is_complete
 
 
-def test_a_product_replaces_only_its_own_row(tmp_path, monkeypatch) -> None:
+def test_the_table_claims_only_what_has_passed(tmp_path, monkeypatch) -> None:
     (page := tmp_path / "page.md").write_text("text\n|---|---|---|\n")
     monkeypatch.setattr(tested_versions, "PAGE", page)
-    tested_versions.update("patroni", [{"Patroni": "2"}])
-    tested_versions.update("etcd", [{"etcd": "3.4"}])
-    tested_versions.update("patroni", [{"Patroni": "3", "PostgreSQL": "15"}, {"Patroni": "4"}])
+
+    def release(*remaining: str, **versions: str) -> Progress:
+        return Progress(["done", *remaining], {"done": Passed("", 1)}, versions)
+
+    tested_versions.update("patroni", [release(Patroni="2")])
+    tested_versions.update("etcd", [release("etcd/test_drills.py::a", etcd="3.4")])
+    tested_versions.update("nats", [release(NATS="2"), release("nats/test_contract.py::a")])
+    tested_versions.update("patroni", [release(Patroni="3"), release(Patroni="4", PostgreSQL="18")])
     assert page.read_text().splitlines()[2:] == [
         "| [etcd](../products/etcd.md) | etcd 3.4 | none |",
-        "| [patroni](../products/patroni.md) | Patroni 3 with PostgreSQL 15 | Patroni 4 |",
+        "| [patroni](../products/patroni.md) | Patroni 3; Patroni 4 with PostgreSQL 18 | Patroni 3 |",
     ]
 
 

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 import yaml
 
+from raftfleet import sandbox
 from tests.e2e.conftest import sandbox_hosts
 from tests.requirements import need
 
@@ -128,6 +129,10 @@ class Hosts:
         output = self.fleet.run("validate", "-i", self.fleet.inventory, timeout=1800)
         print(output.text)  # noqa: T201 - shown with `-s`
         assert output.code == 0, output.text
+
+
+def hosts_in(fleet: Fleet) -> Hosts:
+    return Hosts(fleet, {host.name: host.address for host in sandbox.load(fleet.name).hosts})
 
 
 def only(hosts: Hosts, is_leader: Callable[[str], bool]) -> str:

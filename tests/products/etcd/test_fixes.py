@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from tests.audit.helpers import findings_of
+from tests.products.advice import quoted
 from tests.products.etcd.cluster import CONFIG_FILE, DATA, FILE, ORDERS
-from tests.products.quoted import quoted
 
 BACKUP = "/root/backup.db"
 LARGE = "head -c 300000 /dev/zero | base64 | etcdctl put"

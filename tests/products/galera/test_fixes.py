@@ -5,9 +5,8 @@ from __future__ import annotations
 import pytest
 
 from tests.audit.helpers import findings_of
+from tests.products.advice import quoted, recommended
 from tests.products.galera.cluster import Cluster, provider_options
-from tests.products.quoted import quoted
-from tests.products.sql import recommended
 
 
 def rolling_restart(cluster: Cluster, *settings: str) -> None:

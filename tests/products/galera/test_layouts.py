@@ -7,8 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.e2e.conftest import shipped_fleet
-from tests.products.audited_hosts import assert_fit_for_production
-from tests.products.sql import check_unprivileged
+from tests.products.audited_hosts import assert_fit_for_production, check_unprivileged
 from tests.requirements import need
 
 if TYPE_CHECKING:

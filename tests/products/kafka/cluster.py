@@ -24,8 +24,8 @@ from raftfleet.errors import RaftfleetError
 from raftfleet.systems.drivers.kafka import KafkaClient
 from raftfleet.systems.messaging import Confirmed
 from tests.e2e.conftest import REPOSITORY, sandbox_hosts
-from tests.products.brokers import eventually
 from tests.products.cluster import ProductCluster
+from tests.products.waiting import eventually
 from tests.published import releases
 from tests.requirements import need, unavailable
 

@@ -14,8 +14,9 @@ from confluent_kafka.admin import (
 )
 
 from tests.audit.helpers import findings_of, run_audit
+from tests.e2e.by_hand.hosts import hosts_in
 from tests.e2e.test_recommendations import Drill, apply_recommendation
-from tests.products.brokers import eventually, hosts_in, quoted
+from tests.products.advice import quoted_with
 from tests.products.kafka.cluster import (
     OLDEST,
     PARTITIONS,
@@ -32,6 +33,7 @@ from tests.products.kafka.cluster import (
     send,
     stored_payloads,
 )
+from tests.products.waiting import eventually
 from tests.published.releases import maven_jars
 
 if TYPE_CHECKING:
@@ -122,12 +124,12 @@ def fix_topics(hosts: Hosts) -> None:
     findings = audit(hosts)
     rules = ("topic-not-replicated", "topic-needs-all-replicas", "topic-in-one-zone")
     assert [findings[rule].items for rule in rules] == [("single",), ("strict",), ("zonal",)]
-    (command,) = {quoted(findings[rule], "reassign", RATE=10**6) for rule in rules}
+    (command,) = {quoted_with(findings[rule], "reassign", RATE=10**6) for rule in rules}
     reassign(hosts, command, "single", "strict", "zonal")
     findings = audit(hosts)
     for rule in ("unclean-leader-election", "topic-acknowledged-by-one-replica"):
         for topic in findings[rule].items:
-            run(hosts, quoted(findings[rule], "kafka-configs.sh", TOPIC=topic))
+            run(hosts, quoted_with(findings[rule], "kafka-configs.sh", TOPIC=topic))
 
 
 def fix_brokers(hosts: Hosts) -> None:
@@ -139,12 +141,12 @@ def fix_brokers(hosts: Hosts) -> None:
     set_on_each_topic(hosts, "retention.ms", 7 * DAY * 1000)
     defaults = findings["fragile-topic-defaults"]
     settings = [
-        quoted(defaults, "factor="),
-        quoted(findings["controlled-shutdown-disabled"], "enable="),
+        quoted_with(defaults, "factor="),
+        quoted_with(findings["controlled-shutdown-disabled"], "enable="),
         "message.max.bytes=1000004",  # the highest limit
     ]
-    assert "Topic:" not in run(hosts, quoted(defaults, "kafka-topics.sh"))
-    quorum = run(hosts, quoted(defaults, "kafka-metadata-quorum.sh")).splitlines()
+    assert "Topic:" not in run(hosts, quoted_with(defaults, "kafka-topics.sh"))
+    quorum = run(hosts, quoted_with(defaults, "kafka-metadata-quorum.sh")).splitlines()
     (active,) = (f"n{row.split()[0]}" for row in quorum if "Leader" in row)
     for host in sorted(hosts, key=active.__eq__):
         lines = "\n".join([*settings, f"broker.rack={ZONES[host]}\n"])

@@ -20,8 +20,8 @@ from nats.errors import Error
 from tests.audit.helpers import findings_of
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.e2e.test_heal import hosts_of
-from tests.products.brokers import eventually
 from tests.products.cluster import ProductCluster
+from tests.products.waiting import eventually
 from tests.published.releases import go_installed
 from tests.requirements import need_hosts, unavailable
 

@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.products.brokers import eventually, quoted
+from tests.products.advice import quoted_with
 from tests.products.nats.cluster import CONFIG, Cluster, cli_binary, separate_cluster
+from tests.products.waiting import eventually
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
 
 def follow(cluster: Cluster, finding: AuditFinding, part: str, **placeholders: object) -> None:
     """Run a command of a fix with the NATS CLI, and confirm its prompt."""
-    _, *arguments = shlex.split(quoted(finding, part, **placeholders))
+    _, *arguments = shlex.split(quoted_with(finding, part, **placeholders))
     arguments += ["--server", cluster.url(), "--tlsca", "tls/ca.crt", "--timeout", "30s"]
     arguments += ["--force"] if arguments[1] != "add" else []
     folder = cluster.fleet.folder
@@ -98,7 +99,7 @@ def test_messages_survive_the_fixes_that_restart_servers_or_move_streams(tmp_pat
 
         # One rolling restart applies three fixes, and that of jetstream-storage-limit.
         assert findings["settings-differ"].items == ("max_payload",)
-        sync = quoted(findings["sync-interval-over-objective"], "sync_interval")
+        sync = quoted_with(findings["sync-interval-over-objective"], "sync_interval")
         limits = {"max_payload": "2MB", "max_file_store": "90MB"}
         cluster.create_stream("unfixed", 1, storage="memory")
         for host in cluster.hosts:

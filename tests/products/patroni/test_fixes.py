@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.products.advice import quoted, recommended
 from tests.products.no_mark import assert_audits_leave_no_mark
 from tests.products.patroni.cluster import (
     CREATE_SLOT,
@@ -20,8 +21,6 @@ from tests.products.patroni.cluster import (
     separate_cluster,
     until,
 )
-from tests.products.quoted import quoted
-from tests.products.sql import recommended
 
 if TYPE_CHECKING:
     from pathlib import Path

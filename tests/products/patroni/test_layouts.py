@@ -22,6 +22,7 @@ from tests.e2e.observe.independent_client import check_outage, longest_gap, writ
 from tests.e2e.observe.workstation import FILES as FILES_OF_MANUAL
 from tests.e2e.observe.workstation import Workstation, example
 from tests.e2e.test_existing_cluster import on
+from tests.products.audited_hosts import assert_fit_for_production
 from tests.products.etcd.cluster import start_etcd
 from tests.products.patroni.cluster import (
     CONFIG,
@@ -37,7 +38,6 @@ from tests.products.patroni.cluster import (
     until,
     write_config,
 )
-from tests.products.sql import check_sound
 from tests.requirements import need
 
 if TYPE_CHECKING:
@@ -94,7 +94,7 @@ class TestBundledInventory:
 
     @pytest.mark.in_ci
     def test_the_audit_finds_nothing_critical(self, fleet: Fleet) -> None:
-        check_sound(fleet, "patroni")
+        assert_fit_for_production(fleet, "patroni")
 
     def test_faults_that_would_reset_the_host_are_refused_before_the_first_write(
         self, fleet: Fleet

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.products.advice import quoted
 from tests.products.patroni.cluster import CREATE_SLOT, DECLARED_SLOT, HAS_SLOT, patch_config, until
-from tests.products.quoted import quoted
 
 if TYPE_CHECKING:
     from tests.products.patroni.cluster import Cluster

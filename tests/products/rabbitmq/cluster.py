@@ -12,8 +12,8 @@ import pika
 
 from tests.conda_forge import from_conda_forge
 from tests.e2e.conftest import shipped_fleet
-from tests.products.brokers import eventually
 from tests.products.cluster import ProductCluster
+from tests.products.waiting import eventually
 from tests.requirements import need_hosts
 
 if TYPE_CHECKING:

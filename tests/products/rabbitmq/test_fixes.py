@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 
 from tests.audit.helpers import findings_of
 from tests.e2e.by_hand.hosts import empty_hosts
-from tests.products.brokers import eventually, quoted
+from tests.products.advice import quoted_with
 from tests.products.rabbitmq.cluster import CONF, ONE_NODE, QUORUM, VERSION, Cluster, command_line
+from tests.products.waiting import eventually
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -23,7 +24,9 @@ DROP_IN = "/etc/systemd/system/rabbitmq-server.service.d/test.conf"
 
 def run(cluster: Cluster, finding: AuditFinding, part: str, host="n1", then="", **values) -> None:
     """Repeat a command from a fix until it succeeds."""
-    cluster.hosts.until(host, command_line(quoted(finding, part, VHOST="/", **values)) + then, 60)
+    cluster.hosts.until(
+        host, command_line(quoted_with(finding, part, VHOST="/", **values)) + then, 60
+    )
 
 
 def add_member(cluster: Cluster, finding: AuditFinding, host: str, voters: int) -> None:
@@ -50,7 +53,7 @@ def test_a_classic_queue_is_replaced_without_losing_a_message(cluster: Cluster) 
     publish(b"old")
     finding = findings_of(cluster.audit())["classic-queues"]
 
-    argument, value = quoted(finding, "x-queue-type").split(": ")
+    argument, value = quoted_with(finding, "x-queue-type").split(": ")
     cluster.declare({"new-tasks": {argument: value}})
     with cluster.channel() as channel:
         channel.queue_bind("new-tasks", "amq.direct", "task")
@@ -86,7 +89,7 @@ def test_messages_survive_new_members_new_limits_and_a_rolling_restart(cluster: 
     for rule, setting in (("memory-watermark", "relative ="), ("disk-free-limit", "absolute =")):
         for host in hosts:
             run(cluster, findings[rule], "rabbitmqctl set_", host)
-            hosts.put(host, CONF, f"{quoted(findings[rule], setting)}\n", append=True)
+            hosts.put(host, CONF, f"{quoted_with(findings[rule], setting)}\n", append=True)
         cluster.check_user_data()
         findings = findings_of(cluster.audit())
         assert findings.keys().isdisjoint({rule, "resource-alarm"})
@@ -100,7 +103,7 @@ def test_messages_survive_new_members_new_limits_and_a_rolling_restart(cluster: 
     )
     finding = findings["new-queues-not-replicated"]
     for host in hosts:
-        hosts.put(host, CONF, f"{quoted(finding, 'size')}\n", append=True)
+        hosts.put(host, CONF, f"{quoted_with(finding, 'size')}\n", append=True)
         restart(cluster, finding, host)
         cluster.publish("payments", b"x")
     eventually(lambda: [*map(cluster.count, queues)] == [4, 1], 60)
@@ -136,7 +139,7 @@ def test_messages_survive_a_move_between_zones_new_feature_flags_and_more_open_f
         add_member(cluster, zonal, ordered[-1], voters=4)
         run(cluster, zonal, "delete_member", QUEUE="payments", NODE=f"rabbit@{ordered[0]}")
         run(cluster, findings["feature-flags-disabled"], "enable_feature_flag")
-        hosts.put("n2", DROP_IN, f"{quoted(limit, 'LimitNOFILE')}\n", append=True)
+        hosts.put("n2", DROP_IN, f"{quoted_with(limit, 'LimitNOFILE')}\n", append=True)
         restart(cluster, limit, "n2")
 
         cluster.publish("payments", b"after")

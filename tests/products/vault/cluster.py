@@ -16,8 +16,8 @@ from tests.conda_forge import from_conda_forge
 from tests.e2e.by_hand.hosts import only
 from tests.e2e.conftest import sandbox_hosts
 from tests.e2e.test_heal import hosts_of
-from tests.products.brokers import eventually
 from tests.products.cluster import ProductCluster
+from tests.products.waiting import eventually
 from tests.requirements import need_hosts
 
 if TYPE_CHECKING:

@@ -16,8 +16,8 @@ from raftfleet.systems.client import Target
 from raftfleet.systems.drivers.vault import VaultClient
 from tests.e2e.operations import maintain, switch_over
 from tests.e2e.unassisted.helpers import fails
-from tests.products.brokers import eventually
 from tests.products.vault.cluster import PORT, Cluster
+from tests.products.waiting import eventually
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

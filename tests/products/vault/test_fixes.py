@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from tests.products.brokers import eventually, quoted
+from tests.products.advice import quoted_with
 from tests.products.vault.cluster import CONFIG, OFFLINE, PORT, SECRET, Cluster
+from tests.products.waiting import eventually
 
 
 @pytest.mark.proves("vault", "mlock-not-configured")
@@ -29,7 +30,7 @@ def test_secrets_survive_the_fixes_that_restart_nodes(cluster: Cluster) -> None:
 
     edit = f"/^api_addr/s/127.0.0.1/{hosts.addresses[first]}/; /max_lease_ttl/d"
     hosts.on(first, f"sed -i '{edit}' {CONFIG}")
-    setting = quoted(findings["mlock-not-configured"], "disable_mlock =")
+    setting = quoted_with(findings["mlock-not-configured"], "disable_mlock =")
     cluster.on_each(lambda host: hosts.on(host, f"sed -i '1i {setting}' {CONFIG}"))
     for host in (first, second, active):
         cluster.restart(host)
@@ -60,7 +61,7 @@ def start_seal_service(cluster: Cluster) -> str:
 
 @pytest.mark.spoils_cluster
 def test_secrets_survive_a_seal_migration_and_the_removal_of_a_lost_node(cluster: Cluster) -> None:
-    migrate = quoted(cluster.findings()["manual-unseal"], "-migrate")
+    migrate = quoted_with(cluster.findings()["manual-unseal"], "-migrate")
     stanza, (active, *standbys) = start_seal_service(cluster), cluster.settle()
     for standby in standbys:
         cluster.hosts.put(standby, CONFIG, stanza, append=True)
@@ -80,6 +81,6 @@ def test_secrets_survive_a_seal_migration_and_the_removal_of_a_lost_node(cluster
     cluster.lose(lost)
     cluster.await_failure_tolerance(0, active)
     unhealthy = cluster.findings()["autopilot-unhealthy"]
-    cluster.cli(active, quoted(unhealthy, "remove-peer", ID=unhealthy.items[0]))
+    cluster.cli(active, quoted_with(unhealthy, "remove-peer", ID=unhealthy.items[0]))
     cluster.await_write(active)
     assert cluster.api("shop/database", host=active)["data"] == SECRET

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.products.brokers import eventually
+from tests.products.waiting import eventually
 
 if TYPE_CHECKING:
     from tests.products.vault.cluster import Cluster

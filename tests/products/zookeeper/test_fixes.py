@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.audit.helpers import findings_of
-from tests.products.quoted import quoted
+from tests.products.advice import quoted
 from tests.products.zookeeper.cluster import (
     DATA,
     FILE,
