@@ -1,0 +1,30 @@
+zookeeper:
+  pending-changes:
+    warning: 10.77.179.11
+    evidence:
+    - initLimit is 10 in /etc/zk/zoo.cfg, but not set in the running process
+    - serverId is 1 in /etc/zk/zoo.cfg, but 0 in the running process
+    - syncLimit is 4 in /etc/zk/zoo.cfg, but not set in the running process
+    fix_restarts: true
+  versions-differ: unchecked
+  known-defects: unchecked
+  standalone-server:
+    critical: 10.77.179.11
+    evidence:
+    - the server runs standalone
+    refuses: restart
+    blocks_restarts: true
+  absent-voter: unchecked
+  quorum-port-in-use: unchecked
+  config-file-changed: unchecked
+  node-down:
+    critical: 10.77.179.12
+    evidence:
+    - the node's process is not running
+    blocks_restarts: true
+  server-lists-differ:
+    warning: 10.77.179.11
+    evidence:
+    - server.2 is not set
+    - server.3 is not set
+    blocks_restarts: true
