@@ -50,6 +50,7 @@ ways:
       - mariadb
       - --no-defaults
       - "{{ '--socket=' ~ galera_socket if galera_socket else '--protocol=socket' }}"
+      - --skip-ssl-verify-server-cert    # recent clients reject a private CA even on the local socket
       - --default-character-set=utf8mb4
       - --init-command=SET wsrep_dirty_reads = ON, sql_mode = CONCAT(@@sql_mode, ',NO_BACKSLASH_ESCAPES')
       - --batch
