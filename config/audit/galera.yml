@@ -223,7 +223,7 @@ rules:
     fix: >-
       check that the cluster has at least three members, and that all nodes are Synced. On each node whose weight is not 1, run
       `SET GLOBAL wsrep_provider_options = 'pc.weight=1'`, and wait until `wsrep_cluster_weight` changes before the next node. Also
-      remove `pc.weight` from the option files
+      remove `pc.weight` from the option files. If the plugin wsrep-provider rejects the statement, set `wsrep_provider_pc_weight`
 
   weight-in-one-zone:
     about: One zone holds at least half of the cluster's weight. Without `raft_zone`, each `gmcast.segment` counts as a zone.
@@ -265,7 +265,8 @@ rules:
     fix: >-
       check that all nodes report the same `wsrep_cluster_size`, and add an arbitrator first if it is 2. Then run
       `SET GLOBAL wsrep_provider_options = '{{ items | join('=false; ') }}=false'` on each affected node, and remove the option from
-      its option files. A node without a quorum then refuses queries
+      its option files. A node without a quorum then refuses queries. If the plugin wsrep-provider rejects the statement, set its
+      variable for the option, such as `wsrep_provider_pc_ignore_sb`
 
   no-automatic-recovery:
     about: "`pc.recovery` is off, so the nodes do not store the primary component."

@@ -164,7 +164,12 @@ class Cluster(ProductCluster):
         self.hosts.put(host, "/etc/mysql/mariadb.conf.d/60-galera.cnf", "\n".join(lines) + "\n")
 
     def set_provider_options(self, host: str, options: str) -> None:
-        self.hosts.on(host, f"mariadb -e \"SET GLOBAL wsrep_provider_options = '{options}'\"")
+        assignment = f"wsrep_provider_options = '{options}'"
+        if _SUITES[self.release]:  # the plugin wsrep-provider has a variable for each option
+            assignment = ", ".join(
+                f"wsrep_provider_{option.replace('.', '_', 1)}" for option in options.split("; ")
+            )
+        self.hosts.on(host, f'mariadb -e "SET GLOBAL {assignment}"')
 
     def restart(self, *hosts: str) -> None:
         """Start or restart one node after the other."""
