@@ -1,0 +1,63 @@
+galera:
+  data-lost-at-reboot: unchecked
+  file-lost-at-reboot: unchecked
+  data-not-mounted-at-boot: unchecked
+  data-mount-not-awaited: unchecked
+  data-in-container: unchecked
+  data-not-writable: unchecked
+  missing-file: unchecked
+  invalid-configuration: unchecked
+  pending-changes:
+    warning: 10.77.252.11
+    evidence:
+    - pc.weight is 1 in the option files, but 2 in the running process
+    fix_restarts: true
+  certificate-expiry: unchecked
+  settings-differ:
+    warning: 10.77.252.11, 10.77.252.12, 10.77.252.13
+    evidence:
+    - evs.inactive_timeout is PT15S on 10.77.252.11; not set on 10.77.252.13
+    - evs.suspect_timeout is PT5S on 10.77.252.11; not set on 10.77.252.13
+    - gcs.fc_limit is 16 on 10.77.252.11; not set on 10.77.252.13
+    fix_restarts: true
+  versions-differ: unchecked
+  disk-inodes: unchecked
+  disk-space: unchecked
+  bootstrap-left-on: unchecked
+  incomplete-cluster-address: unchecked
+  weight-on-one-node:
+    critical: 10.77.252.11
+    evidence:
+    - its pc.weight is 2 of a total of 2
+  weight-in-one-zone: unchecked
+  node-not-synced:
+    warning: 10.77.252.13
+    evidence:
+    - the node is Disconnected
+    blocks_restarts: true
+  quorum-ignored: unchecked
+  no-automatic-recovery: unchecked
+  commits-not-synced: unchecked
+  sst-unusable: unchecked
+  single-sst-donor: unchecked
+  small-gcache: unchecked
+  node-down:
+    critical: 10.77.252.12
+    evidence:
+    - the node's process is not running
+    blocks_restarts: true
+  unreplicated-tables:
+    critical: 10.77.252.11, 10.77.252.12, 10.77.252.13
+    evidence:
+    - the table weak.stock uses MyISAM
+    blocks_restarts: true
+  memory-tables:
+    critical: 10.77.252.11, 10.77.252.12, 10.77.252.13
+    evidence:
+    - the table weak.carts uses MEMORY
+    refuses: restart
+    blocks_restarts: true
+  table-without-primary-key:
+    warning: 10.77.252.11, 10.77.252.12, 10.77.252.13
+    evidence:
+    - the table weak.log has no primary key
