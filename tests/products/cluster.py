@@ -118,7 +118,7 @@ class ProductCluster(ABC):
 
     def audits(self, name: str = "", *options: str) -> dict[str, Audit]:
         """Run `raftfleet audit`, and return the audits by system. With a ``name``, it is recorded."""
-        path, answers = self.fleet.folder / "audit.json", self.recordings / f"{name}.json.gz"
+        path, answers = self.fleet.folder / "audit.json", self.recordings / f"{name}.json.xz"
         path.unlink(missing_ok=True)
         prepare = partial(recorder.install, answers, self.SYSTEM) if name else None
         words = ("audit", "-i", self.fleet.inventory, "--json", path, *options)

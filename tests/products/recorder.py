@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-import gzip
 import hashlib
+import lzma
 import re
 import threading
 import time
+from base64 import b64decode, b64encode
 from dataclasses import asdict, replace
 from importlib import import_module
 from types import SimpleNamespace
@@ -65,16 +66,25 @@ class RecordedCluster(msgspec.Struct):
 
 
 def load(path: Path) -> list[RecordedCluster]:
-    return msgspec.json.decode(gzip.decompress(path.read_bytes()), type=list[RecordedCluster])
+    return msgspec.json.decode(lzma.decompress(path.read_bytes()), type=list[RecordedCluster])
 
 
 def save(path: Path, clusters: list[RecordedCluster]) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_bytes(gzip.compress(msgspec.json.encode(clusters, enc_hook=_builtin), mtime=0))
+    path.write_bytes(lzma.compress(msgspec.json.encode(clusters, enc_hook=_builtin)))
 
 
 def _builtin(value: object) -> object:
     return next(kind(value) for kind in (dict, list, str) if kind is str or isinstance(value, kind))
+
+
+def without_documentation(output: str) -> str:
+    """Shorten the comments in the files of a script's output. Packaged files contain whole manuals."""
+
+    def shorten(match: re.Match[str]) -> str:
+        return b64encode(re.sub(rb"(?m)^(#.*\n){2,}", b"#\n", b64decode(match[0]))).decode()
+
+    return re.sub(r"(?m)(?<=^file )\S+", shorten, output)
 
 
 def _normalized(value: Any) -> Any:
@@ -108,7 +118,7 @@ class Connection:
         def send():
             reply = self._shell.ask(script, *words, timeout=timeout, **variables)
             epoch = time.time() - time.monotonic()
-            return reply.text, reply.sent + epoch, reply.received + epoch
+            return without_documentation(reply.text), reply.sent + epoch, reply.received + epoch
 
         request = (script, words, variables | {"seconds": 0, "guard": ""})
         text, sent, received = self._call(request, tuple, send)

@@ -1,6 +1,6 @@
 """Replays recorded responses through the facts and rules.
 
-`NAME.json.gz` holds the responses and the expected facts, and `NAME.yml` the expected findings. After an
+`NAME.json.xz` holds the responses and the expected facts, and `NAME.yml` the expected findings. After an
 intended change, `python -m tests.products.replay [PRODUCT...]` prints and accepts the differences.
 """
 
@@ -104,7 +104,7 @@ def _summary(finding: AuditFinding) -> dict[str, Any]:
 
 
 def recordings_of(product: str) -> list[Path]:
-    return sorted((DIRECTORY / product).glob("recordings/*/*.json.gz"))
+    return sorted((DIRECTORY / product).glob("recordings/*/*.json.xz"))
 
 
 def replay(recorded: recorder.RecordedCluster) -> Replay:

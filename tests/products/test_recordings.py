@@ -35,7 +35,7 @@ def test_a_recording_gives_the_expected_facts_and_findings(path) -> None:
 
 @pytest.mark.parametrize("product", PRODUCTS)
 def test_every_release_is_recorded_healthy_and_with_weaknesses(product: str) -> None:
-    recorded = {(p.parent.name, p.name == "healthy.json.gz") for p in recordings_of(product)}
+    recorded = {(p.parent.name, p.name == "healthy.json.xz") for p in recordings_of(product)}
     releases = cluster_class(product).RELEASES
     assert recorded == {(release, healthy) for release in releases for healthy in (True, False)}
 

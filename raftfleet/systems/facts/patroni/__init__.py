@@ -1,4 +1,5 @@
 """The functions that `config/audit/patroni.yml` uses."""
+
 from __future__ import annotations
 
 from .commands import archive_directories, archive_programs, required_programs, scripts
