@@ -105,7 +105,8 @@ rules:
     evidence: "{{ boot_unit or service }} does not start at boot (it {{ 'is' if boot_unit else 'has' }} {{ boot_state }})"
     consequence: after a reboot, the node stays down until someone starts it
     fix: >-
-      {% if not boot_unit %}give the container the restart policy `always` with the engine's `update --restart`, which does not stop it
+      {% if not boot_unit %}give the container the restart policy `always` with the engine's `update --restart`, which does not stop it.
+      Podman 4 does not have that option, so set the policy there when you next create the container
       {% elif boot_state == 'disabled' %}run `systemctl enable {{ boot_unit }}`
       {% else %}install {{ boot_unit }} unmasked and with `WantedBy=multi-user.target`, and run `systemctl enable {{ boot_unit }}`{% endif %}
 
@@ -133,8 +134,16 @@ rules:
     consequence: a crash, a stop or a restart deletes the node's data. Data without a replica on a running node is then lost for good
     fix: >-
       first take a backup while the nodes run, and verify it by a restore elsewhere. An ordinary stop deletes the data, so do this
-      instead on each node in turn: configure a persistent directory for its next start, pause all its processes with `kill -STOP`,
-      copy `/proc/PID/root/PATH` there with `cp -a`, compare the two with `diff -r`, end the processes with `kill -KILL`, and start the node
+      instead on each node in turn.
+      {% if supervisor == 'pod' %}Run `systemctl stop kubelet`, because a running kubelet deletes the data as soon as the manifest
+      changes. Its pods keep running, but Kubernetes begins to evict them after about five minutes. {% endif %}
+      {% if supervisor == 'container' %}Prepare the command for a new container with a persistent directory, but do not run it yet.
+      {% else %}Configure a persistent directory for the node's next start. {% endif %}
+      Pause all processes of the node with `kill -STOP`, copy `/proc/PID/root/PATH` to that directory with `cp -a`, and compare the two
+      with `diff -r`.
+      {% if supervisor == 'container' %}End the container with the engine's `kill`, because the restart policy would start it without its
+      data after a direct signal. Then replace it with the new container
+      {% else %}End the processes with `kill -KILL`, and start the {{ 'kubelet' if supervisor == 'pod' else 'node' }}{% endif %}
     fix_restarts: true
     refuses: [restart]
 
@@ -197,7 +206,8 @@ rules:
     consequence: the node loses its data when its container is created again, for example by an upgrade
     fix: >-
       move the data during a restart: while the container is stopped, copy the directory to a volume with its owner and modes, and
-      create a container that mounts it. Keep the old container until the node has rejoined with its data
+      create a container that mounts it. Keep the old container until the node has rejoined with its data. Then remove it, because its
+      restart policy can start it at the next boot
     fix_restarts: true
 
   unit-cannot-start:
@@ -306,7 +316,7 @@ rules:
     consequence: from then on, new connections of clients and peers fail, and a restarted node cannot rejoin
     fix: >-
       renew the certificate with the same names. If its CA changes, first make all nodes and clients trust both CAs. Then reload one
-      node at a time, and restart only if the product cannot reload certificates
+      node at a time, and restart only if the product cannot reload certificates. Remove an old CA only after nothing uses its certificates
     fix_restarts: true
 
   settings-differ:

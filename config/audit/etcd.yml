@@ -260,7 +260,7 @@ rules:
       stop the member and rename its data directory. Run `etcdctl member add NAME --peer-urls URL`, start the member with the printed
       settings, and wait until it is healthy {% else %}If the files were deleted, the running members can have the only copy of the
       data. Stop none of them until you have copied the keys to a new cluster with `etcdctl make-mirror`, and verified the
-      copy{% endif %}
+      copy. That command runs until you stop it, and copies no users, roles or leases{% endif %}
     refuses: [restart]
     fix_restarts: keeps_quorum and items | rejectattr('exists') | list
 
@@ -309,8 +309,8 @@ rules:
       member {{ item.name or item.id }} ({{ item.peer_urls | join(', ') }}) is a learner{{ '' if item.name else ' that has never started' }}
     consequence: it does not vote, and by default etcd refuses to add another learner to replace a failed member
     fix: >-
-      if the member is meant to vote, wait until it has caught up, and run `etcdctl member promote ID`. It then counts towards the
-      quorum. If it is not needed, run `etcdctl member remove ID`, which shuts it down
+      if the member is meant to vote, wait until it has caught up, and run `etcdctl member promote ID` on the leader. The member then
+      counts towards the quorum. If it is not needed, run `etcdctl member remove ID`, which shuts it down
 
   # --- the fixes of general rules ----------------------------------------------------------------------------------------
   settings-differ:

@@ -321,8 +321,9 @@ rules:
       of a total of {{ total_weight }}
     consequence: if that zone fails, the other nodes lose the primary component and refuse all queries
     fix: >-
-      spread the weight over at least three zones. An arbitrator (garbd) is enough in the third. Add one member at a time, and wait
-      until all nodes are Synced before you remove a member. A new node's state transfer slows or blocks its donor
+      spread the weight over at least three zones, so that no zone holds half of it. An arbitrator (garbd) is enough in the third.
+      Add one member at a time, and wait until all nodes are Synced before you remove a member. A new node's state transfer slows or
+      blocks its donor
 
   node-not-synced:
     about: A running node is outside the primary component, desynchronized, in a state transfer, or set to reject queries.

@@ -531,7 +531,9 @@ rules:
     fix: >-
       while the master is up, stop one Sentinel at a time, write the current master's network address to its `sentinel monitor` line,
       and start it. Wait until `SENTINEL REPLICAS {{ redis_sentinel_name }}` lists the replicas. Never give a replica's address,
-      because the Sentinels would then start a failover
+      because the Sentinels would then start a failover. When all have the new address, run
+      `SENTINEL RESET {{ redis_sentinel_name }}` on one Sentinel at a time, 30 s apart. Otherwise a Sentinel can keep counting itself
+      as a peer at the loopback address
     blocks_restarts: true
 
   maxmemory:

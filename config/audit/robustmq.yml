@@ -119,8 +119,8 @@ rules:
     consequence: a topic is unavailable while its node is down, and its messages are lost with that node's disk
     fix: >-
       if at least three nodes have the role `engine`, set it to 2 in {{ settings_source }} and restart the nodes. New topics then need
-      twice the disk space. Existing topics keep one replica. Move their clients to new topics, and delete an old topic only after you
-      have verified that its messages were consumed or copied
+      twice the disk space. Existing topics keep one replica. Move their publishers to new topics, and keep the old topics
+      for the messages that have not been consumed
     fix_restarts: true
 
   data-path-changed:
