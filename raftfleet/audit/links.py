@@ -45,6 +45,9 @@ def link_facts(facts: ClusterFacts) -> Facts:
     }
     if any(network["has_fault"] for network in networks.values()):
         return Facts({}, dict.fromkeys(_NAMES, Unknown("a fault of raftfleet is active")))
+    unknown = unknown or next(
+        (Unknown(*n["tls_unknown"]) for n in networks.values() if "tls_unknown" in n), None
+    )
     links = [*_links(nodes, networks)]
     # A node that was not probed can still be reachable, unless it is down.
     voters = [v for v in facts.shared.values["voters"] if nodes.get(v, {}).get("running", True)]
@@ -69,14 +72,14 @@ def _links(nodes: Mapping[str, Json], networks: Mapping[str, Json]) -> Iterator[
             target = "" if probe.get("service") else probe.get("target", owner)
             if target == source or (target and target not in networks):
                 continue  # `node-down` reports a node that is not running
+            is_listening = target and port in networks[target]["listening"]
+            is_unbound = probe["result"] == "closed" and not is_listening
             yield {
                 "name": f"[{host}]:{port}" if ":" in host else f"{host}:{port}",
                 "source": source,
                 "target": target,
-                "unbound": probe["result"] == "closed"
-                and bool(target)
-                and port not in networks[target]["listening"],
-                "problem": _problem(probe, nodes[source], nodes.get(target)),
+                "unbound": is_unbound and bool(target),
+                "problem": _problem(probe, nodes[source], nodes.get(target), is_unbound=is_unbound),
                 **{
                     key: probe.get(key)
                     for key in ("port", "purpose", "needed", "service", "result")
@@ -97,14 +100,13 @@ def _owner(
     return ""
 
 
-def _problem(probe: Json, source: Json, target: Json | None) -> str:
+def _problem(probe: Json, source: Json, target: Json | None, *, is_unbound: bool) -> str:
     is_remote = target and target["machine"] != source["machine"]
     if is_remote and probe["local"] and probe["port"] in source["ports"].values():
         return "the address leads to the connecting node itself"
-    is_listening = target and probe["port"] in target["peer_probes"]["listening"]
-    if probe["result"] == "closed" and probe.get("on_demand") and not is_listening:
+    if is_unbound and probe.get("on_demand"):
         return ""  # the reset shows that packets pass in both directions
-    if probe["result"] == "closed" and target and not is_listening:
+    if is_unbound and target:
         return f"new connections are refused, because {target['node']} does not listen on that port"
     if probe["result"] == "open" and target:
         client, server = (node["peer_probes"].get("tls") for node in (source, target))

@@ -128,8 +128,9 @@ def read_next_start(
     lines = f"{json.dumps(program)}\n{json.dumps(request)}"
     reply = shell.ask("audit_start.sh", timeout=timeout, stdin=lines.encode())
     network = _network(reply, addresses, outcome("peer_addresses"))
-    if isinstance(network, dict) and isinstance(settings := outcome("peer_tls"), Mapping):
-        network["tls"] = _read_tls(shell, settings, timeout)
+    settings = outcome("peer_tls")
+    if isinstance(network, dict) and isinstance(settings, Mapping | UnknownFactError):
+        network |= _read_tls(shell, settings, timeout)
     return {
         "peer_probes": network,
         "start_problems": _problems(reply, outcome("start_requirements")),
@@ -137,15 +138,20 @@ def read_next_start(
 
 
 def _read_tls(
-    shell: HostShell, settings: Mapping[str, Any], timeout: float
-) -> dict[str, Any] | None:
-    """Add the content of its files to `peer_tls`. Other rules report files that are not usable."""
+    shell: HostShell, settings: Mapping[str, Any] | UnknownFactError, timeout: float
+) -> dict[str, Any]:
+    """Return `tls`, which is `peer_tls` with the content of its files, or else `tls_unknown`."""
+    if isinstance(settings, UnknownFactError):
+        return {"tls_unknown": [settings.unknown.reason, settings.unknown.needs]}
     from .peer_tls import describe_peer_tls  # noqa: PLC0415 - slow to import
 
     paths = settings["certificate"], settings["ca"]
-    pems, _ = read_pems(shell, paths, timeout)
-    content = describe_peer_tls(*(pems.get(path, b"") for path in paths))
-    return content and {**settings, **content}
+    pems, failures = read_pems(shell, paths, timeout)
+    if failures:
+        return {"tls_unknown": [*failures[0]]}
+    if content := describe_peer_tls(*(pems[path] for path in paths)):
+        return {"tls": {**settings, **content}}
+    return {"tls_unknown": [f"cannot parse the certificates in {paths[0]} or {paths[1]}", ""]}
 
 
 def _unknown(reply: Reply, reason: str = "", partial: list[Any] | None = None) -> UnknownFactError:

@@ -5,12 +5,16 @@ from __future__ import annotations
 import ssl
 import subprocess
 from contextlib import suppress
+from unittest.mock import Mock
 
 import pytest
 
+from raftfleet.audit import evaluate
+from raftfleet.audit.next_start import _read_tls
 from raftfleet.audit.peer_tls import describe_peer_tls
 from raftfleet.systems.facts import tls
-from tests.audit.helpers import check_rule
+from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.audit.helpers import check_rule, cluster_facts, rules_of
 from tests.audit.test_links import nodes
 
 LEAF = ("basicConstraints=CA:FALSE", "subjectAltName=DNS:h1,DNS:h2,DNS:h3")
@@ -91,5 +95,18 @@ def test_a_link_is_broken_exactly_if_its_handshake_fails(pem, certificate, ca, p
     assert ("from n3 to h1" not in text) == can_connect(edited, usual)
 
 
-def test_an_empty_file_is_left_to_other_rules() -> None:
-    assert describe_peer_tls(b"", b"") is None
+@pytest.mark.parametrize(
+    ("response", "reason"),
+    [("failed denied", "cannot read /cert"), ("pem ", "cannot parse"), (None, "hidden")],
+)
+def test_an_open_port_is_no_pass_if_the_certificates_are_unknown(response, reason) -> None:
+    shell = Mock(**{"ask.return_value.text": f"{response}\n{response}"})
+    settings = {"certificate": "/cert", "ca": "/ca"} if response else UnknownFactError("hidden")
+    rules = rules_of("etcd").only(lambda rule: rule.name == "peer-unreachable")
+    healthy, broken = nodes(), nodes("12")
+    for facts in (healthy, broken):
+        facts[2]["peer_probes"] |= _read_tls(shell, settings, 1)
+    audit = evaluate(cluster_facts("etcd", *healthy), rules)
+    assert (audit.findings, audit.passed) == ((), ())
+    assert reason in audit.unchecked[0].reason
+    assert evaluate(cluster_facts("etcd", *broken), rules).findings

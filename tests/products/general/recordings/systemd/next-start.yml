@@ -1,4 +1,6 @@
 etcd:
+  peer-unreachable: unchecked
+  cannot-rejoin: unchecked
   file-lost-at-reboot:
     warning: 10.77.72.11
     evidence:
