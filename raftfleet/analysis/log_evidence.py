@@ -15,6 +15,7 @@ from .log_wording import describes_error, is_exit_notice, names_root_cause
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from raftfleet.journal.log_rules import LineBurst
     from raftfleet.journal.reader import Journal
 
     from .processes import NodeProcess
@@ -115,12 +116,18 @@ class LogEvidence:
 
         A line such as "Exiting with code 1" is returned only if there is no other error.
         """
+
+        def latest(spell: LineBurst) -> float:
+            # In a crash loop, the following processes extend the burst.
+            return spell.last if spell.last <= until + _AFTERWARDS else spell.first
+
         errors = [
-            (not is_exit_notice(tally.examples[0]), spell.last, tally.examples[0])
+            (not is_exit_notice(tally.examples[0]), latest(spell), tally.examples[0])
             for tally in self._journal.of(ev.LogTally)
             if tally.node == process.node and tally.level == "ERROR" and tally.examples
             for spell in tally.spells
-            if process.began <= spell.last <= until + _AFTERWARDS
+            if process.began <= spell.last
+            and (spell.first <= until or spell.last <= until + _AFTERWARDS)
         ]
         return max(errors)[-1] if errors else ""
 

@@ -66,8 +66,9 @@ def log_hints(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[Findi
         candidates = [lines for lines in candidates if not lines.unexpected]
     scored = [(_relevance(window, lines, violations), lines) for lines in candidates]
     kinds: dict[tuple[str, ...], LogLines] = {}
-    # Among equally relevant lines, the earliest is more likely to be the cause than the effect.
-    for score, lines in sorted(scored, key=lambda pair: (-pair[0], pair[1].bursts[0].first)):
+    # Among equally relevant lines, the earliest warning or error is most likely to be the cause.
+    scored.sort(key=lambda pair: (-pair[0], pair[1].tally.level == "INFO", pair[1].bursts[0].first))
+    for score, lines in scored:
         if score > 0:
             kinds.setdefault(lines.kind, lines)
     for rank, lines in enumerate(islice(kinds.values(), _MOST)):

@@ -108,6 +108,24 @@ def test_the_last_error_of_a_node_that_exited_is_quoted(ask: Ask) -> None:
     assert finding.message.endswith("(status 1); last logged error: the port is taken")
 
 
+def test_the_error_that_repeats_in_a_crash_loop_is_quoted() -> None:
+    def repeating(event: ev.Event) -> ev.Event:
+        if not isinstance(event, ev.LogTally):
+            return event
+        bursts = tuple(replace(burst, last=burst.first + 9, count=20) for burst in event.spells)
+        return replace(event, spells=bursts)
+
+    story = Story().running().drill("starts").stop("n3").let(1).spawn("n3").let(0.5)
+    story.lines("n3", "failed to detect default host", level="INFO")
+    story.let(0.1).lines("n3", "invalid datadir", level="ERROR").let(0.1).gone("n3", status=1)
+    story.let(0.5).lines("n3", "an error of a later process", level="ERROR")
+    (drill,) = judge(with_changes(story.let(10).end().journal(), repeating)).drills
+    (exited,) = (finding for finding in drill.findings if finding.check == "starts")
+    (quoted,) = (finding for finding in drill.findings if finding.explains)
+    assert exited.message.endswith("last logged error: invalid datadir")
+    assert "invalid datadir" in quoted.message
+
+
 def test_a_port_that_is_not_held_is_named(ask: Ask) -> None:
     def deaf(event: ev.Event) -> ev.Event:
         return replace(event, listening=()) if isinstance(event, ev.NodeReady) else event
