@@ -184,5 +184,9 @@ def _forgotten(window: DrillFacts) -> Iterator[Finding]:
 MEMBERSHIP_UNCHANGED = Check(
     _NAME,
     _judge,
-    hint="stop no node until the voters in `raftfleet status` are correct: remove stale members, or add missing members again",
+    hint=(
+        "stop no node, and compare the leader's member list with the IDs that the running nodes report. "
+        "Add a missing member again. Remove a member only if its ID belongs to no node, running or stopped, "
+        "and the remaining voters have a healthy majority"
+    ),
 )
