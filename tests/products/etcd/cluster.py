@@ -21,7 +21,8 @@ from tests.requirements import need
 from tests.systems.etcd.versions import SOURCES, program
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
+    from contextlib import AbstractContextManager
 
     from tests.e2e.by_hand.hosts import Hosts
     from tests.e2e.conftest import Fleet
@@ -77,6 +78,27 @@ def leader_of(hosts: Hosts, etcdctl: str) -> str:
         return bool(status.get("leader") == status["header"]["member_id"])
 
     return only(hosts, is_leader)
+
+
+def _application(hosts: Hosts, mode: str) -> str:
+    source = Path(__file__).with_name("files") / "application.py"
+    hosts.put("n2", "/root/application.py", source.read_text())
+    addresses = " ".join(hosts.addresses.values())
+    return f'python3 /root/application.py {mode} "$ETCDCTL_CACERT" {addresses}'
+
+
+@contextmanager
+def churning(hosts: Hosts, run: Callable[[str, str], object]) -> Iterator[None]:
+    """Run an application on n2. ``run`` runs a shell command with the environment for etcdctl."""
+
+    def until(command: str) -> None:
+        run("n2", f"timeout 40 sh -c 'until {command}; do sleep 0.2; done'")
+
+    run("n2", f"systemd-run --unit application {_application(hosts, 'churn')}")
+    until("etcdctl get jobs/ --prefix | grep -q .")
+    yield
+    run("n2", "systemctl is-active application && systemctl stop application")
+    until("for p in jobs/ sessions/ export-; do etcdctl del --prefix $p; done")
 
 
 class Cluster(ProductCluster):
@@ -143,24 +165,14 @@ class Cluster(ProductCluster):
         self.damaged = "n1"
         yield "/etc/missing.crt"
 
-    @contextmanager
-    def busy_application(self) -> Iterator[None]:
-        self.run("n2", f"systemd-run --unit application {self._application('churn')}")
-        self.until("n2", "etcdctl get jobs/ --prefix | grep -q .")
-        yield
-        self.run("n2", "systemctl is-active application && systemctl stop application")
-        self.until("n2", "for p in jobs/ sessions/ export-; do etcdctl del --prefix $p; done")
+    def busy_application(self) -> AbstractContextManager[None]:
+        return churning(self.hosts, self.run)
 
     def fill(self) -> str:
-        self.run("n2", f"systemd-run --unit fill {self._application('fill')}")
+        self.run("n2", f"systemd-run --unit fill {_application(self.hosts, 'fill')}")
         for tenant in range(10):
             self.until("n2", f"etcdctl get tenant{tenant}/99999 | grep -q .")
         return "a million keys below ten prefixes"
-
-    def _application(self, mode: str) -> str:
-        source = Path(__file__).with_name("files") / "application.py"
-        self.hosts.put("n2", "/root/application.py", source.read_text())
-        return f"python3 /root/application.py {mode} {' '.join(self.hosts.addresses.values())}"
 
     def run(self, host: str, command: str) -> str:
         """Run a shell command in which etcdctl logs in to the host's member."""

@@ -14,13 +14,14 @@ from typing import TYPE_CHECKING
 from tests.audit.helpers import findings_of
 from tests.conda_forge import from_conda_forge
 from tests.kubernetes import control_planes
-from tests.products.cluster import ProductCluster
+from tests.products.cluster import Damage, ProductCluster
 from tests.products.containers import engine_script, remove_containers, unpack_docker
-from tests.products.etcd.cluster import FILE, ORDERS, SETTINGS, leader_of, start_etcd
+from tests.products.etcd.cluster import FILE, ORDERS, SETTINGS, churning, leader_of, start_etcd
 from tests.requirements import need
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
+    from contextlib import AbstractContextManager
 
     from tests.e2e.conftest import Fleet
 
@@ -74,6 +75,8 @@ class Cluster(ProductCluster):
     SYSTEM = "etcd"
     RELEASES = ("systemd", "docker", "podman")
     HOST_OPTIONS = ("--disk-mb", "1500")
+
+    undamaged: tuple[str, ...] = ALL
 
     def install(self) -> None:
         need("etcd", "etcdctl", "openssl", "curl", "dbus-daemon")
@@ -136,8 +139,9 @@ class Cluster(ProductCluster):
         self.run("n1", " && ".join(f"etcdctl put {key} {value}" for key, value in ORDERS.items()))
 
     def has_user_data(self) -> bool:
-        self.await_writes()
-        local = self.on(ALL, "etcdctl get orders/ --prefix --print-value-only --consistency s")
+        self.await_writes(self.undamaged)
+        read = "etcdctl get orders/ --prefix --print-value-only --consistency s"
+        local = self.on(self.undamaged, read)
         return all(values.split() == [*ORDERS.values()] for values in local)
 
     def check_user_data(self) -> None:
@@ -148,6 +152,21 @@ class Cluster(ProductCluster):
         lines = {(host, line) for host, text in texts for line in text.splitlines()}
         assert {("n1", value) for value in ORDERS.values()} <= lines
         return lines
+
+    @contextmanager
+    def destroying_user_data(self) -> Iterator[Damage]:
+        yield Damage("n1", "etcdctl del --prefix orders/", "orders/")
+        self.write_user_data()
+
+    @contextmanager
+    def returning_damaged(self) -> Iterator[str]:
+        """The damage is in the data directory, because a container's options cannot be changed."""
+        self.on(ALL, f"cd {DATA}/*/member/.. && mkdir proxy && chown --reference member proxy")
+        self.undamaged = TWO
+        yield "member and proxy directories exist"
+
+    def busy_application(self) -> AbstractContextManager[None]:
+        return churning(self.hosts, self.run)
 
     def run(self, host: str, line: str, *, check: bool = True) -> str:
         """Run a shell command on a host, and return its standard output."""

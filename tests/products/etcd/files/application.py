@@ -10,7 +10,7 @@ import sys
 import time
 from base64 import b64encode
 
-MODE, *ADDRESSES = sys.argv[1:]
+MODE, CA_FILE, *ADDRESSES = sys.argv[1:]
 
 
 class Client:
@@ -24,17 +24,22 @@ class Client:
             raise OSError(response.read())
         return json.load(response)
 
+    def connect(self, address):
+        """The test cluster that has TLS also has authentication."""
+        self.headers = {}
+        if not CA_FILE:
+            self.connection = http.client.HTTPConnection(address, 2379, timeout=2)
+            return
+        context = ssl.create_default_context(cafile=CA_FILE)
+        self.connection = http.client.HTTPSConnection(address, 2379, timeout=2, context=context)
+        login = self.send("auth/authenticate", name="root", password="madeup")
+        self.headers = {"Authorization": login["token"]}
+
     def call(self, path, **body):
         for _ in range(10):
             try:
                 if self.connection is None:
-                    context = ssl.create_default_context(cafile="/etc/etcd/ca.crt")
-                    self.connection = http.client.HTTPSConnection(
-                        next(self.addresses), 2379, timeout=2, context=context
-                    )
-                    self.headers = {}
-                    login = self.send("auth/authenticate", name="root", password="madeup")
-                    self.headers = {"Authorization": login["token"]}
+                    self.connect(next(self.addresses))
                 return self.send(path, **body)
             except (OSError, http.client.HTTPException):
                 self.connection = None
