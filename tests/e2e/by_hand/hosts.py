@@ -26,12 +26,14 @@ if TYPE_CHECKING:
 
     from tests.e2e.conftest import Fleet, Output
 
+# OpenSSH's default key exchange costs up to 0.3 s of CPU time for each login.
 SSH_CONFIG = """\
 Host *
   User root
   IdentityFile {key}
   UserKnownHostsFile {known_hosts}
   BatchMode yes
+  KexAlgorithms curve25519-sha256
 """
 NEW_KEY = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
 
