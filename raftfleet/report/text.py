@@ -102,7 +102,7 @@ def one_line(text: str) -> str:
 
 
 def seconds(interval: Interval | None) -> str:
-    """Format the lower and upper bound of a duration, such as ``4.91-4.93 s`` or ``> 60.00 s``."""
+    """Format the bounds of a duration, such as ``4.91-4.93 s``, ``< 0.042 s`` or ``> 60.00 s``."""
     if interval is None:
         return "-"
     digits = 3 if interval.lo < 1 else 2
@@ -110,7 +110,9 @@ def seconds(interval: Interval | None) -> str:
     if math.isinf(interval.hi):
         return f"> {low} s"
     high = f"{interval.hi:.{digits}f}"
-    return f"{low} s" if low == high else f"{low}-{high} s"
+    if low == high:
+        return f"{low} s"
+    return f"{low}-{high} s" if interval.lo else f"< {high} s"
 
 
 def duration_range(bounds: Interval, digits: int = 1) -> str:

@@ -48,6 +48,8 @@ def test_one_line_is_one_line() -> None:
         (Interval(4.914, 4.934), "4.91-4.93 s"),
         (Interval(0.2124, 0.2139), "0.212-0.214 s"),
         (Interval(4.911, 4.912), "4.91 s"),
+        (Interval(0.0, 0.042), "< 0.042 s"),
+        (Interval(0.0, 0.0), "0.000 s"),
         (Interval(60.0, math.inf), "> 60.00 s"),
     ],
 )
