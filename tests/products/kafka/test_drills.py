@@ -44,6 +44,8 @@ CLEAN_DRILLS = (
 )
 FAST_REFRESH = {"topic.metadata.refresh.interval.ms": 500, "metadata.max.age.ms": 900_000}
 """Without this, the time of each consumer's next refresh decides when it leaves a deposed leader."""
+DEFAULT_SESSION = {"session.timeout.ms": 45_000}
+"""A consumer whose session expires can stay with a partitioned coordinator, which rightly fails a drill."""
 
 
 def messages(
@@ -80,7 +82,9 @@ def test_lost_messages_are_those_that_an_independent_consumer_misses(cluster: Cl
     assert (result["lost"], result["lost_as_configured"]) == (0, len(missing))
 
 
-@pytest.mark.parametrize(("drill", "refresh"), [("crash", {}), ("isolate-leader", FAST_REFRESH)])
+@pytest.mark.parametrize(
+    ("drill", "refresh"), [("crash", {}), ("isolate-leader", FAST_REFRESH | DEFAULT_SESSION)]
+)
 def test_stalls_agree_with_an_independent_client(
     cluster: Cluster, drill: str, refresh: dict[str, int]
 ) -> None:
@@ -109,7 +113,8 @@ def test_stalls_agree_with_an_independent_client(
 
 @pytest.mark.parametrize("drill", CLEAN_DRILLS)
 def test_clean_drills_raise_no_alarm(cluster: Cluster, drill: str) -> None:
-    check_clean_drills(cluster.fleet, drills=[drill])
+    session = DEFAULT_SESSION if drill.startswith(("isolate", "one-way")) else {}
+    check_clean_drills(cluster.fleet, "-e", client_options(**session), drills=[drill])
     cluster.check_user_data()
 
 
