@@ -130,11 +130,8 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
         room += len(quoted)
         quoted = _lines(ResultRow("log", cause.message), most=max(1, min(3, room - wanted)))
         room -= len(quoted)
-    table = (
-        _table(summary.drills, max(room - reserved, min(room - _LOOK_AT, _TABLE)), details)
-        if several
-        else []
-    )
+    for_table = max(room - reserved, min(room - _LOOK_AT, _TABLE))
+    table = _table(summary.drills, for_table, details) if several and for_table >= _TABLE else []
     findings = _look_at(others, room - len(table), details, quoted)
     room += len(quoted)
     advice = _recommended(summary.recommendations, room + 1 - len(table) - len(findings), details)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import lzma
+import math
 from functools import cache
 from pathlib import Path
 
@@ -88,6 +89,17 @@ def test_the_verdict_and_junit_begin_with_the_cause(path, cause, capsys) -> None
     assert cause in first_lines(screen(journal, capsys))
     failure = junit_xml(journal).rpartition('name="verdict: ')[2].partition("<failure")[2]
     assert cause in failure.splitlines()[0]
+
+
+@pytest.mark.parametrize(("defect", "cause"), CAUSES.items())
+def test_a_crowded_verdict_keeps_the_cause_and_fits_the_screen(defect, cause, capsys) -> None:
+    journal = stored(RECORDED / defect)
+    summary = summarize_verdict(judge(journal), journal)
+    for depth in range(1, 50, 8):
+        show_verdict_screen(Terminal(), summary, Path("/workspace" * depth))
+        text = capsys.readouterr().out
+        assert cause in first_lines(text)
+        assert sum(math.ceil(len(line) / 80) or 1 for line in text.splitlines()) <= 23, text
 
 
 @pytest.mark.parametrize(
