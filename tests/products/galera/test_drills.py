@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from typing import TYPE_CHECKING
 
 import pytest
@@ -22,6 +23,11 @@ CHANGED = """
         argv: [mariadb, -e, "SET wsrep_on = OFF; UPDATE raftfleet.raftfleet SET value = 'changed' WHERE name LIKE '%-c-%'"]
       when: inventory_hostname == raft.followers[0]
 """
+MIX_KINDS = (
+    "pause, partition, partition-in, partition-out, kill, "
+    "slow link, full disk, wrong clock, hanging disk, power"
+)
+"""CPU load is omitted, because it stalls raftfleet and every other cluster on this machine."""
 
 
 @pytest.mark.in_ci
@@ -48,11 +54,12 @@ def test_a_node_with_changed_data_is_found(cluster: Cluster) -> None:
         "isolate-follower",
         "flapping-link",
         "quorum-loss",
-        "mix",
+        pytest.param(f"mix -e '{{kinds: [{MIX_KINDS}]}}'", id="mix"),
     ],
 )
 def test_drills_pass(cluster: Cluster, drill: str) -> None:
-    output = cluster.fleet.run("drill", drill, "-i", cluster.fleet.inventory, timeout=600)
+    words = shlex.split(drill)
+    output = cluster.fleet.run("drill", *words, "-i", cluster.fleet.inventory, timeout=600)
     assert output.code == 0, output.text
     cluster.check_user_data()
 
