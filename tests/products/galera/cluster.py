@@ -265,7 +265,8 @@ class Cluster(ProductCluster):
         """Start or restart one node after the other."""
         for host in hosts:
             self.hosts.on(
-                host, f"timeout 100 systemctl restart mariadb || ! tail -n 60 {DATA}/error.log"
+                host,
+                f"timeout 100 systemctl restart mariadb || {{ tail -n 60 {DATA}/error.log; false; }}",
             )
             self.until_synced(host)
 

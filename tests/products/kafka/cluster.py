@@ -118,7 +118,9 @@ class Cluster(ProductCluster):
         """Start or restart a node, and wait until its broker is ready."""
         log = "/opt/kafka/logs/server.log"
         self.hosts.on(host, f"systemctl stop kafka; rm -f {log}; systemctl start kafka")
-        self.hosts.until(host, f"grep 'Kafka Server started' {log} || ! tail -n 30 {log}")
+        self.hosts.until(
+            host, f"grep 'Kafka Server started' {log} || {{ tail -n 30 {log}; false; }}"
+        )
 
     def versions(self) -> dict[str, str]:
         line = self.hosts.on("n1", "grep -m1 'Kafka version:' /opt/kafka/logs/server.log")
