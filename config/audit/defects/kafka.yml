@@ -6,3 +6,9 @@ defects:
     versions: [{fixed: 3.7.0}]
     checks: [leader-steps-down]
     faults: [raft_partition]
+  KAFKA-16814:
+    link: https://github.com/apache/kafka/pull/16165
+    symptom: a broker that crashes while a partition is being created cannot start again
+    versions: [{first: 3.7.0, fixed: 3.7.1}]
+    checks: [starts]
+    faults: [raft_kill]

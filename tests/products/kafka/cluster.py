@@ -179,7 +179,8 @@ class Cluster(ProductCluster):
             for index in range(30):
                 producer.produce("clicks", b"click", partition=index % len(PARTITIONS))
             producer.poll(0)
-            if number % 4 == 0:
+            # 3.7.0 cannot start after a crash during the creation of a topic (KAFKA-16814).
+            if number % 4 == 0 and self.release != OLDEST:
                 with suppress(KafkaException):
                     name = f"batch-{number}"
                     admin.create_topics([NewTopic(name, 1, 3)], request_timeout=5)[name].result()

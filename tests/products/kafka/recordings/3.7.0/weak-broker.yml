@@ -5,6 +5,11 @@ kafka:
     - controlled.shutdown.enable is false on 10.77.40.11; true on 10.77.40.12, 10.77.40.13
     - default.replication.factor is 2 on 10.77.40.11; 3 on 10.77.40.12, 10.77.40.13
     fix_restarts: true
+  known-defects:
+    warning: 10.77.40.11, 10.77.40.12, 10.77.40.13
+    evidence:
+    - 'KAFKA-16814 affects 3.7.0: a broker that crashes while a partition is being created cannot start again (it is fixed in 3.7.1)'
+    fix_restarts: true
   fragile-topic-defaults:
     warning: 10.77.40.11
     evidence:

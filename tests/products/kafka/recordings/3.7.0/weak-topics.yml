@@ -35,6 +35,11 @@ kafka:
     - '10.77.40.11: num.io.threads is 3 in /etc/kafka/server.properties, but 2 in the running process'
     - '10.77.40.12: log.dirs is /var/lib/kafka,/opt in /etc/kafka/server.properties, but /var/lib/kafka in the running process'
     fix_restarts: true
+  known-defects:
+    warning: 10.77.40.11, 10.77.40.12, 10.77.40.13
+    evidence:
+    - 'KAFKA-16814 affects 3.7.0: a broker that crashes while a partition is being created cannot start again (it is fixed in 3.7.1)'
+    fix_restarts: true
   unclean-leader-election:
     warning: 10.77.40.11, 10.77.40.12, 10.77.40.13
     evidence:
