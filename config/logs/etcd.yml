@@ -14,15 +14,18 @@
   levels: [WARN, ERROR]
   message: 'CORRUPT|corrupt cluster|data inconsistency|hash mismatch|snap file is corrupt|crc mismatch|different hash values|hashes must match'
   why: the data is corrupt, or differs between members
+  next: copy the members' data directories and delete nothing. Then compare their hashes with `etcdctl endpoint hashkv --cluster`
 - name: store-full
   judge: problem
   levels: [WARN, ERROR]
   message: 'NOSPACE|database space exceeded|exceeded backend quota'
   why: the database has reached quota-backend-bytes, so etcd rejects writes
+  next: run `raftfleet audit`, which reports the NOSPACE alarm with the steps to free space and disarm it
 - name: crashed
   judge: problem
   message: '^(panic|fatal error): '
   why: the process crashed with a panic or fatal error
+  next: copy the node's data directory, and search etcd's issues for the stack trace below this line in its log
 
 # --- normal operation ---------------------------------------------------------------------------
 

@@ -6,11 +6,13 @@
   judge: problem
   levels: [ERROR]
   message: '^Encountered (fatal|metadata loading|metadata publishing) fault'
-  why: the node could not apply the metadata log, or hit another internal error
+  why: Kafka reported an internal fault
+  next: read the exception below this line in the node's log. Stop no other node until this one is back in sync
 - name: out-of-memory
   judge: problem
   message: OutOfMemoryError
   why: the JVM ran out of memory
+  next: read which memory ran out in the node's log. For the heap, raise -Xmx in KAFKA_HEAP_OPTS within the host's free memory
 
 # --- normal operation ---------------------------------------------------------------------------
 

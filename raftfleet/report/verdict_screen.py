@@ -54,6 +54,7 @@ _TABLE = 4
 """The lines of a table that shows one of many drills."""
 _FINDINGS = 3
 _PER_LABEL = 2
+_ALWAYS_SHOWN = ("simulated", "stopped", "failover", "outage", "lost", "assisted", "measured")
 _LINES_PER_RESULT = ((4, 4), (3, 4), (2, 4), (1, 4), (1, 3), (1, 2), (1, 1))
 """The maximum lines of (a passed result, any other result). The first pair that fits is used."""
 
@@ -111,14 +112,8 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
     room -= bool(summary.recommendations) + len(quoted)
     has_defect = summary.whole.has_failed or any(f.effects for f in summary.whole.look_at[:1])
     reserved = _LOOK_AT_FAILURE if has_defect else _LOOK_AT
-    for passed, other in _LINES_PER_RESULT:
-        above = [
-            line
-            for answer in answers
-            for line in _lines(answer, most=passed if answer.verdict is Verdict.PASS else other)
-        ]
-        if len(above) <= room - max(reserved, _LOOK_AT + 2 * bool(cause)):
-            break
+    for_results = room - max(reserved, _LOOK_AT + 2 * bool(cause))
+    above = _result_lines(answers, for_results, can_omit=summary.whole.has_failed)
     room -= len(above)
     others = [
         replace(finding, hint=runnable(finding.hint, summary.argv))
@@ -143,6 +138,30 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
     for line, verdict in table[-1:] + table[:-1] if leading else table:  # the empty line separates
         out.line(line, _style(verdict))
     _show_rows(out, [*(line for line in above if not line.urgent), *trailing, *advice, *below])
+
+
+def _result_lines(rows: Sequence[ResultRow], room: int, *, can_omit: bool) -> list[ResultRow]:
+    """Shorten the results to ``room`` lines if possible.
+
+    With ``can_omit``, further results that show no problem are omitted if shortening is not enough.
+    """
+    for passed, other in _LINES_PER_RESULT:
+        lines = [
+            line
+            for row in rows
+            for line in _lines(row, most=passed if row.verdict is Verdict.PASS else other)
+        ]
+        if len(lines) <= room:
+            return lines
+    optional = [
+        row
+        for row in rows
+        if row.verdict is Verdict.PASS and not row.urgent and row.about not in _ALWAYS_SHOWN
+    ]
+    if not (can_omit and optional):
+        return lines
+    omitted = max(reversed(optional), key=lambda row: row.minor)
+    return _result_lines([row for row in rows if row is not omitted], room, can_omit=True)
 
 
 def _show_rows(out: Terminal, rows: Sequence[ResultRow]) -> None:

@@ -102,6 +102,18 @@ def test_a_crowded_verdict_keeps_the_cause_and_fits_the_screen(defect, cause, ca
         assert sum(math.ceil(len(line) / 80) or 1 for line in text.splitlines()) <= 23, text
 
 
+def test_results_without_a_problem_give_way_to_the_cause(capsys) -> None:
+    rules = load_log_rules("kafka")
+    journal = changed(stored(PUBLISHED / "kafka_16814"), ev.ClusterDescribed, log_rules=rules)
+    show_verdict_screen(Terminal(), summarize_verdict(judge(journal), journal), Path("runs/1"))
+    text = capsys.readouterr().out
+    assert "Error starting LogManager" in " ".join(text.split())
+    assert "next: read the exception" in text
+    labels = {line[:10].strip() for line in text.splitlines()}
+    assert labels >= {"left down", "failover", "outage", "lost", "exits"}
+    assert len(text.splitlines()) <= 23
+
+
 @pytest.mark.parametrize(
     ("defect", "relevant", "irrelevant"),
     [
