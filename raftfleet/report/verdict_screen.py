@@ -54,7 +54,11 @@ _TABLE = 4
 """The lines of a table that shows one of many drills."""
 _FINDINGS = 3
 _PER_LABEL = 2
-_ALWAYS_SHOWN = ("simulated", "stopped", "failover", "outage", "lost", "assisted", "measured")
+_ALWAYS_SHOWN = (
+    *("failover", "outage", "lost"),
+    *("procedure", "simulated", "stopped", "assisted", "measured"),
+)
+"""The labels of the main results, and of the lines that state the scope of a verdict."""
 _LINES_PER_RESULT = ((4, 4), (3, 4), (2, 4), (1, 4), (1, 3), (1, 2), (1, 1))
 """The maximum lines of (a passed result, any other result). The first pair that fits is used."""
 
