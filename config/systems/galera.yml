@@ -117,7 +117,7 @@ status:
       'wsrep_last_committed', 'wsrep_cluster_state_uuid', 'wsrep_incoming_addresses');
   takes_writes: >-
     fields.wsrep_ready == 'ON' and fields.wsrep_cluster_status == 'Primary' and fields.wsrep_local_state_comment == 'Synced'
-  position: fields.wsrep_last_committed
+  position: none if fields.wsrep_last_committed == '-1' else fields.wsrep_last_committed   # -1 means unknown
   history: fields.wsrep_cluster_state_uuid
   # Some versions list a node as AUTO instead of by its address.
   sees: fields.wsrep_incoming_addresses.split(',') | select | list if 'AUTO' not in fields.wsrep_incoming_addresses else none

@@ -43,6 +43,11 @@ def test_a_synced_node_takes_writes() -> None:
     assert seen.sees == ("10.0.0.2:3306", "n1")
 
 
+def test_a_node_that_failed_to_apply_a_write_has_no_position() -> None:
+    seen = status(wsrep_last_committed="-1", wsrep_ready="OFF", wsrep_cluster_status="Disconnected")
+    assert (seen.role, seen.last_applied) == (Role.WAITING, None)
+
+
 @pytest.mark.parametrize(
     "changed",
     [
