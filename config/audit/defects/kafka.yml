@@ -8,7 +8,7 @@ defects:
     faults: [raft_partition]
   KAFKA-16814:
     link: https://github.com/apache/kafka/pull/16165
-    symptom: a broker that crashes while a partition is being created cannot start again
+    symptom: a broker that crashes while a partition is being created can fail to start again
     versions: [{first: 3.7.0, fixed: 3.7.1}]
     checks: [starts]
     faults: [raft_kill]
