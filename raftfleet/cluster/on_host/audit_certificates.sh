@@ -18,7 +18,11 @@ for source; do
       set -- $source
       [ "$3" != mysql ] || { echo "failed a handshake without a login would count towards max_connect_errors"; continue; }
       text=$(timeout 3 openssl s_client -showcerts -connect "$2" ${3:+-starttls "$3"} 2>/dev/null </dev/null)
-      case $text in *"BEGIN CERTIFICATE"*) ;; *) echo "failed it served no certificate"; continue ;; esac
+      case $?:$text in
+        *"BEGIN CERTIFICATE"*) ;;
+        124:*) echo "failed the TLS handshake did not finish within 3 s"; continue ;;
+        *) echo "failed it served no certificate"; continue ;;
+      esac
       ;;
   esac
   echo "pem $(printf '%s\n' "$text" | sed -n '/-BEGIN CERTIFICATE-/,/-END CERTIFICATE-/p' | encoded)"

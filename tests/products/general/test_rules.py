@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import datetime as dt
 import re
+import subprocess
 from base64 import b64encode
 from types import SimpleNamespace
 from typing import Any
@@ -15,7 +16,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 
 from raftfleet.audit.certificates import describe_certificates
 from raftfleet.audit.host import read_certificates, read_host
-from raftfleet.cluster.hosts.host_shell import Reply
+from raftfleet.cluster.hosts.host_shell import Reply, host_script
 from raftfleet.systems.facts.general import data_mounts
 from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
 from tests.audit.given_facts import GivenNode
@@ -187,6 +188,16 @@ def test_an_unreadable_certificate_does_not_hide_another() -> None:
         read_certificates(shell, ["/private", "/public"], 1)
     assert raised.value.unknown.needs == ROOT
     assert [entry["source"] for entry in raised.value.partial or ()] == ["/public"]
+
+
+@pytest.mark.parametrize(
+    ("status", "reason"),
+    [(1, "it served no certificate"), (124, "the TLS handshake did not finish within 3 s")],
+)
+def test_a_slow_handshake_is_not_a_missing_certificate(status: int, reason: str) -> None:
+    stubs = f"openssl() {{ :; }}; timeout() {{ return {status}; }}\n"
+    command = ["sh", "-c", stubs + host_script("audit_certificates.sh"), "sh", "port 127.0.0.1:1"]
+    assert subprocess.check_output(command, text=True) == f"failed {reason}\n"
 
 
 def test_a_hidden_process_is_not_a_node_that_is_down() -> None:
