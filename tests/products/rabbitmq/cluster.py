@@ -146,28 +146,34 @@ class Cluster(ProductCluster):
         """Poll a queue in batches, let messages and queues expire, and rotate durable queues."""
         queues = {"jobs": QUORUM, "offers": QUORUM, "clicks": {"x-queue-type": "stream"}}
         hosts, batches = [*self.hosts], list[str]()
+        # A quorum queue can stay without a leader if the declaring node crashes meanwhile.
+        follower = min({*hosts} - {self.leader()})
 
-        def work(channel: Any, number: int) -> None:
+        def work(channel: Any) -> None:
             for _ in range(15):
                 channel.basic_publish("", "jobs", b"job")
                 channel.basic_publish("", "clicks", b"click")
                 channel.basic_publish("", "offers", b"", pika.BasicProperties(expiration="2000"))
             channel.queue_declare("", exclusive=True)
-            if number % 4 == 0:
-                while channel.basic_get("jobs", auto_ack=True)[0]:
-                    pass
-                expiring = QUORUM | {"x-expires": 4000}
-                channel.queue_declare(f"session-{number}", durable=True, arguments=expiring)
-                batches.append(f"batch-{number}")
-                channel.queue_declare(batches[-1], durable=True, arguments=QUORUM)
-                while batches[2:]:
-                    channel.queue_delete(batches[0])
-                    del batches[0]
+
+        def rotate(channel: Any, number: int) -> None:
+            while channel.basic_get("jobs", auto_ack=True)[0]:
+                pass
+            expiring = QUORUM | {"x-expires": 4000}
+            channel.queue_declare(f"session-{number}", durable=True, arguments=expiring)
+            batches.append(f"batch-{number}")
+            channel.queue_declare(batches[-1], durable=True, arguments=QUORUM)
+            while batches[2:]:
+                channel.queue_delete(batches[0])
+                del batches[0]
 
         def step(number: int) -> bool:
             try:
                 with self.channel(hosts[number % len(hosts)]) as channel:
-                    work(channel, number)
+                    work(channel)
+                if number % 4 == 0:
+                    with self.channel(follower) as channel:
+                        rotate(channel, number)
             except (AMQPError, OSError):
                 return False
             return True
