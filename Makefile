@@ -26,7 +26,7 @@ help:
 	@echo "make demo         run drills A-F on real etcd on three sandbox hosts (under a minute after set-up)"
 	@echo "make test         lint, types, the quick tests and one drill on etcd (about 6 minutes)"
 	@echo "make test-all     make test, then make test-rest"
-	@echo "make test-rest    the slow tests, including the contract of every product"
+	@echo "make test-rest    the slow tests, including an audit and a drill of every product"
 	@echo "make lint         ruff, mypy, sqlfluff and shellcheck"
 	@echo "make docs         build the manual as a site in site/, and check its links"
 	@echo "make screenshots  regenerate the report screenshots in docs/images"
@@ -57,15 +57,14 @@ quick:
 	@$(PYTEST) -n 3 -m quick
 
 test-rest: packages-all $(VENV)/.dev
-	@$(MAKE) --no-print-directory --keep-going --jobs 2 slow-with-clusters slow-without-clusters
+	@$(MAKE) --no-print-directory --keep-going --jobs 1 slow-with-clusters slow-without-clusters
 
-# At most two clusters run at a time, because drills are inconclusive on an overloaded machine.
+# Two clusters saturate two cores, so nothing runs beside them. On an overloaded machine, drills are inconclusive.
 slow-with-clusters:
 	@$(PYTEST) -n 2 -m "not quick" $(addprefix --ignore=,$(NO_CLUSTER))
 
-# Prints its output at the end, so that it does not mix with that of slow-with-clusters.
 slow-without-clusters:
-	@output=$$($(PYTEST) -n 1 -m "not quick" $(NO_CLUSTER) 2>&1); status=$$?; printf '\n%s\n' "$$output"; exit $$status
+	@$(PYTEST) -n 3 -m "not quick" $(NO_CLUSTER)
 
 test-all: test
 	@$(MAKE) --no-print-directory test-rest

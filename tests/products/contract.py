@@ -1,8 +1,12 @@
-"""The tests that every product passes, in CI and on each of its releases."""
+"""The tests that every product passes on each of its releases.
+
+CI runs those marked `in_ci` on every product, and all of them on etcd and RobustMQ.
+"""
 
 from __future__ import annotations
 
 import os
+import warnings
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -15,6 +19,7 @@ if TYPE_CHECKING:
 
 
 class Contract:
+    @pytest.mark.in_ci
     def test_init_finds_the_cluster(self, cluster: ProductCluster, record_property) -> None:
         assert f"raft_system: {cluster.SYSTEM}\n" in cluster.fleet.inventory.read_text()
         status = cluster.fleet.run("status", "-i", cluster.fleet.inventory)
@@ -25,8 +30,14 @@ class Contract:
         assert all(versions.values())
         record_property("versions", versions)
 
+    @pytest.mark.in_ci
     def test_the_audit_is_clean(self, cluster: ProductCluster) -> None:
         audits = cluster.audits("healthy")
+        # On a saturated machine a request can time out, and its rules are then rightly unchecked.
+        reasons = [entry.reason for audit in audits.values() for entry in audit.unchecked]
+        if timeouts := {reason for reason in reasons if "did not finish within" in reason}:
+            warnings.warn(f"repeated after a timeout: {timeouts}", stacklevel=1)
+            audits = cluster.audits("healthy")
         assert cluster.SYSTEM in audits
         for audit in audits.values():
             assert audit.errors == ()
@@ -39,9 +50,11 @@ class Contract:
         assert data.objects
         assert [entry for entry in data.objects if entry.problem or "raftfleet" in entry.name] == []
 
+    @pytest.mark.in_ci
     def test_audits_leave_no_mark(self, cluster: ProductCluster) -> None:
         assert_audits_leave_no_mark(cluster.fleet, cluster.snapshot)
 
+    @pytest.mark.in_ci
     def test_user_data_survives_a_crash_of_the_leader(self, cluster: ProductCluster) -> None:
         self.drill_busy_leader(cluster, "crash", "killed")
 

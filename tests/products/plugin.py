@@ -7,7 +7,7 @@ import os
 import pytest
 from xdist.scheduler import LoadFileScheduling
 
-from tests.products import DIRECTORY, FOR_EVERY_RELEASE, GENERAL, LIVE_FILES
+from tests.products import DIRECTORY, LIVE_FILES
 from tests.requirements import STRICT
 
 pytest.register_assert_rewrite("tests.products.contract", "tests.products.cluster")
@@ -34,8 +34,7 @@ def shares_cluster(item: pytest.Item) -> bool:
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]):
     for item in filter(is_live, items):
         item.add_marker("hosts")
-        is_contract = item.path.name == FOR_EVERY_RELEASE[0] and item.path.parent.name != GENERAL
-        if not (config.option.release or is_contract or item.get_closest_marker("in_ci")):
+        if not (config.option.release or item.get_closest_marker("in_ci")):
             item.add_marker(pytest.mark.skip("make release-check runs it, or --release default"))
     yield
     items.sort(key=_position)
