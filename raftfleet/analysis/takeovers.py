@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from raftfleet.journal.cluster_state import FREEZING
+from raftfleet.journal.events import NodeStarted
 from raftfleet.journal.values import Chooser, Interval, Role, reaction_of
 from raftfleet.record import Record
 
@@ -101,9 +102,13 @@ def _alone(window: Window, takeover: Takeover) -> float:
     """Return the time by which a deposed leader could have noticed that it had lost its followers.
 
     A paused leader notices when it resumes. A leader that can receive but not send usually notices
-    only when its followers switch to another node. The same holds after a switchover.
+    only when its followers switch to another node. The same holds after a switchover, and for a
+    leader that is restarted before its successor is elected.
     """
     noticed = takeover.lost.hi
+    starts = (event.at.lo for event in window.of(NodeStarted) if event.node == takeover.old)
+    if any(takeover.lost.lo <= started <= takeover.t for started in starts):
+        noticed = max(noticed, takeover.t)
     for switchover in window.operations_of(SWITCHOVER):
         if switchover.lo == takeover.lost.lo:
             noticed = _followed_until(window, takeover, switchover.hi)

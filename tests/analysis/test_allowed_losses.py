@@ -130,6 +130,19 @@ def test_a_write_that_was_long_acknowledged_may_not_be_lost(ask: Ask) -> None:
     assert {finding.severity for finding in found} == {Severity.VIOLATION}
 
 
+@pytest.mark.parametrize(("delay", "severity"), [(1, Severity.WARNING), (6, Severity.VIOLATION)])
+def test_a_leader_that_restarts_before_the_election_has_followers_until_then(
+    ask: Ask, delay: float, severity: Severity
+) -> None:
+    story = Story().running().drill("writes-survive").writer("n1").write("kept", "1")
+    story.stop("n1", "KILL").let(7).start("n1", role=Role.FOLLOWER, leader=None).let(1)
+    story.say("n2", role=Role.LEADER, term=2, leader="n2").say("n3", term=2, leader="n2")
+    story.let(delay).write("late", "1").say("n1", role=Role.FOLLOWER, term=2, leader="n2").let(1)
+    for store in story.stored.values():
+        del store["late"]
+    assert {finding.severity for finding in ask("writes-survive", configured(story))} == {severity}
+
+
 def behind(
     seconds: float, *, had: bool = False, again: bool = True, without_power: tuple[str, ...] = ()
 ) -> Story:
