@@ -44,6 +44,8 @@ _START: Final = 20.0
 _PING: Final = 1.0
 _CLOSE: Final = 2.0
 _MAX_QUEUED_ROUNDS: Final = 100
+_BACKLOG_ROUNDS: Final = 20  # one second
+_SKIPPED_ROUNDS: Final = 4
 # The host times out before the controller, which distinguishes a hung node from a hung host.
 _HOST_TIMEOUT_SHARE: Final = 0.8
 _REPORT_MARGIN: Final = 0.05  # seconds for the host to report its own timeout
@@ -122,6 +124,16 @@ class Watch:
         if isinstance(responses, str) or responses[0].error:
             raise AccessError(responses if isinstance(responses, str) else responses[0].error)
         return responses
+
+    def reduce_backlog(self) -> None:
+        """Skip a few iterations if the reader has fallen behind the host.
+
+        A slow reader then samples less often, instead of reading responses that are seconds old.
+        """
+        if self._rounds.qsize() >= _BACKLOG_ROUNDS:
+            with suppress(queue.Empty):
+                for _ in range(_SKIPPED_ROUNDS):
+                    self._rounds.get_nowait()
 
     def receive(self, message: _Message, clock: _Clock, received: float) -> None:
         """Queue the query results in a message from the host, so that `next` returns them."""

@@ -93,6 +93,7 @@ class HostQueries:
             watch = self._helper(key).watch(messages, timeout=timeout)
             with self._lock:
                 self._watches[key] = watch
+        watch.reduce_backlog()
         return watch.next(max(0.0, until - time.monotonic()))
 
     def watch(self, question: Query, *, every: float, timeout: float) -> Watch:

@@ -13,7 +13,9 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from itertools import count, islice, pairwise
 from pathlib import Path, PurePosixPath
+from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
 import pytest
@@ -540,3 +542,20 @@ def test_a_program_is_run_by_another_user(transport: Transport) -> None:
 def test_a_response_of_several_megabytes_arrives_in_full(node: HostQueries) -> None:
     query = ProgramQuery(("sh",), "seq 400000", f"echo {MARK}")
     assert len(node.ask(query, timeout=TIMEOUT).text.split()) == 400_000
+
+
+@pytest.mark.parametrize(("rounds_per_read", "skips"), [(1, False), (4, True)])
+def test_a_slow_reader_skips_responses_and_stays_close_to_the_host(
+    monkeypatch: pytest.MonkeyPatch, rounds_per_read: int, *, skips: bool
+) -> None:
+    watch, rounds, read = helper_session.Watch(), count(), []
+    node, helper = asking(SimpleNamespace()), SimpleNamespace(watch=lambda *_, **__: watch)
+    monkeypatch.setattr(node, "_helper", lambda _: helper)
+    clock = SimpleNamespace(to_controller_time=lambda began, ended, _: (began, ended))
+    for _ in range(60):
+        for now in islice(rounds, rounds_per_read):
+            watch.receive({"answers": [{"began": now, "ended": now}]}, clock, now)
+        (response,) = node.latest([program_query("pid")], timeout=TIMEOUT)
+        read.append(response.asked)
+        assert now - response.asked < 25
+    assert {later - earlier for earlier, later in pairwise(read)} == ({1, 5} if skips else {1})
