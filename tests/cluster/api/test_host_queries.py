@@ -555,7 +555,7 @@ def test_a_slow_reader_skips_responses_and_stays_close_to_the_host(
     for _ in range(60):
         for now in islice(rounds, rounds_per_read):
             watch.receive({"answers": [{"began": now, "ended": now}]}, clock, now)
-        (response,) = node.latest([program_query("pid")], timeout=TIMEOUT)
+        (response,) = node.latest([HttpQuery(1, "/")], timeout=TIMEOUT)
         read.append(response.asked)
         assert now - response.asked < 25
     assert {later - earlier for earlier, later in pairwise(read)} == ({1, 5} if skips else {1})
