@@ -132,6 +132,7 @@ def test_a_disabled_command_prevents_every_promotion(redis: Cluster) -> None:
     redis.settle()
     assert redis.findings()[rule].critical
     assert not redis.fails_over(master, replicas[0], SECOND_ATTEMPT)
+    redis.settle()  # a replica ignores SIGTERM while it writes its append-only file after a resync
     for replica in replicas:
         hosts.on(replica, f"sed -i /^rename-command/d {CONFIG}; {restart}")
     master, *replicas = redis.settle()
