@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+import warnings
 from abc import ABC, abstractmethod
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -19,6 +21,8 @@ if TYPE_CHECKING:
     from raftfleet.journal.audit import Audit
     from tests.e2e.by_hand.hosts import Hosts
     from tests.e2e.conftest import Fleet, Output
+
+_TIMED_OUT = re.compile("(command|handshake) did not finish within")
 
 
 def cluster_class(product: str) -> type[ProductCluster]:
@@ -145,7 +149,19 @@ class ProductCluster(ABC):
             self.fleet.inventory.write_text(complete)
 
     def audits(self, name: str = "", *options: str) -> dict[str, Audit]:
-        """Run `raftfleet audit`, and return the audits by system. With a ``name``, it is recorded."""
+        """Run `raftfleet audit`, and return the audits by system. With a ``name``, it is recorded.
+
+        On a saturated machine a command can time out, and its rules are then rightly unchecked.
+        Such an audit is repeated once, with a warning.
+        """
+        audits = self._audit_once(name, options)
+        reasons = {entry.reason for audit in audits.values() for entry in audit.unchecked}
+        if timeouts := sorted(filter(_TIMED_OUT.search, reasons)):
+            warnings.warn(f"repeated after a timeout: {timeouts}", stacklevel=2)
+            audits = self._audit_once(name, options)
+        return audits
+
+    def _audit_once(self, name: str, options: tuple[str, ...]) -> dict[str, Audit]:
         path, answers = self.fleet.folder / "audit.json", self.recordings / f"{name}.json.xz"
         path.unlink(missing_ok=True)
         prepare = partial(recorder.install, answers, self.SYSTEM) if name else None

@@ -6,7 +6,6 @@ CI runs those marked `in_ci` on every product, and all of them on etcd and Robus
 from __future__ import annotations
 
 import os
-import warnings
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -33,11 +32,6 @@ class Contract:
     @pytest.mark.in_ci
     def test_the_audit_is_clean(self, cluster: ProductCluster) -> None:
         audits = cluster.audits("healthy")
-        # On a saturated machine a request can time out, and its rules are then rightly unchecked.
-        reasons = [entry.reason for audit in audits.values() for entry in audit.unchecked]
-        if timeouts := {reason for reason in reasons if "did not finish within" in reason}:
-            warnings.warn(f"repeated after a timeout: {timeouts}", stacklevel=1)
-            audits = cluster.audits("healthy")
         assert cluster.SYSTEM in audits
         for audit in audits.values():
             assert audit.errors == ()
