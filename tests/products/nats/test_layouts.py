@@ -178,12 +178,12 @@ def test_a_diverged_stream_does_not_block_drills(nats: Fleet) -> None:
 def test_only_the_old_leader_is_missing_writes(nats: Fleet, drill: str) -> None:
     """In 2.9.10 the old leader keeps unreplicated messages whose sequence numbers were reused."""
     violations = violations_of(nats, drill)
-    judged = nats.summary()
-    assert {finding["node"] for finding in violations} <= {
-        failover["victim"] for failover in judged["failovers"]
-    }
+    has_diverged = "stores-equal" in {finding["check"] for finding in violations}
+    # With those messages, its last sequence number can also stay ahead of that of the other nodes.
+    blamed = {f["node"] for f in violations if not (has_diverged and f["check"] == "converges")}
+    assert blamed <= {failover["victim"] for failover in nats.summary()["failovers"]}
     if drill == "isolate-leader" and "v2.9.10" in on(nats, "n1", "nats-server --version"):
-        assert "stores-equal" in {finding["check"] for finding in violations}
+        assert has_diverged
 
 
 @only_in_soak
