@@ -230,10 +230,12 @@ class Cluster(ProductCluster):
         self.configure_consumer("orders", "billing")
 
     def check_user_data(self) -> None:
-        if not self.is_damaged:
+        if self.is_damaged:  # n1 can lead the consumer, which then counts no messages
+            assert self.api("STREAM.INFO.orders")["state"]["messages"] > 0
+        else:
             self.await_healthy()
             self.check_stream("orders")
-        assert self.api("CONSUMER.INFO.orders.billing")["num_pending"] > 0
+            assert self.api("CONSUMER.INFO.orders.billing")["num_pending"] > 0
         assert self.accepts("orders")
 
     @contextmanager
