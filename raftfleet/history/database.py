@@ -47,7 +47,8 @@ def transaction(path: Path, *, write: bool = False) -> Iterator[sqlite3.Connecti
         if write:
             path.parent.mkdir(parents=True, exist_ok=True)
         source = path.absolute() if write or path.exists() else ":memory:"
-        with closing(sqlite3.connect(source, _LOCK_TIMEOUT, isolation_level=None)) as database:
+        connection = sqlite3.connect(source, timeout=_LOCK_TIMEOUT, isolation_level=None)
+        with closing(connection) as database:
             database.execute("BEGIN IMMEDIATE" if write else "BEGIN")
             if database.execute("SELECT count(*) FROM sqlite_master").fetchone()[0]:
                 _check(database, path, integrity=write)

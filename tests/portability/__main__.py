@@ -20,6 +20,7 @@ EXTRAS = ",".join(PROJECT["project"]["optional-dependencies"])
 TEST_TOOLS = ("pytest", "pytest-xdist", "hypothesis", "jsonschema", "vermin")
 TESTS = (
     "tests/cli",
+    "tests/history",
     "tests/portability",
     "tests/serve",
     "tests/modules/test_fabric_task.py",
