@@ -12,6 +12,9 @@ from tests.requirements import STRICT
 
 pytest.register_assert_rewrite("tests.products.contract", "tests.products.cluster")
 
+# Beside a restarting RabbitMQ node, Patroni's drills have long observation gaps. Those of Redis pass.
+_FIRST_PAIR = ("rabbitmq", "redis")
+
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("products")
@@ -45,7 +48,8 @@ def _position(item: pytest.Item) -> tuple[object, ...]:
     if not is_live(item):
         return (1,)
     spoils = item.get_closest_marker("spoils_cluster") is not None
-    return 0, item.path.parent, not shares_cluster(item), spoils, LIVE_FILES.index(item.path.name)
+    product = item.path.parent.name not in _FIRST_PAIR, item.path.parent
+    return 0, product, not shares_cluster(item), spoils, LIVE_FILES.index(item.path.name)
 
 
 class _ByProductOrFile(LoadFileScheduling):
