@@ -388,7 +388,9 @@ def _exits_cell(drill: DrillSummary) -> str:
         return f"{len(drill.unclean)} not clean"
     if took := longest_of(drill.exit_latencies.values()):
         return precise_range(took if took.imprecise else Interval(took.hi, took.hi))
-    return "clean" if drill.exits else "-"
+    if not drill.exits:
+        return "-"
+    return "killed" if all(exit_.kind is ExitClass.KILLED for exit_ in drill.exits) else "clean"
 
 
 def _outage_cell(drill: DrillSummary) -> str:

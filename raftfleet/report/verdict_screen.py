@@ -352,8 +352,8 @@ def _with_fitting_columns(rows: list[dict[str, str]]) -> list[dict[str, str]]:
     """
     unremarkable = [
         column
-        for column, fine in (("expected", "yes"), ("exits", "clean"))
-        if {row[column] for row in rows} <= {fine, "-"}
+        for column, fine in (("expected", {"yes"}), ("exits", {"clean", "killed"}))
+        if {row[column] for row in rows} <= {*fine, "-"}
     ]
     bare = [row | {"target": without_role(row["target"])} for row in rows]
     for shown, omitted in (

@@ -78,6 +78,11 @@ def test_a_kill_neither_meets_nor_exceeds_the_limit() -> None:
     assert exit_row(journal).text.endswith("your limit of 0.01 s does not apply")
 
 
+def test_the_table_does_not_call_a_kill_a_clean_exit() -> None:
+    journal = limited(0.01).stop("n3", "KILL", status=-9, lines=[]).end().journal()
+    assert table_cells(summarize_verdict(judge(journal), journal).whole)["exits"] == "killed"
+
+
 def test_the_slowest_node_is_shown_without_a_limit(tmp_path: Path) -> None:
     journal = rolling(Story().running().drill("exits-graceful"))
     assert not exit_row(journal).is_unremarkable
