@@ -10,6 +10,7 @@ from raftfleet.clock import Deadline
 from raftfleet.errors import InterruptedRun
 from raftfleet.journal import ProcessState, behind, disagreement, lag, watermarks
 from raftfleet.journal.agreement import SETTLES, describe_status, unmarked
+from raftfleet.journal.cluster_state import ISOLATING
 from raftfleet.journal.dynamic_groups import has_no_successor, is_out_of_service, some_of
 from raftfleet.journal.product_terms import in_product_terms, is_whole_cluster
 from raftfleet.journal.values import Role, describe_group
@@ -106,17 +107,19 @@ def _remains_leader(cluster_state: ClusterState, victim: str, now: float | None)
     """Return whether to stop waiting for a failover from the partitioned leader ``victim``.
 
     Some products are allowed to keep their leader during some kinds of partition. The wait then
-    ends once a failover would have completed, given the cluster's timeouts.
+    ends once a failover would have completed, given the cluster's timeouts. Like the checks, it
+    counts from the time by which the partition had certainly taken effect.
     """
     timing = cluster_state.cluster.timing if cluster_state.cluster else None
-    faults = [fault.kind for fault in cluster_state.faults.values() if victim in fault.targets]
+    faults = [fault for fault in cluster_state.faults.values() if victim in fault.targets]
     if (
         timing is None
         or victim in cluster_state.silent_hosts
-        or not all(map(cluster_state.votes.may_keep, faults))
+        or not all(cluster_state.votes.may_keep(fault.kind) for fault in faults)
     ):
         return False
-    since = cluster_state.isolated.get(victim, math.inf)
+    isolating = [fault.fault for fault in faults if fault.kind in ISOLATING]
+    since = min((cluster_state.confirmed.get(f, math.inf) for f in isolating), default=math.inf)
     return (cluster_state.t if now is None else now) - since > timing.reaction
 
 

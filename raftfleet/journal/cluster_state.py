@@ -202,6 +202,8 @@ class ClusterState(Record, frozen=True):
     """The highest applied index of each Raft group over the last `SETTLES` seconds, with times."""
     faults: Mapping[str, FaultIntent] = {}
     """The faults that are being injected or are still active, by fault ID."""
+    confirmed: Mapping[str, float] = {}
+    """The time by which each confirmed fault had certainly taken effect, by fault ID."""
     removed: tuple[str, ...] = ()
     """The nodes that raftfleet removed from the cluster and that are not yet voters again."""
     clock_jumps: tuple[ClockJump, ...] = ()

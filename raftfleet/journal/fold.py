@@ -302,6 +302,10 @@ def _fault_announced(cluster_state: ClusterState, event: ev.FaultIntent) -> Clus
     )
 
 
+def _fault_confirmed(cluster_state: ClusterState, event: ev.FaultConfirmed) -> ClusterState:
+    return replace(cluster_state, confirmed={**cluster_state.confirmed, event.fault: event.at.hi})
+
+
 def _fault_over(
     cluster_state: ClusterState, event: ev.FaultUndone | ev.FaultFailed
 ) -> ClusterState:
@@ -511,6 +515,7 @@ _STEPS: dict[type[ev.Event], Callable[[ClusterState, Any], ClusterState]] = {
     ev.CoverageSampled: _covered,
     ev.HostLost: _host_lost,
     ev.FaultIntent: _fault_announced,
+    ev.FaultConfirmed: _fault_confirmed,
     ev.FaultUndone: _fault_over,
     ev.FaultFailed: _fault_over,
 }

@@ -9,8 +9,9 @@ import pytest
 from msgspec.structs import replace
 
 from raftfleet.checks import Severity, judge
-from raftfleet.journal.events import StoreLed
-from raftfleet.journal.values import Chooser, Role, Votes
+from raftfleet.cluster.waits import failover
+from raftfleet.journal.events import FaultConfirmed, FaultIntent, StoreLed
+from raftfleet.journal.values import Chooser, Interval, Role, Votes
 from raftfleet.testing.journal import Story
 
 if TYPE_CHECKING:
@@ -55,6 +56,27 @@ def test_sentinels_that_never_fail_over_are_a_violation(ask: Ask) -> None:
     watched = story(Votes(Chooser.WATCHERS, replicas=0)).fault("partition", "n1", peers=["n2"])
     (found,) = ask("leader-moves", watched.let(LONG).end().journal())
     assert found.severity is Severity.VIOLATION
+
+
+@pytest.mark.parametrize("injection", [0.0, 0.5, 3.0])
+def test_the_drill_waits_long_enough_to_show_that_the_leader_remains(
+    ask: Ask, injection: float
+) -> None:
+    """The partition ends with the wait for a failover, however long its injection took."""
+    cluster = story(STORE)
+    began = cluster.now
+    cluster.record(FaultIntent(fault="partition-n1", kind="partition", targets=("n1",)))
+    cluster.let(injection)
+    cluster.record(FaultConfirmed(fault="partition-n1", at=Interval(began, cluster.now)))
+    for index in range(10, 200):
+        cluster.let(0.1).say("n1", last_log=index)
+        if failover(cluster.recorder.cluster_state, "n1", {"data": 1}).back:
+            break
+    else:
+        pytest.fail("the wait did not end")
+    cluster.undo("partition", "n1").let(1).say("n1", last_log=200)
+    (found,) = ask("leader-moves", cluster.end().journal())
+    assert "n1 correctly remained leader" in found.message
 
 
 def test_watchers_elsewhere_keep_a_leader_that_only_they_reach(ask: Ask) -> None:
