@@ -308,6 +308,9 @@ def inserting() -> Iterator[Callable[[str], None]]:
 
 
 def test_a_careful_rolling_restart_passes_and_a_hasty_one_does_not(station: Workstation) -> None:
+    # Without the stanza, n2 could not archive after the switchover, which is a critical finding.
+    copied = station.run("ssh n1 tar -C /var/lib -c pgbackrest | ssh n2 tar -C /var/lib -x")
+    assert copied.code == 0, copied.text
     careful = station.observe_script(CAREFUL, "--cluster live --max-outage 15s")
     assert careful.nodes("restarted") == ["n2", "n3", "n1"]
     assert careful.was_careful
