@@ -78,7 +78,6 @@ class Cluster(ProductCluster):
     """Three servers, with the stream `orders` and its durable consumer `billing`."""
 
     SYSTEM = "nats"
-    # A drill can fail on 2.9, because a restarted server sometimes skips a message. See the manual.
     RELEASES: ClassVar = {DEFAULT: "2.15.3", "2.9": "2.9.25"}
 
     zones = "abc"
@@ -235,7 +234,8 @@ class Cluster(ProductCluster):
         else:
             self.await_healthy()
             self.check_stream("orders")
-            assert self.api("CONSUMER.INFO.orders.billing")["num_pending"] > 0
+            # A server that has just started can respond in place of the leader, with a count of 0.
+            eventually(lambda: self.api("CONSUMER.INFO.orders.billing")["num_pending"] > 0, 30)
         assert self.accepts("orders")
 
     @contextmanager
