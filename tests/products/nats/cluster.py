@@ -78,7 +78,7 @@ class Cluster(ProductCluster):
     """Three servers, with the stream `orders` and its durable consumer `billing`."""
 
     SYSTEM = "nats"
-    RELEASES: ClassVar = {DEFAULT: "2.15.3", "2.9": "2.9.25"}
+    RELEASES: ClassVar = {DEFAULT: "2.15.3", "2.14": "2.14.10"}
 
     zones = "abc"
     client_host = "n1"

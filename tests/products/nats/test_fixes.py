@@ -123,7 +123,7 @@ def test_messages_survive_the_fixes_that_restart_servers_or_move_streams(tmp_pat
 
 @pytest.mark.proves("nats", "stream-missing-peers")
 def test_only_the_stream_that_got_its_peer_back_survives_a_failure(tmp_path: Path) -> None:
-    with separate_cluster(tmp_path, "2.9") as cluster:
+    with separate_cluster(tmp_path, "2.14") as cluster:
         for name in ("fixed", "unfixed"):
             cluster.create_stream(name)
             cluster.request(f"$JS.API.STREAM.PEER.REMOVE.{name}", {"peer": "n3"})

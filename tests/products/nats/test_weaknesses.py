@@ -8,7 +8,7 @@ from tests.products.start_faults import unnamed
 
 def test_fragile_streams_and_edited_servers(cluster: Cluster) -> None:
     cluster.create_stream("jobs", discard="new", max_msgs=1, placement={"tags": ["SSD"]})
-    # After a reload, 2.9 would still report its earlier tags.
+    # After a reload, an older server would still report its earlier tags.
     cluster.restart("n3", seeds=["n1"], tags=[], max_payload="2MB")
     streams = {
         "pair": {"replicas": 2},
@@ -23,7 +23,7 @@ def test_fragile_streams_and_edited_servers(cluster: Cluster) -> None:
     assert "error" not in cluster.request("cache", "x" * 960_000)
     cluster.hosts.put("n2", CONFIG, "no_such_key: 1\n", append=True)
     # Without a spare server, 2.15 rejects the removal.
-    loses_peer = cluster.release == "2.9"
+    loses_peer = cluster.release == "2.14"
     follower = cluster.await_stream("short")["cluster"]["replicas"][0]["name"]
     cluster.api("INFO")
     cluster.request("$JS.API.STREAM.PEER.REMOVE.short", {"peer": follower})

@@ -10,13 +10,17 @@ nats:
   versions-differ: unchecked
   disk-inodes: unchecked
   disk-space: unchecked
-  known-defects: unchecked
+  known-defects:
+    warning: 10.77.186.11, 10.77.186.12
+    evidence:
+    - 'nats-server#7564 affects 2.14.10: acknowledged messages are lost when all nodes lose power (set `sync_interval: always`)'
+    fix_restarts: true
   stream-not-replicated: unchecked
   stream-lost-at-restart: unchecked
   stream-missing-peers: unchecked
   consumer-not-replicated: unchecked
   stream-replica-offline:
-    critical: 10.77.101.12
+    critical: 10.77.186.11
     evidence:
     - the replica of SHOP/orders on n3 is offline
     blocks_restarts: true
@@ -28,7 +32,7 @@ nats:
   routes-incomplete: unchecked
   configuration-not-loaded: unchecked
   node-down:
-    critical: 10.77.101.13
+    critical: 10.77.186.13
     evidence:
     - the node's process is not running
     blocks_restarts: true
