@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from raftfleet.session.host_connection import fabric_connection
 
 __all__ = ["__version__", "drill", "fabric_connection", "observe"]
-__version__ = "1.1.1"
+__version__ = "1.2.0"
 
 logging.getLogger(__name__).addHandler(logging.NullHandler())
 
