@@ -23,7 +23,7 @@ PACKAGE = Path(raftfleet.__file__).parent
 
 LAYERS = (
     ("secret_syntax", "dates"),
-    ("record", "portability", "reasons", "redaction", "suggestions"),
+    ("claims", "record", "portability", "reasons", "redaction", "suggestions"),
     ("errors", "clock", "encodings", "lazy_mapping", "features"),
     ("debug_log", "unavailable"),
     ("transport", "inventory", "journal", "sandbox", "shipped", "entry_points"),

@@ -13,6 +13,7 @@ from .scope import Scope
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
+    from raftfleet.claims import Claim
     from raftfleet.journal.values import Interval
 
     from .outages import Outage
@@ -54,6 +55,11 @@ class FeatureResult(Record, frozen=True):
         """Return the advice that explains a violation of a check in this drill, or ""."""
         del check
         return ""
+
+    @property
+    def claims(self) -> Sequence[Claim]:
+        """The feature's claims besides its checks. The verdict lists those that are unknown."""
+        return ()
 
     @property
     def longest(self) -> Mapping[str, Interval | None]:
@@ -196,6 +202,11 @@ class FeatureResults(Record, frozen=True):
     def scope(self) -> Scope:
         """How those clients reached the cluster."""
         return Scope.combined(workload.scope for workload in self.workloads)
+
+    @property
+    def claims(self) -> list[Claim]:
+        """The claims that the features add to `DrillJudgement.claims`."""
+        return [claim for result in self.by_class.values() for claim in result.claims]
 
     @property
     def longest(self) -> dict[str, Interval | None]:

@@ -70,6 +70,7 @@ if TYPE_CHECKING:
     from raftfleet.analysis.lost_writes import StoresChecked
     from raftfleet.analysis.operations import Operation
     from raftfleet.analysis.outages import Outage
+    from raftfleet.claims import Claim
     from raftfleet.journal.events import DrillStarted
     from raftfleet.journal.reader import Journal
     from raftfleet.journal.values import Interval
@@ -160,6 +161,8 @@ class DrillJudgement(OfOneDrill, frozen=True):
     write_rate: WriteRate | None = None
     roles: tuple[str, ...] = ()
     """The roles of the nodes into which faults were injected, such as "leader"."""
+    claims: tuple[Claim, ...] = ()
+    """Whether each check, limit and comparison holds, is violated or is unknown."""
 
     @property
     def ended_by_probe(self) -> bool:
@@ -328,6 +331,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         roles=faulted_roles(window),
         write_rate=write_rate(window, window.outages),
         lost_contact=window.observation_gaps.lost_contact,
+        claims=tuple(window.features.claims),
     )
 
 

@@ -1,0 +1,84 @@
+"""The three outcomes of a claim about a cluster: it holds, it is violated, or it is unknown.
+
+Checks, limits, audit rules, the cluster state and the history all report their results as a
+`Claim`. Output such as "passed", "met", "none" or "as before" is rendered only from `Holds`, which
+cannot be built without evidence.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, TypeAlias
+
+import msgspec
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+__all__ = ["Claim", "Evidence", "Holds", "Unknown", "Violated", "decide", "unknowns", "worst"]
+
+
+class Evidence(msgspec.Struct, frozen=True):
+    """The number of items that were examined, and their noun in the singular, such as "write"."""
+
+    count: int
+    noun: str
+
+    def __str__(self) -> str:
+        return f"{self.count:,} {self.noun}{'s' * (self.count != 1)}"
+
+
+class _Outcome(msgspec.Struct, frozen=True, tag_field="outcome", tag=str.lower):
+    subject: str
+    """The name of a check, limit or rule, or a noun phrase such as "row counts"."""
+
+
+class Holds(_Outcome, frozen=True):
+    """A claim for which at least one item was examined, and no problem was found."""
+
+    evidence: Evidence
+
+    def __post_init__(self) -> None:
+        if self.evidence.count < 1:
+            raise ValueError(f"{self.subject} cannot hold with {self.evidence} as its evidence")
+
+
+class Violated(_Outcome, frozen=True):
+    """A claim that an observation contradicts."""
+
+    problem: str
+
+
+class Unknown(_Outcome, frozen=True):
+    """A claim that was not tested, or whose evidence is missing or incomplete."""
+
+    reason: str
+
+    def __post_init__(self) -> None:
+        if not self.reason:
+            raise ValueError(f"{self.subject} cannot be unknown without a reason")
+
+
+Claim: TypeAlias = Holds | Violated | Unknown
+
+
+def decide(subject: str, evidence: Evidence, *, problem: str = "", missing: str = "") -> Claim:
+    """Return the outcome of a claim.
+
+    ``problem`` describes a violation, which counts even if other evidence is missing. ``missing``
+    states why the evidence is incomplete.
+    """
+    if problem:
+        return Violated(subject, problem)
+    if missing or evidence.count < 1:
+        return Unknown(subject, missing or f"no {evidence.noun} was observed")
+    return Holds(subject, evidence)
+
+
+def worst(first: Claim, *others: Claim) -> Claim:
+    """Return the first violated claim, or else the first unknown claim, or else ``first``."""
+    return min((first, *others), key=lambda claim: (Violated, Unknown, Holds).index(type(claim)))
+
+
+def unknowns(claims: Iterable[Claim]) -> tuple[Unknown, ...]:
+    """Return the unknown claims in their order, without duplicates."""
+    return tuple(dict.fromkeys(claim for claim in claims if isinstance(claim, Unknown)))
