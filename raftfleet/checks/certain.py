@@ -16,7 +16,7 @@ from .all_checks import CHECKS
 from .causes import cause_first
 from .finding import Finding, Severity
 from .logs_clean import LOGS_CLEAN, logged_defects
-from .verdict import run_checks
+from .weighing import run_checks
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

@@ -115,8 +115,6 @@ class Check(Record, frozen=True):
 
     Attributes:
         hint: Advice for the user, shown with findings that have no advice of their own.
-        unexpected: The severity that a violation gets if the drill does not list the check
-            under `expects:`.
         gap_hint: If set, the advice to show instead of ``hint`` when the check is inconclusive.
         needs: The setting or task without which the check has nothing to examine.
         halts: Whether a violation or missing evidence means that no further drill is allowed to
@@ -127,7 +125,6 @@ class Check(Record, frozen=True):
     name: str
     judge: Callable[[DrillFacts], Iterable[Finding]]
     hint: str
-    unexpected: Severity = Severity.NOTE
     gap_hint: str = ""
     topic: Topic = Topic.APPLICATION
     needs: Prerequisite | None = None

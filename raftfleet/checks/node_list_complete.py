@@ -164,5 +164,4 @@ NODE_LIST_COMPLETE = Check(
     _NAME,
     _judge,
     hint="look for heartbeat errors in that node's log in logs/ of the run directory",
-    unexpected=Severity.WARNING,
 )

@@ -31,34 +31,32 @@ from raftfleet.journal.events import ClusterDescribed
 from raftfleet.journal.product_terms import in_product_terms
 from raftfleet.record import Record
 
-from .all_checks import CHECKS, OF_OWN_ACTIONS
+from .all_checks import CHECKS
 from .coverage import coverage_gaps
-from .damaged_journal import discounted_for_damage
 from .early_end import ended_early, without_gaps_of_early_end
 from .evidence import (
     counted,
     damage,
     emptied_notes,
     evidence_gaps,
-    inapplicable,
     why_not_started,
 )
 from .exits_graceful import slowest_exit
 from .explained_by_faults import explained_by_faults
 from .failover_in_interval import slowest_failover
 from .finding import Finding, Severity
-from .known_defects import with_known_defects
 from .log_hints import log_hints
-from .missing_evidence import HINT_VERSION
 from .nothing_to_check import nothing_to_check
 from .parallel import can_fork, in_parallel
 from .progress import longest_outage
 from .recommendations import Recommendation, distinct, from_drill
 from .released_attributes import OfOneDrill
+from .required_evidence import required_evidence
 from .similar_findings import merge_similar
 from .trigger_timing import trigger_findings
-from .unconfirmed_faults import discounted_for_unconfirmed_faults, unconfirmed_fault_findings
+from .unconfirmed_faults import unconfirmed_fault_findings
 from .unseen_paths import arbitrator_notes, incomplete_partitions
+from .weighing import run_checks
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -71,13 +69,11 @@ if TYPE_CHECKING:
     from raftfleet.analysis.operations import Operation
     from raftfleet.analysis.outages import Outage
     from raftfleet.claims import Claim
-    from raftfleet.journal.events import DrillStarted
     from raftfleet.journal.reader import Journal
     from raftfleet.journal.values import Interval
 
-    from .finding import Check
 
-__all__ = ["DrillJudgement", "Judgement", "Verdict", "judge", "run_checks"]
+__all__ = ["DrillJudgement", "Judgement", "Verdict", "judge"]
 
 _LONG = 100_000
 """A journal with at least this many events is analysed in two processes, to save time."""
@@ -303,7 +299,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         timelines=timelines(window),
         rejoins=rejoin_times(window, window.caught_up),
         evidence=counts,
-        needed=dict(window.drill.evidence),
+        needed=required_evidence(window),
         start=window.start,
         end=window.end,
         ended_at=window.events[-1].wall,
@@ -343,44 +339,3 @@ def _with_probable_cause(window: DrillFacts, finding: Finding) -> Finding:
         return finding
     is_useful = finding.hint and "maintainers" not in finding.hint
     return replace(finding, hint=f"{cause}. Otherwise: {finding.hint}" if is_useful else cause)
-
-
-def run_checks(window: DrillFacts, checks: Iterable[Check]) -> tuple[Finding, ...]:
-    """Return the findings of these checks, with the severity that they have in the verdict."""
-    findings = tuple(discounted_for_damage(window, _checked(window, checks)))
-    findings = tuple(discounted_for_unconfirmed_faults(window, findings))
-    return tuple(with_known_defects(window.drill, findings))
-
-
-def _checked(window: DrillFacts, checks: Iterable[Check]) -> Iterator[Finding]:
-    """Run all applicable checks on a drill, and adjust their findings to the drill's settings.
-
-    Under `forbids:`, a check's warnings become violations. If a check is under neither `expects:`
-    nor `forbids:`, its violations get the severity `Check.unexpected`, unless they are marked
-    `Finding.stated`, as those of the user's limits are.
-    """
-    drill = window.drill
-    for name in drill.expects:
-        if name not in CHECKS:
-            text = f"this version of raftfleet has no check {name}, which the drill lists under `expects:`"
-            yield Finding(name, Severity.GAP, text, hint=HINT_VERSION)
-    for check in checks:
-        if inapplicable(check.name, window.cluster) or (
-            not drill.run_kind.records_changes and check.name in OF_OWN_ACTIONS
-        ):
-            continue
-        for finding in check.judge(window):
-            yield from _weighed(window.drill, check, finding)
-
-
-def _weighed(drill: DrillStarted, check: Check, finding: Finding) -> Iterator[Finding]:
-    gap_hint = check.gap_hint if finding.severity is Severity.GAP else ""
-    finding = replace(finding, hint=finding.hint or gap_hint or check.hint)
-    expected = finding.stated or check.name in {*drill.expects, *drill.forbids}
-    if check.name in drill.forbids and finding.severity is Severity.WARNING:
-        yield replace(finding, severity=Severity.VIOLATION)
-    elif expected or finding.severity is Severity.WARNING:
-        yield finding
-    elif finding.severity is Severity.VIOLATION:
-        text = f"{finding.message} (this drill does not list {finding.check} under `expects:`)"
-        yield replace(finding, severity=check.unexpected, message=text)

@@ -39,6 +39,7 @@ from .drills import (
     LeftoverHealed,
     VerdictGiven,
     ViolationSeen,
+    WritesSkipped,
 )
 from .faults import (
     FaultAcrossClusters,
@@ -202,4 +203,5 @@ __all__ = [
     "WriterStarted",
     "WriterStopped",
     "WritesRemoved",
+    "WritesSkipped",
 ]

@@ -19,6 +19,7 @@ __all__ = [
     "LeftoverHealed",
     "VerdictGiven",
     "ViolationSeen",
+    "WritesSkipped",
 ]
 
 
@@ -42,6 +43,9 @@ class DrillStarted(Event, frozen=True, kw_only=True, tag="drill.started"):
         observes: Whether raftfleet only observes a procedure of the user. See ``run_kind``.
         known_defects: The names of the log rules whose problems are not regressions.
         accepted_defects: The names of the log rules whose problems cause only warnings.
+        standard: Whether the standard checks and the usual evidence apply, in addition to
+            ``expects`` and ``evidence``.
+        disables: The checks that the drill switches off.
     """
 
     drill: str
@@ -57,6 +61,8 @@ class DrillStarted(Event, frozen=True, kw_only=True, tag="drill.started"):
     observes: bool = False
     known_defects: tuple[str, ...] = ()
     accepted_defects: tuple[str, ...] = ()
+    standard: bool = False
+    disables: tuple[str, ...] = ()
 
     @property
     def run_kind(self) -> RunKind:
@@ -66,6 +72,12 @@ class DrillStarted(Event, frozen=True, kw_only=True, tag="drill.started"):
     def limit_source(self, key: str, seconds: float) -> str:
         """Return how the user set a time limit, or only its ``seconds`` if that is not recorded."""
         return self.stated.get(key, f"limit {seconds:g} s")
+
+
+class WritesSkipped(Event, frozen=True, kw_only=True, tag="drill.writes_skipped"):
+    """A drill that does not require writes runs without them, because they are impossible."""
+
+    reason: str
 
 
 class ViolationSeen(Event, frozen=True, kw_only=True, tag="drill.violation_seen"):
