@@ -49,28 +49,48 @@ class Violated(_Outcome, frozen=True):
 
 
 class Unknown(_Outcome, frozen=True):
-    """A claim that was not tested, or whose evidence is missing or incomplete."""
+    """A claim that was not tested, or whose evidence is missing or incomplete.
+
+    Attributes:
+        comparison: Whether reports describe it as "not compared" instead of "not tested".
+        minor: Whether only the detailed reports list it. That suits a claim that another line of
+            the verdict reports already, or that concerns an event that did not occur.
+    """
 
     reason: str
+    comparison: bool = False
+    minor: bool = False
 
     def __post_init__(self) -> None:
         if not self.reason:
             raise ValueError(f"{self.subject} cannot be unknown without a reason")
 
+    @property
+    def label(self) -> str:
+        """The words with which reports introduce the claim."""
+        return "not compared" if self.comparison else "not tested"
+
 
 Claim: TypeAlias = Holds | Violated | Unknown
 
 
-def decide(subject: str, evidence: Evidence, *, problem: str = "", missing: str = "") -> Claim:
+def decide(
+    subject: str,
+    evidence: Evidence,
+    *,
+    problem: str = "",
+    missing: str = "",
+    comparison: bool = False,
+) -> Claim:
     """Return the outcome of a claim.
 
     ``problem`` describes a violation, which counts even if other evidence is missing. ``missing``
-    states why the evidence is incomplete.
+    states why the evidence is incomplete. ``comparison`` is that of `Unknown`.
     """
     if problem:
         return Violated(subject, problem)
     if missing or evidence.count < 1:
-        return Unknown(subject, missing or f"no {evidence.noun} was observed")
+        return Unknown(subject, missing or f"no {evidence.noun} was observed", comparison)
     return Holds(subject, evidence)
 
 

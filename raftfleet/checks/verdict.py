@@ -55,6 +55,7 @@ from .required_evidence import required_evidence
 from .similar_findings import merge_similar
 from .trigger_timing import trigger_findings
 from .unconfirmed_faults import unconfirmed_fault_findings
+from .unread_data import unread_data
 from .unseen_paths import arbitrator_notes, incomplete_partitions
 from .weighing import run_checks
 
@@ -327,7 +328,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         roles=faulted_roles(window),
         write_rate=write_rate(window, window.outages),
         lost_contact=window.observation_gaps.lost_contact,
-        claims=tuple(window.features.claims),
+        claims=(*unread_data(window), *window.features.claims),
     )
 
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.checks import Outcome, Severity, Verdict, cause_first
 from raftfleet.checks.finding import count_of
+from raftfleet.claims import unknowns
 from raftfleet.journal.values import Interval
 from raftfleet.reasons import Cause
 from raftfleet.suggestions import program, runnable
@@ -18,6 +19,7 @@ from .scope_text import scope_text
 from .summary_footer import show_closing
 from .terminal import Terminal
 from .text import aligned, duration_range, one_line, seconds
+from .unknown_claims import describe_unknowns
 from .verdict_lines import format_verdict
 from .verdict_summary import summarize_verdict
 
@@ -103,6 +105,8 @@ def _show_drill(
         for line in report.details(drill):
             out.line(f"  {line}")
     _show_findings(out, [f for f in findings if f.severity is not Severity.VIOLATION], argv)
+    for claim in unknowns(drill.claims):
+        out.line(f"  {describe_unknowns([claim])}", "dim" if claim.minor else "yellow")
     out.line(f"  evidence: {_evidence(drill)}", "dim")
 
 

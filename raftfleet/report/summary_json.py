@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, cast
 from raftfleet.analysis.failovers import Outcome
 from raftfleet.checks.evidence import adds_up
 from raftfleet.checks.finding import Severity
+from raftfleet.claims import Holds, Violated
 
 from .feature_report import feature_reports
 from .json_values import json_interval, json_number
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
     from raftfleet.checks.recommendations import Recommendation
     from raftfleet.checks.series import Series
     from raftfleet.checks.verdict import DrillJudgement, Judgement
+    from raftfleet.claims import Claim
 
     from . import summary_types as json
 
@@ -163,9 +165,19 @@ def _drill(drill: DrillJudgement) -> json.Drill:
         "counted_exit": json_interval(drill.longest.get("exit")),
         "counted_failover": json_interval(drill.longest.get("failover")),
         "journal_damaged": drill.damaged,
+        "claims": list(map(_claim, drill.claims)),
     }
     of_features = (item for report in feature_reports() for item in report.json(drill).items())
     return cast("json.Drill", {**core, **dict(of_features)})
+
+
+def _claim(claim: Claim) -> json.Claim:
+    if isinstance(claim, Holds):
+        return {"subject": claim.subject, "outcome": "holds", "evidence": str(claim.evidence)}
+    if isinstance(claim, Violated):
+        return {"subject": claim.subject, "outcome": "violated", "message": claim.problem}
+    message = f"{claim.label}: {claim.reason}"
+    return {"subject": claim.subject, "outcome": "unknown", "message": message}
 
 
 def _finding(finding: Finding, drill: str) -> json.Finding:

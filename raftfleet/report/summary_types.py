@@ -17,6 +17,7 @@ from .feature_report import feature_reports
 from .json_values import PAIR, Seconds
 
 __all__ = [
+    "Claim",
     "Drill",
     "Exit",
     "Failover",
@@ -69,6 +70,19 @@ class WriteRate(TypedDict):
     reason: str
 
 
+class Claim(TypedDict):
+    """The outcome of a check, limit or comparison.
+
+    A claim that holds has ``evidence``, such as "131 writes". ``message`` is the problem of a
+    violated claim, or the reason why a claim is unknown.
+    """
+
+    subject: str
+    outcome: Literal["holds", "violated", "unknown"]
+    evidence: NotRequired[str]
+    message: NotRequired[str]
+
+
 class Drill(TypedDict):
     """The result of one drill.
 
@@ -97,6 +111,7 @@ class Drill(TypedDict):
     counted_exit: NotRequired[Seconds | None]
     counted_failover: NotRequired[Seconds | None]
     journal_damaged: NotRequired[bool]
+    claims: NotRequired[list[Claim]]
 
 
 class Finding(TypedDict):

@@ -19,6 +19,7 @@ from .many_failovers import describe_groups
 from .rows import ResultRow, Rows, with_limit
 from .scope_text import scope_text
 from .text import duration_range, one_line, precise_range, seconds
+from .unknown_claims import unknown_rows
 from .verdict_load import describe_write_rate
 
 if TYPE_CHECKING:
@@ -93,7 +94,6 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
             ResultRow("outage", *_outage(whole), minor=True),
             *_load(summary),
             ResultRow("lost", *_lost(whole), minor=True),
-            *_hashes(summary),
             _exit_row(whole),
         ]
     )
@@ -101,15 +101,12 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
         report.rows(whole, answers)
     if summary.failed_fast:
         answers.insert(0, ResultRow("stopped", one_line(summary.failed_fast), Verdict.INCONCLUSIVE))
-    if summary.skipped_snapshots:
-        answers.append(
-            ResultRow("snapshot", "not tested: none was transferred. `snapshot-rejoin` sends one")
-        )
     scope = ResultRow("measured", scope_text(whole.features.scope))
     return [
         *_known_defects(summary),
         *_simulated(summary),
         *(map(_unconfirmed, answers) if whole.damaged else answers),
+        *unknown_rows(whole.unknown),
         scope,
     ]
 
@@ -321,13 +318,6 @@ def _lost(drill: DrillSummary) -> tuple[str, Verdict]:
             Verdict.INCONCLUSIVE,
         )
     return f"none {of}", Verdict.PASS
-
-
-def _hashes(summary: VerdictSummary) -> Iterator[ResultRow]:
-    if summary.forwards_reads and summary.whole.lost:
-        yield ResultRow("replicas", "not read: followers forward reads to the leader", minor=True)
-    if summary.digests_skipped:
-        yield ResultRow("hashes", f"not compared: {summary.digests_skipped}")
 
 
 def _exit_row(drill: DrillSummary) -> ResultRow:

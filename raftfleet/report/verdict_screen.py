@@ -24,6 +24,7 @@ from .summary import show_judgement
 from .targets import without_role
 from .terminal import Terminal
 from .text import aligned, cells, one_line, shortened, wrapped
+from .unknown_claims import UNKNOWN
 from .verdict_lines import headline, result_rows, table_cells
 from .verdict_summary import summarize_verdict
 
@@ -160,7 +161,9 @@ def _result_lines(rows: Sequence[ResultRow], room: int, *, can_omit: bool) -> li
     optional = [
         row
         for row in rows
-        if row.verdict is Verdict.PASS and not row.urgent and row.about not in _ALWAYS_SHOWN
+        if (row.verdict is Verdict.PASS or row.about == UNKNOWN)
+        and not row.urgent
+        and row.about not in _ALWAYS_SHOWN
     ]
     if not (can_omit and optional):
         return lines
@@ -198,7 +201,10 @@ def _style(verdict: Verdict) -> str:
 
 def _lines(answer: ResultRow, *, most: int = 2) -> list[ResultRow]:
     """Wrap a labelled result line to the screen width, without repeating the label."""
-    lines = wrapped(one_line(answer.text), _TEXT, most=4 if answer.urgent else most)
+    text, most = one_line(answer.text), 4 if answer.urgent else most
+    if answer.brief and len(wrapped(text, _TEXT, most=most + 1)) > most:
+        text = answer.brief
+    lines = wrapped(text, _TEXT, most=most)
     return [
         answer._replace(about="" if number else answer.about, text=line)
         for number, line in enumerate(lines)

@@ -14,6 +14,7 @@ from raftfleet.analysis.outages import longest_bounds
 from raftfleet.analysis.spans import longest_of
 from raftfleet.checks import ExitClass, Finding, Outcome, Severity, Verdict, cause_first
 from raftfleet.checks.released_attributes import OfSeveralDrills
+from raftfleet.claims import Unknown
 from raftfleet.journal.events import (
     ClusterDescribed,
     DrillEnded,
@@ -26,6 +27,7 @@ from raftfleet.reasons import Cause
 from raftfleet.record import Record
 
 from .targets import describe_targets
+from .unknown_claims import unknowns_of_drills
 from .verdict_load import lowest_write_rate
 
 if TYPE_CHECKING:
@@ -112,6 +114,8 @@ class DrillSummary(OfSeveralDrills, frozen=True):
     target: str
     """The nodes into which the drill injected faults, as short text such as "leader n2"."""
     exit_limit: Limit | None
+    unknown: tuple[Unknown, ...]
+    """The claims that the verdict lists as not tested or not compared."""
 
     @property
     def exit_latencies(self) -> dict[str, Interval]:
@@ -153,19 +157,13 @@ class VerdictSummary(Record, frozen=True):
     nodes: tuple[str, ...]
     simulated: tuple[str, ...] = ()
     """The nodes that ran a simulator instead of the real product."""
-    digests_skipped: str = ""
-    """Why a drill did not compare the nodes' complete data by hash, if one did not."""
     write_rate: WriteRate | None = None
     """The lowest write rate of a drill, relative to the requested rate, if it is worth reporting."""
-    forwards_reads: bool = False
-    """Whether followers forward reads to the leader, so that only the leader's data was read."""
     recommendations: tuple[Recommendation, ...] = ()
     system: str = ""
     """The name of the product's adapter."""
     failed_fast: str = ""
     """Why `--fail-fast` cut a drill short, followed by any error in restoring the cluster."""
-    skipped_snapshots: bool = False
-    """Whether drills A to F ran, and the nodes' logs show that no snapshot was transferred."""
 
 
 def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
@@ -182,17 +180,20 @@ def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
         failed_fast="".join(
             end.aborted for end in journal.of(DrillEnded) if Cause.FAILED_FAST in end.causes
         ),
-        skipped_snapshots=_skipped_snapshots(judgement, journal),
         exit_code=ended[-1].exit_code if ended else None,
     )
 
 
-def _skipped_snapshots(judgement: Judgement, journal: Journal) -> bool:
-    return (
+def _untested_snapshots(
+    judgement: Judgement, clusters: Sequence[ClusterDescribed]
+) -> Iterator[Unknown]:
+    """Yield a claim if drills A to F ran, and the nodes' logs show no transfer of a snapshot."""
+    if (
         {drill.drill for drill in judgement.drills} == _A_TO_F
-        and any("snapshot_received" in cluster.markers for cluster in journal.of(ClusterDescribed))
+        and any("snapshot_received" in cluster.markers for cluster in clusters)
         and not any(drill.evidence.get("snapshots_installed") for drill in judgement.drills)
-    )
+    ):
+        yield Unknown("snapshots", "none was sent; run `snapshot-rejoin`")
 
 
 def summarize_judgement(
@@ -210,7 +211,7 @@ def _summary(
 ) -> VerdictSummary:
     return VerdictSummary(
         run=judgement.run,
-        whole=_combined(judgement, drills),
+        whole=_combined(judgement, drills, clusters),
         drills=drills,
         argv=(),
         exit_code=None,
@@ -220,10 +221,6 @@ def _summary(
         simulated=judgement.simulated,
         write_rate=lowest_write_rate(drill.write_rate for drill in judgement.drills),
         recommendations=judgement.recommendations,
-        forwards_reads=any(cluster.forwards_reads for cluster in clusters),
-        digests_skipped=next(
-            filter(None, (drill.stores.digests_skipped for drill in judgement.drills)), ""
-        ),
     )
 
 
@@ -280,6 +277,7 @@ def summarize_drill(
             outage for outage in drill.outages if outage.gaps and not outage.via
         ),
         damaged=drill.damaged,
+        unknown=tuple(unknowns_of_drills([drill])),
         lost_contact=drill.lost_contact,
     )
 
@@ -294,7 +292,9 @@ def is_clean(exit_: Exit) -> bool:
     return exit_.kind is ExitClass.GRACEFUL or killed or exit_.process.ended_by_removal
 
 
-def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSummary:
+def _combined(
+    judgement: Judgement, drills: Sequence[DrillSummary], clusters: Sequence[ClusterDescribed]
+) -> DrillSummary:
     """Combine all drills into one summary, with the longest durations and the total counts."""
     failovers = tuple(failover for drill in drills for failover in drill.failovers)
     lost: dict[str, int] = {}
@@ -332,6 +332,7 @@ def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSumm
             outage for drill in judgement.drills for outage in drill.outages if not outage.via
         ),
         unobserved_outage=_longest(drill.unobserved_outage for drill in drills),
+        unknown=(*unknowns_of_drills(judgement.drills), *_untested_snapshots(judgement, clusters)),
         damaged=any(drill.damaged for drill in drills),
         lost_contact=tuple(dict.fromkeys(node for drill in drills for node in drill.lost_contact)),
     )

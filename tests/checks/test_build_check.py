@@ -234,4 +234,4 @@ def test_drills_a_to_f_report_that_they_transferred_no_snapshot(installs) -> Non
         story.let(1).record(ev.DrillEnded(drill=path.stem))
     journal = changed(story.journal(), ev.ClusterDescribed, markers={"snapshot_received": "done"})
     rows = result_rows(summarize_verdict(judge(journal), journal))
-    assert ("snapshot" in {row.about for row in rows}) != installs
+    assert any(row.about == "unknown" and "snapshots (none" in row.text for row in rows) != installs

@@ -72,7 +72,7 @@ def test_forwarded_reads_are_not_reported_as_reads_of_replicas() -> None:
     assert "verified only in the leader's data" in notes
     assert "stores-equal" in notes.partition("do not apply to")[2]
     rows = {row.about: row.text for row in result_rows(summarize_verdict(judgement, journal))}
-    assert rows["replicas"] == "not read: followers forward reads to the leader"
+    assert "not compared: replicas (followers forward reads to the leader)" in rows["unknown"]
 
 
 def test_a_loss_behind_forwarded_reads_is_found_in_the_leaders_data(ask: Ask) -> None:

@@ -365,12 +365,12 @@ def verdict_lines(journal: Journal) -> dict[str, str]:
 
 
 def test_the_verdict_says_why_hashes_were_not_compared() -> None:
-    assert "hashes" not in verdict_lines(digested(("n1", 0, "aa"), ("n2", 0, "aa")))
-    assert "compacted" in verdict_lines(digested(("n1", 5, "aa"), ("n2", 0, "bb")))["hashes"]
+    assert "hashes" not in str(verdict_lines(digested(("n1", 0, "aa"), ("n2", 0, "aa"))))
+    assert "compacted" in verdict_lines(digested(("n1", 5, "aa"), ("n2", 0, "bb")))["unknown"]
     cluster = story().read()
     for name in cluster.nodes:
         cluster.record(ev.ReadMissed(node=name, what="digest", reason="too large", round=1))
-    assert verdict_lines(cluster.end().journal())["hashes"] == "not compared: too large"
+    assert "not compared: hashes (too large)" in verdict_lines(cluster.end().journal())["unknown"]
 
 
 def test_a_loss_in_an_incomplete_read_is_shown_as_a_lower_bound() -> None:

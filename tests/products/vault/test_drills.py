@@ -86,7 +86,7 @@ def test_drills_agree_with_the_cli(cluster: Cluster, drill: str) -> None:
     if drill == "crash":  # `init` has read the performance_multiplier of 3
         assert failovers[0]["predicted"] == [pytest.approx(2.1), 18]
     assert cluster.cli("n1", "vault list cubbyhole", cluster.token)
-    assert "not read: followers forward reads to the leader" in output.unwrapped
+    assert "not compared: replicas" in output.unwrapped
     assert (WARNING in output.unwrapped) == (drill != "isolate-leader")
     cluster.check_user_data()
 

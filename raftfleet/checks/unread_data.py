@@ -1,0 +1,23 @@
+"""Claims about the replicas' data that the read-back of a drill's writes does not cover."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.claims import Unknown
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.analysis.drill import DrillFacts
+
+__all__ = ["unread_data"]
+
+
+def unread_data(window: DrillFacts) -> Iterator[Unknown]:
+    """Yield a claim if the followers' local data or the hashes of the replicas were not read."""
+    stores = window.stores_checked
+    if window.cluster and window.cluster.forwards_reads and stores.lost:
+        yield Unknown("replicas", "followers forward reads to the leader", comparison=True)
+    if stores.digests_skipped:
+        yield Unknown("hashes", stores.digests_skipped, comparison=True)

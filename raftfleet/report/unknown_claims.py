@@ -1,0 +1,58 @@
+"""The verdict's line for everything that was not tested or not compared."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from raftfleet.checks import Verdict
+from raftfleet.claims import unknowns
+
+from .rows import ResultRow
+from .text import one_line
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from raftfleet.checks import DrillJudgement
+    from raftfleet.claims import Unknown
+
+__all__ = ["UNKNOWN", "describe_unknowns", "unknown_rows", "unknowns_of_drills"]
+
+UNKNOWN: Final = "unknown"
+"""The label of the line."""
+_NAMED_DRILLS: Final = 2
+
+
+def unknowns_of_drills(drills: Sequence[DrillJudgement]) -> Iterator[Unknown]:
+    """Yield the unknown claims for a verdict. A claim names its drills unless it concerns all."""
+    affected: dict[Unknown, dict[str, None]] = {}
+    for drill in drills:
+        for claim in unknowns(drill.claims):
+            if not claim.minor:
+                affected.setdefault(claim, {})[drill.drill] = None
+    total = len({drill.drill for drill in drills})
+    for claim, names in affected.items():
+        where = " and ".join(names) if len(names) <= _NAMED_DRILLS else f"{len(names)} drills"
+        yield claim if len(names) == total else replace(claim, reason=f"in {where}, {claim.reason}")
+
+
+def unknown_rows(claims: Sequence[Unknown]) -> Iterator[ResultRow]:
+    """Yield the result line for these claims, or nothing if there are none."""
+    if claims:
+        brief = describe_unknowns(claims, with_reasons=False)
+        yield ResultRow(UNKNOWN, describe_unknowns(claims), Verdict.INCONCLUSIVE, brief=brief)
+
+
+def describe_unknowns(claims: Iterable[Unknown], *, with_reasons: bool = True) -> str:
+    """Return text such as "not tested: snapshots (none was sent); not compared: hashes (too large)"."""
+    by_label: dict[str, dict[str, dict[str, None]]] = {}
+    for claim in sorted(claims, key=lambda claim: claim.comparison):
+        reason = f" ({claim.reason})" if with_reasons else ""
+        by_label.setdefault(claim.label, {}).setdefault(reason, {})[claim.subject] = None
+    parts = []
+    for label, by_reason in by_label.items():
+        listed = (", ".join(subjects) + reason for reason, subjects in by_reason.items())
+        parts.append(f"{label}: {', '.join(listed)}")
+    return one_line("; ".join(parts))
