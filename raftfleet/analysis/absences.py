@@ -224,7 +224,7 @@ def _time_of_return(processes: Sequence[NodeProcess]) -> float:
         if process.ready is not None:
             return process.ready.t
         if process.started is None:
-            return process.began
+            return process.found[0].t if process.restored else process.began
     return math.inf
 
 

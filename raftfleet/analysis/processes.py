@@ -75,6 +75,8 @@ class NodeProcess(Record):
     wiped: bool = False
     """The process started with empty data."""
     not_before: float = float("-inf")
+    restored: bool = False
+    """The safety timer on the host started the process, to undo a stop."""
     supervisor_kill: str = ""
     """For example "killed by systemd (WatchdogSec=)"; empty unless its supervisor ended it."""
 
@@ -270,6 +272,9 @@ class _Collector:
         if shown is not None:
             process = self._process(index, event.node, shown)
             process.found.append(SeenAlive(index, event.t))
+            if event.restored is not None:
+                process.restored = True
+                process.not_before = max(process.not_before, event.restored)
             intent = process.stop_intent
             if intent is not None and event.t > intent.t + intent.grace:
                 process.stop_intent = None  # the stop did not take place

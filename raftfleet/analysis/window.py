@@ -18,6 +18,7 @@ from raftfleet.journal.fold import advance
 from raftfleet.record import Record
 
 from .absences import Absence, FaultSpan, absences, fault_spans
+from .lock_lapses import bounded_downtime, bounded_fault, lock_lapses
 from .observed_absences import ObservedAbsence, observed_absences
 from .operations import Operation, operations_in
 
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
 
     from raftfleet.journal.cluster_state import ClusterState
     from raftfleet.journal.reader import Span
-    from raftfleet.journal.values import GroupStatus
+    from raftfleet.journal.values import GroupStatus, Interval
 
     from .exits import Exit
     from .journal_holes import Hole
@@ -399,14 +400,21 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def _attempts(self) -> list[FaultSpan]:
-        return fault_spans(entry for entry in self.run.fault_events if entry[0] < self.span.until)
+        faults = fault_spans(entry for entry in self.run.fault_events if entry[0] < self.span.until)
+        return [bounded_fault(fault, self._lock_lapses, self.end) for fault in faults]
+
+    @cached_property
+    def _lock_lapses(self) -> Sequence[Interval]:
+        notable = self.run.journal.notable_between(self.span.start, self.span.until)
+        return lock_lapses(event for _, event in notable)
 
     @cached_property
     def absences(self) -> Sequence[Absence]:
         """The periods in which nodes were down, paused or partitioned, not only in this drill."""
         if self.drill.run_kind.infers_absences:
             return self.observed_absences
-        return absences(self.run.downtimes, self._all_faults)
+        downtimes = [bounded_downtime(down, self._lock_lapses) for down in self.run.downtimes]
+        return absences(downtimes, self._all_faults)
 
     @cached_property
     def observed_absences(self) -> Sequence[ObservedAbsence]:

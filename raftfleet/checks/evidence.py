@@ -15,6 +15,7 @@ from raftfleet.analysis.data_resets import was_member
 from raftfleet.analysis.departures import departures
 from raftfleet.analysis.exits import ExitClass
 from raftfleet.analysis.failovers import Outcome
+from raftfleet.analysis.lock_lapses import LOCK_SILENCE
 from raftfleet.analysis.member_changes import replacements
 from raftfleet.analysis.observation_gaps import TICKS_LATE
 from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
@@ -53,8 +54,6 @@ __all__ = [
 _NAME = "evidence"
 _HINT_CUT = "run `raftfleet up` to start the nodes that are still down, then run the drill again"
 _HINT_CUT_OBSERVATION = "the procedure may still be running. When it has ended, delete the test data with `raftfleet heal`"
-_LOCK_SILENCE = 15.0
-"""A host undoes its faults if the controller has not renewed its run lock for this many seconds."""
 _MOVED = frozenset(Outcome) - {Outcome.NOT_EXERCISED}
 
 
@@ -499,16 +498,21 @@ def _undone_early(window: DrillFacts) -> Iterator[Finding]:
 
     As a safety measure, a host undoes its faults when it loses contact with the controller.
     """
-    for fault in window.faults:
-        if fault.undone_by == "deadman":
-            text = (
-                f"the {fault.kind} of {', '.join(fault.targets)} ended early: the host undid it as a safety measure, as it "
-                "had received no lock renewal from raftfleet for too long"
-            )
-            lo, hi = max(fault.lo, fault.hi - _LOCK_SILENCE), fault.hi
-            stalled = within(window.observation_gaps.late_ticks, lo, hi)
-            hint = f"check the SSH connection from this machine to {', '.join(fault.targets)}"
-            yield _gap(text, HINT_CONTROLLER if stalled else hint)
+    undone = [(f.kind, f.targets, f.hi) for f in window.faults if f.undone_by == "deadman"]
+    undone += [
+        ("stop", (process.node,), process.began)
+        for process in window.present
+        if process.restored and window.inside(process.index)
+    ]
+    gaps = window.observation_gaps
+    for kind, nodes, t in undone:
+        text = (
+            f"the {kind} of {', '.join(nodes)} ended early: the host undid it as a safety measure, as it "
+            "had received no lock renewal from raftfleet for too long"
+        )
+        stalled = gaps.suspensions or within(gaps.late_ticks, t - LOCK_SILENCE, t)
+        hint = f"check the SSH connection from this machine to {', '.join(nodes)}"
+        yield _gap(text, HINT_CONTROLLER if stalled else hint)
 
 
 def _unseen_groups(window: DrillFacts) -> Iterator[Finding]:

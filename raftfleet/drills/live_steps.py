@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -148,6 +148,10 @@ class LiveSteps:
             undo_faults = partial(undo, control, keep=self._kept_faults)
             try_all([control.upgrades.abandon, undo_faults, control.cluster.restore_dependents])
         except RaftfleetError as error:
+            with suppress(RaftfleetError):  # without the lock, the hosts undo the faults
+                control.host_faults.record_undone_by_hosts()
+                if control.stopped:
+                    control.cluster.find()
             return prefixed("healing failed", error.as_reason())
         return ""
 

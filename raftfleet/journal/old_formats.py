@@ -18,7 +18,7 @@ from . import events as ev
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-__all__ = ["FORMAT", "is_old", "translated"]
+__all__ = ["FORMAT", "is_old", "seconds_without_renewal", "translated"]
 
 FORMAT: Final = 2
 """The format of the journals that this version writes."""
@@ -66,6 +66,14 @@ _NEW_FIELDS: Final[Mapping[type[ev.Event], tuple[str, Callable[[Any], object]]]]
     ev.StatusMissed: ("suspended", _suspended_seconds),
     ev.WaitBegan: ("starting", _starting_nodes),
 }
+
+
+def seconds_without_renewal(event: ev.LockLost | ev.LockRenewedLate) -> float:
+    """Return the event's ``seconds``. Up to 1.2.0, a lost lock had them only in its message."""
+    if event.seconds or not isinstance(event, ev.LockLost):
+        return event.seconds
+    match = re.search(r"(\d+\.\d) s after the last renewal", event.reason)
+    return float(match[1]) if match else 0.0
 
 
 def is_old(first: ev.Event | None) -> bool:

@@ -52,6 +52,7 @@ class Hosts:
     def __init__(self, recorder: Recorder, **replies: str | RaftfleetError) -> None:
         self.did: list[tuple[str, str]] = []
         self.replies = replies
+        self.now = 1.0
         self.transports = {node: FakeTransport(node) for node in NODES}
         self.nodes: dict[str, Node] = {}
         self.cluster = SimpleNamespace(
@@ -73,12 +74,13 @@ class Hosts:
         self.faults = HostFaults(cast("Cluster", self.cluster))
 
     def process(self, node: str) -> Any:
-        def take(_: str, *, act: str, **__: object) -> Reply:
+        def take(_: str, *, act: str = "log", **__: object) -> Reply:
             self.did.append((act, node))
             reply = self.replies.get(f"{act}_{node}", SAYS.get(act, ""))
             if isinstance(reply, RaftfleetError):
                 raise reply
-            return Reply(reply, 1.0, 2.0, {reply.split(" ")[0]: [reply.partition(" ")[2]]})
+            lines = (line.partition(" ") for line in reply.splitlines())
+            return Reply(reply, self.now, self.now + 1, {key: [value] for key, _, value in lines})
 
         dead_man_scripts = lambda *_, **__: {}  # noqa: E731
         shell = SimpleNamespace(
@@ -170,6 +172,35 @@ def test_an_undo_by_the_deadman_is_attributed_to_it(recorder: Recorder) -> None:
     assert hosts.faults.inject(plan())
     hosts.faults.undo("pause", NODES)
     assert [event.by for event in events_of(recorder, ev.FaultUndone)] == ["deadman"]
+
+
+@pytest.mark.parametrize("has_lock", [True, False])
+@pytest.mark.parametrize(
+    ("now", "log", "expected"),
+    [
+        (41.0, "began.{0} 51500\nended.{0} 51600\nnow 54000", (16, 18)),
+        (5.0, "began.{0} 51500\nended.{0} 51600\nnow 54000", (2, 6)),
+        (41.0, "now 1000", (31, 42)),
+    ],
+    ids=["stalled controller", "sleeping controller", "rebooted host"],
+)
+def test_a_fault_ends_when_its_host_undid_it(
+    recorder: Recorder, has_lock: bool, now: float, log: str, expected: tuple[int, int]
+) -> None:
+    hosts = Hosts(recorder, inject_n1="injecting 500.0 500.1", undo_n1="before")
+    assert hosts.faults.inject(msgspec.structs.replace(plan(), targets=("n1",)))
+    (fault,) = recorder.cluster_state.faults
+    hosts.replies["log_n1"] = f"armed {fault}\nnow 50100"
+    hosts.faults.record_undone_by_hosts()
+    assert hosts.faults.nodes_with("pause") == ("n1",)
+    hosts.now, hosts.replies["log_n1"] = now, log.format(fault)
+    if has_lock:
+        hosts.faults.undo("pause", ["n1"])
+    else:
+        hosts.faults.record_undone_by_hosts()
+    (undone,) = events_of(recorder, ev.FaultUndone)
+    assert undone.by == "deadman"
+    assert (undone.at.lo, undone.at.hi) == pytest.approx(expected, abs=0.02)
 
 
 def test_a_missing_prerequisite_is_named(recorder: Recorder) -> None:

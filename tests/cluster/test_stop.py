@@ -315,6 +315,10 @@ def test_a_node_that_is_only_to_be_down_for_a_while_is_started_by_its_host(bench
     again = find(process.shell)
     assert again is not None
     assert again.counter == running.counter + 1
+    assert process.found()
+    found = bench.all(NodeFound)[-1]
+    assert found.restored is not None
+    assert found.restored < found.t
 
 
 def test_a_node_that_is_to_stay_down_is_not_started_by_its_host(bench: Bench) -> None:

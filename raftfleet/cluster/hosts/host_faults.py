@@ -8,6 +8,7 @@ switch. The switch runs that script if this run stops renewing the cluster lock 
 from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from functools import partial
 from secrets import token_hex
 from types import MappingProxyType
@@ -26,6 +27,7 @@ from raftfleet.journal.values import REBOOT, Interval
 from raftfleet.record import Record
 
 from .host_clocks import SHELL_TICK
+from .undo_log import UndoLog
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
@@ -101,6 +103,7 @@ class HostFaults:
         self._recorder = cluster.recorder
         self._missing_by_node: dict[str, tuple[MissingPrivilege, ...]] = {}
         self._forgetting: set[str] = set()
+        self._confirmed: dict[str, ev.FaultConfirmed] = {}
         self._watchdogs = Watchdogs()
 
     def watchdog(self, node: str) -> Watchdog | None:
@@ -200,11 +203,10 @@ class HostFaults:
             self._recorder.record(ev.FaultFailed(fault=fault, reason=failed))
             return False
         at = _hull(injected_at.values()) if injected_at else _span(replies.values())
-        self._recorder.record(
-            ev.FaultConfirmed(
-                fault=fault, at=at, struck=injected_at, host_times=_host_times(replies)
-            )
+        self._confirmed[fault] = ev.FaultConfirmed(
+            fault=fault, at=at, struck=injected_at, host_times=_host_times(replies)
         )
+        self._recorder.record(self._confirmed[fault])
         if plan.reboots:
             back = Interval(at.hi, self._cluster.clock.monotonic())
             self._recorder.record(ev.FaultUndone(fault=fault, at=back))
@@ -293,6 +295,22 @@ class HostFaults:
         ]
         try_all(partial(undo, intent) for intent in active)
 
+    def record_undone_by_hosts(self) -> None:
+        """Record the end of each fault that all its hosts have undone. This needs no cluster lock."""
+        for fault, intent in self._recorder.cluster_state.faults.items():
+            ends = _in_parallel(intent.targets, partial(self._undone_by_host, fault)).values()
+            if all(ends):
+                at = _hull([end for end in ends if end])
+                self._recorder.record(ev.FaultUndone(fault=fault, at=at, by="deadman"))
+
+    def _undone_by_host(self, fault: str, node: str) -> Interval | None:
+        """Return when a host undid a fault of this run, or None if that is not known."""
+        if fault in self._confirmed:
+            with suppress(RaftfleetError):
+                log = UndoLog(self._cluster.process(node).shell)
+                return None if log.is_armed(fault) else log.end_of(self._confirmed[fault])
+        return None
+
     def _active(self, kind: str) -> list[ev.FaultIntent]:
         faults = self._recorder.cluster_state.faults.values()
         return [intent for intent in faults if intent.fault.startswith(f"{kind}-")]
@@ -316,8 +334,13 @@ class HostFaults:
                 f"the fault {fault} could not be undone on {', '.join(left)}",
                 hint="the fault may still be active. Each affected host keeps retrying by itself. To retry now, run `raftfleet heal`",
             )
-        by_host = any("before" in reply for reply in replies.values())
-        return _span(replies.values()), "deadman" if by_host else "us"
+        ends = {node: _span([reply]) for node, reply in replies.items()}
+        by_host = [node for node, reply in replies.items() if "before" in reply]
+        if confirmed := self._confirmed.get(fault):
+            for node in by_host:
+                since_injection = Interval(confirmed.at.hi, ends[node].hi)
+                ends[node] = self._undone_by_host(fault, node) or since_injection
+        return _hull(ends.values()), "deadman" if by_host else "us"
 
 
 def _how_to_allow(refused: Sequence[MissingPrivilege]) -> str:

@@ -311,7 +311,7 @@ class ClusterLock:
             f"{late:.1f} s after the last renewal"
         )
         self._fence.close(Reason(reason, Cause.LOCK_LOST))
-        self._record(ev.LockLost(reason=reason))
+        self._record(ev.LockLost(reason=reason, seconds=late))
 
     def regain(self, *, timeout: float) -> None:
         """Restore the cluster lock on rebooted hosts, and wait until they accept commands again.

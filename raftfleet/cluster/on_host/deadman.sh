@@ -1,5 +1,6 @@
 # The dead man's switch: undoes a run's faults on this node 15 s after the run last renewed the cluster lock on this
 # host. Exits when no fault is armed. Input: $fence, the run's lock token.
+# The file `undone` logs the times for the run's journal (undone.sh). A full disk must not prevent the undo.
 exec 6>>"$state/deadman.lock"
 flock 6 # one instance per node; the previous instance may be about to exit
 tries=60 renewed=0
@@ -11,8 +12,14 @@ while set -- "$state"/armed/*; [ -f "$1" ] && [ "$tries" -gt 0 ]; do
     tries=$((tries - 1)) # a fault that cannot be undone stays armed for `raftfleet heal`
     exec 9>"$state/undoing"
     flock 9 # block fault injection meanwhile
+    grep -qsx "run $boot $fence" "$state/undone" || echo "run $boot $fence" >"$state/undone"
     for script; do
-      sh "$script" 6>&- 9>&- && rm -f "$script"
+      [ -f "$script" ] || continue
+      echo "began.${script##*/} $now" >>"$state/undone"
+      sh "$script" 6>&- 9>&- || continue
+      now
+      echo "ended.${script##*/} $now" >>"$state/undone"
+      rm -f "$script"
     done
     exec 9>&-
   fi

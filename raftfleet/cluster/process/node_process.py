@@ -13,10 +13,11 @@ from msgspec.structs import replace
 
 from raftfleet.cluster.hosts.host_clocks import meet
 from raftfleet.cluster.hosts.host_shell import host_script, plain
+from raftfleet.cluster.hosts.undo_log import UndoLog
 from raftfleet.cluster.inspection.supervision import read_supervision
 from raftfleet.cluster.supervisors import SUPERVISORS, supervisor_of, unit_of
 from raftfleet.cluster.supervisors.external import ExternalSupervisor
-from raftfleet.errors import NodeError, UnreachableError
+from raftfleet.errors import NodeError, RaftfleetError, UnreachableError
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.fold import same_process
@@ -126,8 +127,18 @@ class NodeProcess:
                 self._reconcile(process)
                 return False
             self._explain_end(process)
-            self._recorder.record(ev.NodeFound(node=self.name, incarnation=process.incarnation))
+            self._record_running(process)
             return True
+
+    def _record_running(self, process: Process) -> None:
+        """Record a running process, with its start if the host undid this run's stop by itself."""
+        known, restored = self._recorder.cluster_state.node(self.name), None
+        if known.stopped_by_us and not same_process(known.incarnation, process.incarnation):
+            with suppress(RaftfleetError):
+                restored = UndoLog(self.shell).restart(process.began)
+        self._recorder.record(
+            ev.NodeFound(node=self.name, incarnation=process.incarnation, restored=restored)
+        )
 
     def reconcile(self, *, blocking: bool = False) -> bool:
         """Return whether the node's process is running, and record any change in the journal.
@@ -189,7 +200,7 @@ class NodeProcess:
         if process is not None and process.alive:
             same = same_process(known.incarnation, process.incarnation)
             if not same or known.process not in {ProcessState.ALIVE, ProcessState.STOPPING}:
-                self._recorder.record(ev.NodeFound(node=self.name, incarnation=process.incarnation))
+                self._record_running(process)
         elif known.process is not ProcessState.DOWN:
             ended = (
                 process.ended
@@ -243,7 +254,7 @@ class NodeProcess:
             intent = self._recorder.record(ev.NodeStartIntent(node=self.name))
             process, reply = self._launch(begins=begins)
             if "begun" not in reply:
-                self._recorder.record(ev.NodeFound(node=self.name, incarnation=process.incarnation))
+                self._record_running(process)
                 return False
             if begins:
                 self._recorder.record(

@@ -31,9 +31,13 @@ class LockRenewedLate(Event, frozen=True, kw_only=True, tag="cluster.lock.renewe
 
 
 class LockLost(Event, frozen=True, kw_only=True, tag="cluster.lock.lost"):
-    """This run lost its exclusive lock on the cluster, so hosts refuse its commands from now on."""
+    """This run lost its exclusive lock on the cluster, so hosts refuse its commands from now on.
+
+    ``seconds`` have passed since the last successful renewal.
+    """
 
     reason: str
+    seconds: float = 0.0
 
 
 class LockReleased(Event, frozen=True, kw_only=True, tag="cluster.lock.released"):

@@ -72,10 +72,13 @@ class NodeFound(Event, frozen=True, kw_only=True, tag="node.found"):
     """raftfleet looked for a node's process on its host.
 
     ``incarnation`` identifies the process by PID and start time, and is None if none is running.
+    If the safety timer on the host started the process to undo a stop, ``restored`` is the earliest
+    time of that start.
     """
 
     node: str
     incarnation: Incarnation | None
+    restored: float | None = None
 
 
 class NodeStartIntent(Event, frozen=True, kw_only=True, tag="node.start_intent"):
