@@ -15,7 +15,7 @@ from raftfleet.analysis.spans import longer
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import WriteRequest
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 from .missing_evidence import HINT_WRITES_PAUSED
 
 if TYPE_CHECKING:
@@ -37,11 +37,11 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     if (may_lose and may_lose.seconds is None) or replicas == 0:
         why = may_lose.why if may_lose else "the leader does not wait for any replica"
         text = f"a write may be acknowledged before it is replicated: {why}"
-        yield Finding(_NAME, Severity.NOTE, text)
+        yield Finding(_NAME, Severity.NOTE, text, untested="replication is asynchronous")
         return
     allowed = may_lose.seconds or 0.0 if may_lose else 0.0
     too_few = "no majority" if replicas is None else f"fewer than {replicas} other nodes"
-    alone = times_without_majority(window)
+    alone = window.derived(times_without_majority)
     tried: Counter[str] = Counter()
     wrong: dict[str, list[ev.WriteEnded]] = {}
     for write in window.of(ev.WriteEnded) if any(alone.values()) else ():
@@ -69,6 +69,16 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             yield Finding(_NAME, Severity.GAP, text, node, hint=hint)
 
 
+def _writes_without_quorum(window: DrillFacts) -> int:
+    alone = window.derived(times_without_majority)
+    return sum(
+        lo <= leg.sent < hi
+        for write in (window.of(ev.WriteEnded) if any(alone.values()) else ())
+        for leg in write.legs or (write,)
+        for lo, hi in alone.get(leg.via, ())
+    )
+
+
 def _may_lose(window: DrillFacts) -> MayLose | None:
     return window.cluster.may_lose if window.cluster else None
 
@@ -77,4 +87,7 @@ ACKNOWLEDGED_BY_MAJORITY = Check(
     _NAME,
     _judge,
     hint="check that the node waits until its write quorum has stored a write before it acknowledges it",
+    examines=Examines(
+        "write", _writes_without_quorum, absent="no write was sent to a node without a quorum"
+    ),
 )

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -206,4 +206,9 @@ BYSTANDERS_ALIVE = Check(
     _NAME,
     _judge,
     hint="look for the cause in the node's log, and in `dmesg` and `journalctl` on its host",
+    examines=Examines(
+        "bystander",
+        lambda window: sum(_is_bystander(window, process) for process in window.present),
+        absent="no process was observed that the drill did not target",
+    ),
 )

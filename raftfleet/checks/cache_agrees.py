@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 from .missing_evidence import HINT_RERUN
 
 if TYPE_CHECKING:
@@ -59,4 +59,7 @@ CACHE_AGREES = Check(
     _NAME,
     _judge,
     hint="restart that node after it has caught up: it rebuilds its key cache at startup",
+    examines=Examines(
+        "key listing", lambda window: sum(len(read.listings) for read in window.read_rounds)
+    ),
 )

@@ -20,7 +20,7 @@ from raftfleet.journal.cleanup_events import DisagreementRemained, SetupReplaced
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.values import reaction_of
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 from .missing_evidence import HINT_RERUN
 
 if TYPE_CHECKING:
@@ -151,4 +151,7 @@ CONVERGES = Check(
     _judge,
     hint="check the replication to the node that differs. `raftfleet status` shows whether it still does",
     gap_hint=HINT_RERUN,
+    examines=Examines(
+        "node", lambda window: sum(bool(node.groups) for node in window.after.nodes.values())
+    ),
 )

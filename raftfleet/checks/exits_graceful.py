@@ -17,7 +17,7 @@ from raftfleet.analysis.exits import Exit, ExitClass
 from raftfleet.analysis.spans import longest_of
 from raftfleet.journal.values import Interval
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 from .missing_evidence import HINT_RERUN
 
 if TYPE_CHECKING:
@@ -148,4 +148,9 @@ EXITS_GRACEFUL = Check(
     "exits-graceful",
     _judge,
     hint="find the slow step of the shutdown, such as draining connections, from the timestamps at the end of the node's log in logs/",
+    examines=Examines(
+        "shutdown",
+        lambda window: sum(exit_.signal != "KILL" for exit_ in window.exits),
+        absent="no shutdown was observed",
+    ),
 )

@@ -17,7 +17,7 @@ from raftfleet.analysis.failovers import Failover, Outcome
 from raftfleet.analysis.spans import longest_of
 from raftfleet.journal.values import Interval, describe_group
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 from .leader_moves import not_exercised
 from .missing_evidence import HINT_GAP
 
@@ -151,6 +151,11 @@ def slowest_failover(window: DrillFacts) -> Interval | None:
     return longest_of(took)
 
 
+def _compared(window: DrillFacts) -> int:
+    elected = window.leadership_changes.of(Outcome.ELECTED)
+    return sum(each.predicted is not None or "failover" in window.drill.stated for each in elected)
+
+
 def _censored(failover: Failover) -> Finding:
     assert failover.elected is not None  # noqa: S101 - a censored failover has a lower bound
     waited = f"{failover.elected.lo:.2f} s"
@@ -173,4 +178,5 @@ FAILOVER_IN_INTERVAL = Check(
     _NAME,
     _judge,
     hint="check that the timeouts in the inventory match the configuration of the nodes",
+    examines=Examines("failover", _compared, absent="no failover had an expected range or a limit"),
 )

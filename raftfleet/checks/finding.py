@@ -11,8 +11,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.claims import Claim
 
-__all__ = ["Check", "Counter", "Finding", "Prerequisite", "Severity", "Topic", "count_of"]
+__all__ = ["Check", "Counter", "Examines", "Finding", "Severity", "Topic", "count_of"]
 
 
 class Severity(enum.StrEnum):
@@ -48,6 +49,8 @@ class Finding(Record, frozen=True):
         broken: The nodes that cannot recover from it by themselves.
         rule: The name of the log rule that matched the quoted line.
         known_defect: The entry of `known_defects` or `accepted_defects` that explains it.
+        untested: If it is a note or warning that the check could not examine everything, the
+            reason in a few words. The check's claim is then unknown.
     """
 
     check: str
@@ -69,6 +72,7 @@ class Finding(Record, frozen=True):
     broken: tuple[str, ...] = ()
     rule: str = ""
     known_defect: str = ""
+    untested: str = ""
 
     @property
     def endpoint(self) -> str:
@@ -96,27 +100,41 @@ class Topic(enum.Enum):
     PERFORMANCE = enum.auto()
 
 
-class Prerequisite(Record, frozen=True):
-    """A setting or task without which a check has nothing to examine, such as a health probe.
+class Examines(Record, frozen=True):
+    """The evidence that a check examines. Its claim holds only if ``count`` is at least 1.
 
-    ``present`` tests whether a drill has it. ``problem`` and ``action`` are the message and the
-    advice if it does not. ``evidence`` optionally names a counter, and no finding is made if the
-    drill already requires a minimum for that counter under `evidence:`.
+    Attributes:
+        noun: What ``count`` counts, in the singular, such as "acknowledged write".
+        absent: Why a drill can give the check nothing to examine, such as "no node was started".
+        configured: Tests whether a drill has the optional setting or client that the check needs.
+            If so, the verdict names missing evidence. Otherwise ``absent`` applies.
+        action: The advice if ``absent`` applies to a drill that lists the check. If it is set, such
+            a drill is inconclusive.
+        counter: The counter under `evidence:` whose minimum reports that absence already.
+        continuous: Whether a gap in the observation of the nodes can hide a violation.
+        parts: Returns the feature's own claims. The check does not hold if one of them is unknown.
     """
 
-    present: Callable[[DrillFacts], object]
-    problem: str
-    action: str
-    evidence: str = ""
+    noun: str
+    count: Callable[[DrillFacts], int]
+    absent: str = ""
+    configured: Callable[[DrillFacts], object] | None = None
+    action: str = ""
+    counter: str = ""
+    continuous: bool = False
+    parts: Callable[[DrillFacts], Iterable[Claim]] | None = None
+
+    def is_absent(self, drill: DrillFacts) -> bool:
+        """Return whether a drill is missing the setting, task or event that the check concerns."""
+        return bool(self.absent) and not (self.configured or self.count)(drill)
 
 
 class Check(Record, frozen=True):
-    """The definition of a check: its name, and the function that examines a drill.
+    """The definition of a check: its name, the function that examines a drill, and its evidence.
 
     Attributes:
         hint: Advice for the user, shown with findings that have no advice of their own.
         gap_hint: If set, the advice to show instead of ``hint`` when the check is inconclusive.
-        needs: The setting or task without which the check has nothing to examine.
         halts: Whether a violation or missing evidence means that no further drill is allowed to
             start, because the user's application could be harmed.
         lasting: Whether that also holds for a violation that the user has accepted.
@@ -125,11 +143,18 @@ class Check(Record, frozen=True):
     name: str
     judge: Callable[[DrillFacts], Iterable[Finding]]
     hint: str
+    examines: Examines = Examines("item", lambda _: 0, absent="the check states no evidence")
     gap_hint: str = ""
     topic: Topic = Topic.APPLICATION
-    needs: Prerequisite | None = None
     halts: bool = False
     lasting: bool = False
+
+    def findings(self, drill: DrillFacts) -> tuple[Finding, ...]:
+        """Return the findings before the drill's settings are applied. They are computed once."""
+        return drill.derived(self._judged)
+
+    def _judged(self, drill: DrillFacts) -> tuple[Finding, ...]:
+        return tuple(self.judge(drill))
 
 
 def count_of(count: int, noun: str) -> str:

@@ -10,7 +10,7 @@ from raftfleet.analysis.failovers import DCS_LEADERLESS, LOST, Failover, Move, O
 from raftfleet.analysis.operations import SWITCHOVER
 from raftfleet.journal.values import describe_group, reaction_of
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 from .host_loss import host_loss_findings
 from .missing_evidence import HINT_GAP, HINT_RERUN
 
@@ -26,7 +26,7 @@ _NAME = "leader-moves"
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     changes = window.leadership_changes
-    if not (changes.departed or window.operations_of(SWITCHOVER)):
+    if not _faults(window):
         yield Finding(
             _NAME,
             Severity.GAP,
@@ -55,6 +55,10 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     for move in changes.moves:
         if not move.returned:
             yield _move(move)
+
+
+def _faults(window: DrillFacts) -> int:
+    return len(window.leadership_changes.departed) + len(window.operations_of(SWITCHOVER))
 
 
 def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
@@ -131,4 +135,7 @@ LEADER_MOVES = Check(
     _NAME,
     _judge,
     hint="check that the remaining nodes reach each other, and run `raftfleet audit` for ineligible nodes",
+    examines=Examines(
+        "fault", _faults, absent="no node was stopped, paused or partitioned", continuous=True
+    ),
 )

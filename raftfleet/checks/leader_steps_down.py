@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal.values import Role, describe_group, majority
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -90,4 +90,10 @@ LEADER_STEPS_DOWN = Check(
     _judge,
     hint="clients of that node read stale state: enable the product's quorum check, or upgrade to a release that has one",
     gap_hint="partition the leader for longer, with `seconds` of `raft_partition`",
+    examines=Examines(
+        "partition",
+        lambda window: sum(fault.kind == "partition" for fault in window.faults),
+        absent="the drill does not list this check",
+        configured=lambda window: _NAME in (*window.drill.expects, *window.drill.forbids),
+    ),
 )

@@ -14,6 +14,7 @@ from raftfleet.journal.values import describe_group
 
 from .finding import Check, Finding, Severity
 from .missing_evidence import HINT_STATUS
+from .statuses import STATUSES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -59,4 +60,5 @@ LEADER_UNDISTURBED = Check(
     _judge,
     hint="find the reason for the election in the old leader's log in logs/ of the run directory. A longer `watch:` period reveals later elections",
     gap_hint=HINT_STATUS,
+    examines=STATUSES,
 )

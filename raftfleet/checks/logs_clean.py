@@ -22,7 +22,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.log_rules import HARMLESS_LINES, LogVerdict
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -30,11 +30,12 @@ if TYPE_CHECKING:
     from raftfleet.analysis.drill import DrillFacts
     from raftfleet.analysis.log_lines import LogLines
 
-__all__ = ["LOGS_CLEAN", "about_lines", "logged_defects"]
+__all__ = ["LOGS_CLEAN", "about_lines", "collected_logs", "logged_defects"]
 
 _NAME = "logs-clean"
 _READ = "read the surrounding lines in logs/ of the run directory"
 _REPORT = "report this defect to the product's maintainers with logs/ of the run directory"
+_INCOMPLETE = "a log is incomplete"
 _SILENCE = 60.0
 """The log of a running node may end at most this many seconds before the drill does."""
 
@@ -45,16 +46,31 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     for lines in window.log_lines:
         if forbidden and lines.unexpected:
             yield about_lines(window, lines, Severity.WARNING)
-    rules = window.cluster.log_rules if window.cluster else ()
-    has_defects = any(rule.judge is LogVerdict.PROBLEM for rule in rules)
-    if forbidden or (has_defects and _NAME in window.drill.expects):
+    if forbidden or (_has_defect_rules(window) and _NAME in window.drill.expects):
         yield from _missing(window)
     else:
         for event in window.logs:
             if isinstance(event, ev.LogMissing) and event.truncated:
                 text = missing(event)
-                yield Finding(_NAME, Severity.WARNING, text, event.node, hint=hint_for(event))
+                yield Finding(
+                    _NAME,
+                    Severity.WARNING,
+                    text,
+                    event.node,
+                    hint=hint_for(event),
+                    untested=_INCOMPLETE,
+                )
     yield from _declared_harmless(window)
+
+
+def _has_defect_rules(window: DrillFacts) -> bool:
+    rules = window.cluster.log_rules if window.cluster else ()
+    return any(rule.judge is LogVerdict.PROBLEM for rule in rules)
+
+
+def collected_logs(window: DrillFacts) -> int:
+    """Return the number of nodes whose log was collected."""
+    return len({event.node for event in window.logs if isinstance(event, ev.LogCollected)})
 
 
 def logged_defects(window: DrillFacts, logged: Iterable[LogLines]) -> list[Finding]:
@@ -111,7 +127,9 @@ def _missing(window: DrillFacts) -> Iterator[Finding]:
     for event in unread:
         is_tolerated = event.rotated and _NAME not in window.drill.forbids
         severity = Severity.WARNING if is_tolerated else Severity.GAP
-        yield Finding(_NAME, severity, missing(event), event.node, hint=hint_for(event))
+        yield Finding(
+            _NAME, severity, missing(event), event.node, hint=hint_for(event), untested=_INCOMPLETE
+        )
     read = [event for event in window.logs if isinstance(event, ev.LogCollected)]
     counted = {event.node for event in window.logs if isinstance(event, ev.LogTally)}
     for name in sorted({*window.after.nodes} - {event.node for event in unread}):
@@ -140,4 +158,14 @@ def _ends_early(window: DrillFacts, name: str, files: list[ev.LogCollected]) -> 
         yield Finding(_NAME, Severity.GAP, text, name, hint=hint)
 
 
-LOGS_CLEAN = Check(_NAME, _judge, hint=_READ)
+LOGS_CLEAN = Check(
+    _NAME,
+    _judge,
+    hint=_READ,
+    examines=Examines(
+        "log",
+        collected_logs,
+        absent="no log rule of the product marks a defect",
+        configured=lambda window: _has_defect_rules(window) or _NAME in window.drill.forbids,
+    ),
+)

@@ -14,6 +14,7 @@ from raftfleet.journal.agreement import SETTLES, describe_views, format_voters, 
 from raftfleet.journal.values import describe_group
 
 from .finding import Check, Finding, Severity
+from .statuses import STATUSES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -114,4 +115,5 @@ MEMBERSHIP_AGREES = Check(
     "membership-agrees",
     _judge,
     hint="run `raftfleet status` to see the voters that each node reports",
+    examines=STATUSES,
 )

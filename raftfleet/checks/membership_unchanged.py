@@ -21,6 +21,7 @@ from raftfleet.journal.agreement import SETTLES, format_voters, minority
 from raftfleet.journal.values import describe_group
 
 from .finding import Check, Finding, Severity
+from .statuses import STATUSES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -189,4 +190,5 @@ MEMBERSHIP_UNCHANGED = Check(
         "Add a missing member again. Remove a member only if its ID belongs to no node, running or stopped, "
         "and the remaining voters have a healthy majority"
     ),
+    examines=STATUSES,
 )

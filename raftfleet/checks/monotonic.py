@@ -20,6 +20,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.values import Role, describe_group
 
 from .finding import Check, Finding, Severity
+from .statuses import STATUSES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -242,6 +243,7 @@ TERMS_MONOTONIC = Check(
     _terms,
     hint="check that the node's data directory survives a restart, and that an outdated node cannot become leader",
     gap_hint=_HINT_GAP,
+    examines=STATUSES,
 )
 """`terms-monotonic`: a node's term must never decrease, even across a restart."""
 
@@ -250,6 +252,7 @@ APPLIED_MONOTONIC = Check(
     _applied,
     hint="look for lost data or a restored snapshot in the node's log in logs/ of the run directory",
     gap_hint=_HINT_GAP,
+    examines=STATUSES,
 )
 """`applied-monotonic`: a node's applied index must not decrease, or stay lower after a restart."""
 
@@ -258,5 +261,6 @@ APPLIED_WITHIN_LOG = Check(
     _within,
     hint="look for a truncated Raft log in the node's log in logs/ of the run directory",
     gap_hint=_HINT_GAP,
+    examines=STATUSES,
 )
 """`applied-within-log`: a node's applied index must not exceed the last index of its log."""

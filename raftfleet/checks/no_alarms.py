@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from raftfleet.journal.values import describe_group
 
 from .finding import Check, Finding, Severity
+from .statuses import STATUSES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -29,5 +30,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 NO_ALARMS = Check(
-    _NAME, _judge, hint="see the system's manual for the meaning of the alarm and how to clear it"
+    _NAME,
+    _judge,
+    hint="see the system's manual for the meaning of the alarm and how to clear it",
+    examines=STATUSES,
 )

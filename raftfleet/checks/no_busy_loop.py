@@ -8,7 +8,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.values import Interval
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -77,5 +77,14 @@ def _at_rest(absences: Iterable[Absence], t: float) -> bool:
 
 
 NO_BUSY_LOOP = Check(
-    _NAME, _judge, hint="capture a CPU profile of that process before it is restarted"
+    _NAME,
+    _judge,
+    hint="capture a CPU profile of that process before it is restarted",
+    examines=Examines(
+        "CPU sample",
+        lambda window: sum(
+            window.after.process_state(sample.node) is not ProcessState.DOWN
+            for sample in window.of(ev.NodeBusy)
+        ),
+    ),
 )

@@ -14,7 +14,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.record import Record
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 from .missing_evidence import HINT_RERUN
 
 if TYPE_CHECKING:
@@ -164,4 +164,10 @@ NODE_LIST_COMPLETE = Check(
     _NAME,
     _judge,
     hint="look for heartbeat errors in that node's log in logs/ of the run directory",
+    examines=Examines(
+        "node list",
+        lambda window: len(
+            {e.node for e in window.run.journal.of(ev.PeersRead) if e.t <= window.end}
+        ),
+    ),
 )

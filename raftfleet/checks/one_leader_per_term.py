@@ -14,6 +14,7 @@ from raftfleet.journal.values import Role, describe_group
 
 from .finding import Check, Finding, Severity
 from .missing_evidence import HINT_STATUS
+from .statuses import STATUSES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -99,4 +100,5 @@ ONE_LEADER_PER_TERM = Check(
     _judge,
     hint="two leaders in one term can lose writes: report it to the system's maintainers with the status.seen events of the journal",
     gap_hint=HINT_STATUS,
+    examines=STATUSES,
 )

@@ -14,7 +14,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.values import describe_group, reaction_of
 from raftfleet.reasons import Cause
 
-from .finding import Check, Finding, Prerequisite, Severity
+from .finding import Check, Examines, Finding, Severity
 from .missing_evidence import HINT_GAP
 
 if TYPE_CHECKING:
@@ -71,7 +71,7 @@ def _judge_maintenance(window: DrillFacts) -> Iterator[Finding]:
     for (name, reason, causes), nodes in skipped.items():
         text = f"`{name}` was skipped on {', '.join(sorted(set(nodes)))}"
         if Cause.PRECAUTION in causes:
-            yield Finding(_MAINTENANCE, Severity.WARNING, f"{text} {reason}")
+            yield Finding(_MAINTENANCE, Severity.WARNING, f"{text} {reason}", untested=text)
         else:
             yield Finding(_MAINTENANCE, Severity.NOTE, f"{text}: {reason}")
 
@@ -101,11 +101,13 @@ SWITCHOVER_COMPLETES = Check(
     _SWITCHOVER,
     _judge_switchovers,
     hint="read the leader's log in logs/ of the run directory, and check that a follower is eligible and has caught up",
-    needs=Prerequisite(
-        lambda window: window.operations_of(SWITCHOVER),
-        "the drill requested no switchover",
-        "add a `raft_switchover` task",
-        "switchovers",
+    examines=Examines(
+        "completed switchover",
+        lambda window: sum(each.completed for each in window.operations_of(SWITCHOVER)),
+        configured=lambda window: window.operations_of(SWITCHOVER),
+        absent="the drill requested no switchover",
+        action="add a `raft_switchover` task",
+        counter="switchovers",
     ),
 )
 """`switchover-completes`: a switchover must move the leadership, and to the requested node.
@@ -117,11 +119,13 @@ MAINTENANCE_COMPLETES = Check(
     _MAINTENANCE,
     _judge_maintenance,
     hint="read the node's log in logs/ and check its free disk space; if the command is only slow, raise its `timeout`",
-    needs=Prerequisite(
-        lambda window: window.operations_of(MAINTENANCE),
-        "the drill ran no maintenance command",
-        "add a `raft_maintenance` task with a command that is not skipped",
-        "maintenance_operations",
+    examines=Examines(
+        "completed command",
+        lambda window: sum(each.completed for each in window.operations_of(MAINTENANCE)),
+        configured=lambda window: window.operations_of(MAINTENANCE),
+        absent="the drill ran no maintenance command",
+        action="add a `raft_maintenance` task with a command that is not skipped",
+        counter="maintenance_operations",
     ),
 )
 """`maintenance-completes`: no maintenance command may fail or time out.

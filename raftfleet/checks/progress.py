@@ -30,7 +30,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval, reaction_of
 
 from .damaged_journal import HINT_COPY
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 from .missing_evidence import HINT_GAP, HINT_NO_WRITES, HINT_WRITES_PAUSED
 
 if TYPE_CHECKING:
@@ -396,4 +396,5 @@ PROGRESS = Check(
     _NAME,
     _judge,
     hint="check that an impaired leader steps down, and that the other nodes can commit without it. report.html shows each outage",
+    examines=Examines("acknowledged write", lambda window: len(window.acknowledged)),
 )

@@ -15,7 +15,7 @@ from raftfleet.analysis.applied import AppliedEntries
 from raftfleet.analysis.spans import overlapping
 from raftfleet.journal import events as ev
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -103,5 +103,10 @@ def _replaced(window: DrillFacts, node: str, t: float) -> str:
 
 
 READS_CURRENT = Check(
-    _NAME, _judge, hint="check that a leader confirms its leadership before it serves a read"
+    _NAME,
+    _judge,
+    hint="check that a leader confirms its leadership before it serves a read",
+    examines=Examines(
+        "read", lambda window: sum(bool(read.values) for read in window.of(ev.ReadEnded))
+    ),
 )

@@ -25,7 +25,7 @@ from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.journal.fold import same_process
 from raftfleet.record import Record
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 from .missing_evidence import HINT_RERUN
 
 if TYPE_CHECKING:
@@ -38,6 +38,7 @@ if TYPE_CHECKING:
 __all__ = ["REJOINS"]
 
 _NAME = "rejoins"
+_NOT_LOGGED = "the log does not show whether a node recovered its data"
 
 
 class _Return(Record):
@@ -56,7 +57,7 @@ class _Return(Record):
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
-    returns = [rejoin for rejoin in _followed(window) if rejoin.known]
+    returns = [rejoin for rejoin in window.derived(_followed) if rejoin.known]
     if not returns:
         yield Finding(
             _NAME,
@@ -142,7 +143,15 @@ def _recovery(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
         return
     if missing is None and ("data_opened" in markers or window.run.logs.silent(process.node)):
         text = f"it is unknown whether {process.node} recovered its data: {SILENT}"
-        yield Finding(_NAME, Severity.NOTE, text, process.node, t=process.began, hint=HINT_SILENT)
+        yield Finding(
+            _NAME,
+            Severity.NOTE,
+            text,
+            process.node,
+            t=process.began,
+            hint=HINT_SILENT,
+            untested=_NOT_LOGGED,
+        )
         return
     if missing is None and _cut_short(window, process, following):
         text = f"{process.node} was stopped before it logged whether it recovered its data"
@@ -156,7 +165,14 @@ def _recovery(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
     text = f"it is unknown whether {process.node} recovered its data or joined as a new node: {why}"
     # Without the rotated lines, the node's position and its data still show that it has rejoined.
     severity = Severity.WARNING if missing and missing.rotated else Severity.GAP
-    yield Finding(_NAME, severity, text, process.node, hint=missing.hint if missing else "")
+    yield Finding(
+        _NAME,
+        severity,
+        text,
+        process.node,
+        hint=missing.hint if missing else "",
+        untested=_NOT_LOGGED,
+    )
 
 
 def _why_nothing_to_recover(window: DrillFacts, process: NodeProcess) -> str:
@@ -237,4 +253,9 @@ REJOINS = Check(
     _NAME,
     _judge,
     hint="check that the node kept its data directory, is still a member, and can receive entries and snapshots from the leader",
+    examines=Examines(
+        "restart",
+        lambda window: sum(each.known and each.caught_up for each in window.derived(_followed)),
+        absent="no node was restarted and then seen to catch up",
+    ),
 )

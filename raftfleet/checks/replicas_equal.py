@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from raftfleet.analysis.replica_reads import ReadRound, nodes_not_read
 from raftfleet.journal.agreement import minority
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 from .missing_evidence import HINT_RERUN
 
 if TYPE_CHECKING:
@@ -46,6 +46,18 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     if not any(len(read_round.usable) > 1 for read_round in read):
         text = "the local data of fewer than two nodes was read while writes were stopped, so replicas cannot be compared"
         yield Finding(_NAME, Severity.GAP, text)
+
+
+def _compared(window: DrillFacts) -> int:
+    """Count the replicas that were compared. Reads that returned no data prove nothing."""
+    return len(
+        {
+            name
+            for read_round in window.read_rounds
+            for name, read in read_round.usable.items()
+            if read.count or read.values or read.asked or name in read_round.digests
+        }
+    )
 
 
 def _excused(read_round: ReadRound, name: str) -> bool:
@@ -137,4 +149,5 @@ STORES_EQUAL = Check(
     _judge,
     hint="keep a copy of the nodes' data directories, and look in logs/ of the run directory for a snapshot or an error",
     gap_hint=HINT_RERUN,
+    examines=Examines("replica", _compared),
 )

@@ -18,8 +18,8 @@ from msgspec.structs import replace
 
 from raftfleet.journal import events as ev
 
-from .finding import Check, Finding, Severity
-from .logs_clean import about_lines
+from .finding import Check, Examines, Finding, Severity
+from .logs_clean import about_lines, collected_logs
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -38,10 +38,9 @@ _HINT: Final = "check the registration and the heartbeats of the named node, and
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
-    if _NAME not in {*window.drill.expects, *window.drill.forbids}:
+    if not _is_listed(window):
         return
-    back = max([window.start, *(a.hi for a in window.absences), *(f.hi for f in window.faults)])
-    has_settled = not window.cut and window.end > back + _SETTLES
+    back, has_settled = _all_back(window), _has_settled(window)
     late = max(back + _SETTLES, (back + window.end) / 2)
     for lines in window.log_lines:
         if has_settled and _continues(lines, late):
@@ -52,6 +51,18 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             yield replace(about_lines(window, lines, severity), check=_NAME, has_cause=True)
     if has_settled:
         yield from _unlisted(window)
+
+
+def _is_listed(window: DrillFacts) -> bool:
+    return _NAME in {*window.drill.expects, *window.drill.forbids}
+
+
+def _all_back(window: DrillFacts) -> float:
+    return max([window.start, *(a.hi for a in window.absences), *(f.hi for f in window.faults)])
+
+
+def _has_settled(window: DrillFacts) -> bool:
+    return not window.cut and window.end > _all_back(window) + _SETTLES
 
 
 def _continues(lines: LogLines, late: float) -> bool:
@@ -71,4 +82,13 @@ def _unlisted(window: DrillFacts) -> Iterator[Finding]:
             yield Finding(_NAME, Severity.VIOLATION, text, node, t=window.end)
 
 
-RETURNS_TO_NORMAL = Check(_NAME, _judge, hint=_HINT)
+RETURNS_TO_NORMAL = Check(
+    _NAME,
+    _judge,
+    hint=_HINT,
+    examines=Examines(
+        "log",
+        lambda window: collected_logs(window) if _is_listed(window) and _has_settled(window) else 0,
+        absent="no log was read after the nodes had had time to reconnect",
+    ),
+)

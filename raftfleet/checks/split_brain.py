@@ -23,7 +23,7 @@ from raftfleet.analysis.failovers import Outcome
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Role, describe_group
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -45,6 +45,11 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     if window.drill.run_kind.infers_absences:
         reported = {finding.node for finding in findings}
         yield from (f for f in _simultaneous_leaders(window) if f.node not in reported)
+
+
+def _examined(window: DrillFacts) -> int:
+    replaced = any(not each.dynamic for each in window.leadership_changes.of(Outcome.ELECTED))
+    return len(window.of(ev.WriteEnded)) if replaced else 0
 
 
 def _simultaneous_leaders(window: DrillFacts) -> Iterator[Finding]:
@@ -134,7 +139,16 @@ def _after_replacement(window: DrillFacts) -> Iterator[Finding]:
                 + (f", as the configuration allows: {allowed}" if allowed else "")
             )
             severity = Severity.NOTE if allowed else Severity.VIOLATION
-            yield Finding(_NAME, severity, text, victim, group, replaced, stated=not allowed)
+            yield Finding(
+                _NAME,
+                severity,
+                text,
+                victim,
+                group,
+                replaced,
+                stated=not allowed,
+                untested=allowed and "the configuration allows it",
+            )
 
 
 def _unmanaged_until(window: DrillFacts, node: str, t: float) -> float:
@@ -188,4 +202,7 @@ SPLIT_BRAIN = Check(
     _NAME,
     _judge,
     hint="check the fencing: a leader must stop accepting writes when it cannot confirm its leadership",
+    examines=Examines(
+        "write", _examined, absent="no leader was replaced while writes were sent", continuous=True
+    ),
 )

@@ -8,9 +8,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.failovers import Outcome
 from raftfleet.journal.values import describe_group
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -33,4 +34,9 @@ SPLIT_VOTES = Check(
     "split-votes",
     _judge,
     hint="if this happens often, find out in logs/ of the run directory why the first election failed",
+    examines=Examines(
+        "failover",
+        lambda window: len(window.leadership_changes.of(Outcome.ELECTED)),
+        absent="no leader was elected",
+    ),
 )

@@ -17,7 +17,7 @@ from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.fold import same_process
 from raftfleet.reasons import Cause
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 from .missing_evidence import HINT_RERUN
 
 if TYPE_CHECKING:
@@ -215,4 +215,9 @@ STARTS = Check(
     "starts",
     _judge,
     hint="fix the last error in the node's output in logs/. If there is none, check its quorum, or raise `raft_start_timeout`",
+    examines=Examines(
+        "start",
+        lambda window: sum(process.ready is not None for process in window.started()),
+        absent="no node was started and then seen to be ready",
+    ),
 )

@@ -32,6 +32,7 @@ from raftfleet.journal.product_terms import in_product_terms
 from raftfleet.record import Record
 
 from .all_checks import CHECKS
+from .check_claims import check_claims, nothing_to_check
 from .coverage import coverage_gaps
 from .early_end import ended_early, without_gaps_of_early_end
 from .evidence import (
@@ -46,7 +47,6 @@ from .explained_by_faults import explained_by_faults
 from .failover_in_interval import slowest_failover
 from .finding import Finding, Severity
 from .log_hints import log_hints
-from .nothing_to_check import nothing_to_check
 from .parallel import can_fork, in_parallel
 from .progress import longest_outage
 from .recommendations import Recommendation, distinct, from_drill
@@ -57,7 +57,7 @@ from .trigger_timing import trigger_findings
 from .unconfirmed_faults import unconfirmed_fault_findings
 from .unread_data import unread_data
 from .unseen_paths import arbitrator_notes, incomplete_partitions
-from .weighing import run_checks
+from .weighing import enforced_checks, run_checks
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -158,6 +158,8 @@ class DrillJudgement(OfOneDrill, frozen=True):
     write_rate: WriteRate | None = None
     roles: tuple[str, ...] = ()
     """The roles of the nodes into which faults were injected, such as "leader"."""
+    enforced: tuple[str, ...] = ()
+    """The checks whose violations fail the drill."""
     claims: tuple[Claim, ...] = ()
     """Whether each check, limit and comparison holds, is violated or is unknown."""
 
@@ -268,11 +270,12 @@ def _without_garbage_collection() -> Iterator[None]:
 def _drill(window: DrillFacts) -> DrillJudgement:
     counts = counted(window)
     checked = run_checks(window, CHECKS.values())
+    coverage = tuple(coverage_gaps(window))
     findings = (
         *unconfirmed_fault_findings(window),
         *evidence_gaps(window, counts),
         *nothing_to_check(window),
-        *coverage_gaps(window),
+        *coverage,
         *emptied_notes(window),
         *trigger_findings(window),
         *incomplete_partitions(window),
@@ -328,7 +331,12 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         roles=faulted_roles(window),
         write_rate=write_rate(window, window.outages),
         lost_contact=window.observation_gaps.lost_contact,
-        claims=(*unread_data(window), *window.features.claims),
+        enforced=enforced_checks(window),
+        claims=(
+            *check_claims(window, checked, coverage),
+            *unread_data(window),
+            *window.features.claims,
+        ),
     )
 
 

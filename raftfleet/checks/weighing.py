@@ -67,7 +67,7 @@ def _checked(window: DrillFacts, checks: Iterable[Check]) -> Iterator[Finding]:
             not drill.run_kind.records_changes and check.name in OF_OWN_ACTIONS
         ):
             continue
-        for finding in check.judge(window):
+        for finding in check.findings(window):
             yield from _weighed(window.drill, check, finding)
 
 

@@ -14,7 +14,7 @@ from raftfleet.analysis.replica_reads import ReadRound, keys_known_to_exist, las
 from raftfleet.analysis.write_rate import generated_writes
 
 from .data_loss_limit import exceeded_loss_limit
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 from .missing_evidence import HINT_RERUN
 
 if TYPE_CHECKING:
@@ -113,4 +113,5 @@ WRITES_SURVIVE = Check(
     _judge,
     hint="copy the nodes' data directories before you wipe anything: they are the evidence for finding the cause",
     gap_hint=HINT_RERUN,
+    examines=Examines("verified key", lambda window: window.stores_checked.looked_for),
 )

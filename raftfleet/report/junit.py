@@ -5,7 +5,8 @@ the play is a drill. The JUnit class name of a task is its file and line. Each d
 suite, with one test case per check. Errors outside of tasks are collected in a separate suite.
 
 A failed task or a failed check is a JUnit failure. An unreachable host or an inconclusive drill is
-a JUnit error, because the test could not be carried out.
+a JUnit error, because the test could not be carried out. Any other check without evidence is
+skipped.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from msgspec import field
 from msgspec.structs import replace
 
 from raftfleet.checks import Severity, Verdict, cause_first, judge
-from raftfleet.checks.evidence import NEEDS
+from raftfleet.claims import Unknown, Violated, unknowns
 from raftfleet.journal import events as ev
 from raftfleet.record import Record
 
@@ -36,6 +37,7 @@ if TYPE_CHECKING:
 
     from raftfleet.checks import DrillJudgement, Finding, Judgement
     from raftfleet.checks.series import Series
+    from raftfleet.claims import Claim
     from raftfleet.journal import Journal
 
     from .rows import ResultRow
@@ -266,11 +268,20 @@ def _judged_case(name: str, seconds: float, verdict: Verdict, findings: Sequence
     return Case(name, "raftfleet.drill", seconds, kind, message, text, str(verdict))
 
 
+def _claim_case(name: str, where: str, claims: Sequence[Claim]) -> Case:
+    """Return the case of a claim that does not affect the verdict. It is skipped without evidence."""
+    if unknown := unknowns(claims or [Unknown(name, "the check did not run")]):
+        reasons = "; ".join(f"{claim.label}: {claim.reason}" for claim in unknown)
+        return Case(name, where, 0.0, "skipped", reasons)
+    warnings = (f"warning: {claim.problem}" for claim in claims if isinstance(claim, Violated))
+    return Case(name, where, 0.0, text="\n".join(warnings))
+
+
 def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> Suite:
     """Return a drill's JUnit test suite, with a test case for each check and health probe.
 
-    Every check listed under the drill's `expects:` or `forbids:` is included. Any other check is
-    included only if it failed or was inconclusive.
+    Every check that the drill enforces is included. Any other check or claim is included only if it
+    failed or was inconclusive, or if the verdict lists it as not tested or not compared.
     """
     suite = Suite(f"drill {drill.drill}", drill.start, started.wall, drill.end)
     kinds = {severity: (kind, verdict) for verdict, (kind, severity) in NOT_PASSED.items()}
@@ -279,29 +290,17 @@ def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> Suite:
         for finding in drill.findings
         if finding.severity in kinds and not finding.client
     ]
-    checks, findings = (
-        [*started.expects, *started.forbids, *not_passed],
-        cause_first(drill.findings),
-    )
+    untested = [claim.subject for claim in unknowns(drill.claims) if not claim.minor]
+    checks, findings = [*drill.enforced, *not_passed, *untested], cause_first(drill.findings)
     failed = [f.check for f in findings if f.severity is Severity.VIOLATION and f.check in checks]
     for check in dict.fromkeys([*failed, *checks]):
         bad = [
             finding for finding in findings if finding.check == check and finding.severity in kinds
         ]
         where = f"raftfleet.drill.{drill.drill}"
-        if not bad and drill.ended_early:
-            suite.cases.append(Case(check, where, 0.0, "skipped", "the drill was stopped early"))
-            continue
-        if (
-            not bad
-            and drill.features.scope.messaging.only_messages
-            and NEEDS.get(check) == "writes"
-        ):
-            reason = "the drill had no key-value writes"
-            suite.cases.append(Case(check, where, 0.0, "skipped", reason))
-            continue
         if not bad:
-            suite.cases.append(Case(check, where, 0.0))
+            claims = [claim for claim in drill.claims if claim.subject == check]
+            suite.cases.append(_claim_case(check, where, claims))
             continue
         worst = min(bad, key=lambda finding: list(kinds).index(finding.severity))
         kind, verdict = kinds[worst.severity]

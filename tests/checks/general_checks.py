@@ -6,5 +6,5 @@ from raftfleet.checks import CHECKS
 
 _OPTIONAL = {"leader-steps-down", "watches-complete"}
 GENERAL_CHECKS = tuple(
-    name for name, check in CHECKS.items() if not (check.needs or name in _OPTIONAL)
+    name for name, check in CHECKS.items() if not (check.examines.action or name in _OPTIONAL)
 )

@@ -166,12 +166,24 @@ def changed(released: Any, now: Any, at: str = "") -> Iterator[str]:
         yield f"{at} was {released}, is {now}"
 
 
+def correct_passed_cases(cases: dict[str, list[str]], summary: dict[str, Any]) -> None:
+    """Update the JUnit cases that 1.0.0 passed without evidence, or without their warning."""
+    children = {"holds": [], "unknown": ["skipped"], "violated": ["system-out"]}
+    for drill in summary["drills"]:
+        for claim in drill["claims"]:
+            case = f"raftfleet.drill.{drill['drill']} {claim['subject']}"
+            if cases.get(case) == []:
+                cases[case] = children[claim["outcome"]]
+
+
 @pytest.mark.parametrize("name", NAMES)
 def test_a_real_journal_gives_the_released_summary_junit_and_metrics(name: str) -> None:
     released = comparable(name, recorded(name))
     assert released["junit"]
     assert len(released["metrics"]) > 100
-    assert list(changed(released, comparable(name, derive(name)))) == []
+    now = comparable(name, derive(name))
+    correct_passed_cases(released["junit"], now["summary"])
+    assert list(changed(released, now)) == []
 
 
 def test_every_shipped_product_has_a_real_journal() -> None:

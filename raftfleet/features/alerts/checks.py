@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.checks.evidence import why_not_started
-from raftfleet.checks.finding import Check, Finding, Prerequisite, Severity
+from raftfleet.checks.finding import Check, Examines, Finding, Severity
 
 from .result import Alerts, Outcome
 
@@ -64,9 +64,10 @@ ALERTS = Check(
     _judge,
     hint="fix the alerting rule, its scrape target or its route, or change the alert's settings in `raft_alerts`",
     gap_hint="check the alert's server and state with `--plan --live`, and run the drill again",
-    needs=Prerequisite(
-        lambda window: window.result(Alerts).alerts,
-        "no alert is defined for this drill",
-        "define `raft_alerts` in the inventory, and list the drill under `drills` (docs/guides/alerts.md)",
+    examines=Examines(
+        "alert",
+        lambda window: len(window.result(Alerts).alerts),
+        absent="no alert is defined for this drill",
+        action="define `raft_alerts` in the inventory, and list the drill under `drills` (docs/guides/alerts.md)",
     ),
 )

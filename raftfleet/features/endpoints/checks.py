@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.analysis.outages import longest_bounds
 from raftfleet.checks.data_loss_limit import exceeded_loss_limit, has_loss_limit
-from raftfleet.checks.finding import Check, Finding, Prerequisite, Severity, Topic
+from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 
 from .events import EndpointKeysRemoved
 from .result import Endpoints
@@ -200,9 +200,12 @@ ENDPOINTS = Check(
     _judge,
     hint=_HINT_PROXY,
     topic=Topic.AVAILABILITY,
-    needs=Prerequisite(
-        lambda window: window.result(Endpoints).clients,
-        "the drill used no client endpoint",
-        "define `raft_endpoints` in the inventory (docs/guides/endpoints.md)",
+    examines=Examines(
+        "recovered endpoint",
+        lambda window: sum(bool(each.recovered) for each in window.result(Endpoints).clients),
+        configured=lambda window: window.result(Endpoints).clients,
+        parts=lambda window: window.result(Endpoints).claims,
+        absent="the drill used no client endpoint",
+        action="define `raft_endpoints` in the inventory (docs/guides/endpoints.md)",
     ),
 )

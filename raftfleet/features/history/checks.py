@@ -10,7 +10,7 @@ from __future__ import annotations
 import shlex
 from typing import TYPE_CHECKING
 
-from raftfleet.checks.finding import Check, Finding, Severity, Topic
+from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.journal.history_events import (
     REGRESSION_CHECK,
     HistoryUnavailable,
@@ -43,5 +43,15 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 NO_REGRESSION = Check(
-    REGRESSION_CHECK, _judge, hint="run `raftfleet history` for the trend", topic=Topic.PERFORMANCE
+    REGRESSION_CHECK,
+    _judge,
+    hint="run `raftfleet history` for the trend",
+    topic=Topic.PERFORMANCE,
+    examines=Examines(
+        "comparison",
+        lambda window: sum(
+            e.drill_seq == window.drill.seq for e in window.run.journal.of(RegressionOpen)
+        ),
+        absent="the journal records no comparison with earlier runs",
+    ),
 )

@@ -13,7 +13,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.analysis.write_paths import MESSAGES, path_name
-from raftfleet.checks.finding import Check, Finding, Prerequisite, Severity, Topic
+from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.checks.missing_evidence import HINT_GAP
 
 from .analysis import P99_NEEDS
@@ -79,10 +79,12 @@ LATENCY = Check(
     _NAME,
     _judge,
     hint="see the latency chart in report.html. To allow writes to stall during a failover, also set `max_outage`",
-    needs=Prerequisite(
-        lambda window: "latency" in window.drill.budget,
-        "no latency limit is set",
-        "set `max_latency`",
+    examines=Examines(
+        "latency sample",
+        lambda window: sum(measured.writes for measured in window.derived(measurements_of)),
+        configured=lambda window: "latency" in window.drill.budget,
+        absent="no latency limit is set",
+        action="set `max_latency`",
     ),
     topic=Topic.PERFORMANCE,
 )

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from raftfleet.analysis.feature_results import Loss, Substitute, WorkloadResult
 from raftfleet.analysis.scope import MessagingScope, Scope
 from raftfleet.analysis.spans import longest_of
+from raftfleet.claims import Unknown
 
 from .analysis.history import History
 from .analysis.stalls import as_outages
@@ -61,6 +62,15 @@ class Messaging(WorkloadResult, frozen=True):
     def scope(self) -> Scope:
         """The product's messaging clients that ran, and those that were left out."""
         return Scope.combined(self.scopes)
+
+    @property
+    def claims(self) -> list[Unknown]:
+        """The workloads that delivered no message. Their lines in the verdict state why."""
+        return [
+            Unknown(result.label, "no message was delivered", minor=True)
+            for result in self.workloads
+            if not result.delivered
+        ]
 
     @property
     def only_messages(self) -> bool:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.checks.evidence import why_not_started
-from raftfleet.checks.finding import Check, Finding, Prerequisite, Severity
+from raftfleet.checks.finding import Check, Examines, Finding, Severity
 
 from .result import Probes
 
@@ -56,10 +56,13 @@ PROBES = Check(
     _NAME,
     _judge,
     hint="find out why the application did not recover, or raise the probe's `limit`",
-    needs=Prerequisite(
-        lambda window: window.result(Probes).probes,
-        "no health probe is defined",
-        "define `raft_probes` in the inventory (docs/guides/probes.md)",
+    examines=Examines(
+        "successful attempt",
+        lambda window: sum(probe.succeeded for probe in window.result(Probes).probes),
+        configured=lambda window: window.result(Probes).probes,
+        parts=lambda window: window.result(Probes).claims,
+        absent="no health probe is defined",
+        action="define `raft_probes` in the inventory (docs/guides/probes.md)",
     ),
     halts=True,
 )

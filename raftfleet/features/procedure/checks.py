@@ -4,23 +4,38 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.checks.finding import Check, Finding, Prerequisite, Severity, Topic
+from msgspec.structs import replace
+
+from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.claims import Unknown
 from raftfleet.journal import events as ev
 from raftfleet.reasons import Cause
 
 from .result import Procedures
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from raftfleet.analysis.drill import DrillFacts
 
 __all__ = ["ENDS_HEALTHY", "PROCEDURE_SUCCEEDS", "SAFETY_MARGIN"]
 
-_OBSERVED: Final = Prerequisite(
-    lambda drill: drill.procedure, "no procedure was observed", "use `raftfleet observe`"
-)
 _MOST_OVERLAPS: Final = 5
+
+
+def _observed(noun: str, count: Callable[[DrillFacts], int]) -> Examines:
+    return Examines(
+        noun,
+        count,
+        absent="no procedure was observed",
+        configured=lambda drill: drill.procedure,
+        action="use `raftfleet observe`",
+    )
+
+
+def _not_of_restores(drill: DrillFacts) -> Iterator[Unknown]:
+    if any(started.read_from for started in drill.of(ev.ProcedureStarted)):
+        yield Unknown("the source", "a restore is allowed to stop it")
 
 
 def _succeeds(drill: DrillFacts) -> Iterator[Finding]:
@@ -41,7 +56,13 @@ def _ends_healthy(drill: DrillFacts) -> Iterator[Finding]:
         if awaited.unobserved:
             text = f"{', '.join(awaited.unobserved)}: not observed, because the inventory does not list this member. Its health and its data were not checked"
             hint = "add its host to the inventory before the procedure, even if it does not run yet"
-            yield Finding(name, Severity.WARNING, text, hint=hint)
+            yield Finding(
+                name,
+                Severity.WARNING,
+                text,
+                hint=hint,
+                untested="the inventory is missing a member",
+            )
         before, after = len(drill.before.live()), len(awaited.members)
         if after < before and not (awaited.problem or awaited.unobserved):
             text = f"the cluster began with {before} nodes, and ended with {after}"
@@ -93,7 +114,7 @@ PROCEDURE_SUCCEEDS = Check(
     _succeeds,
     hint="read the procedure's output above, or in report.html",
     topic=Topic.ACTIONS,
-    needs=_OBSERVED,
+    examines=_observed("completed procedure", lambda drill: len(drill.of(ev.ProcedureEnded))),
 )
 """`procedure-succeeds`: a command that `raftfleet observe` runs must exit with status 0."""
 
@@ -102,7 +123,9 @@ ENDS_HEALTHY = Check(
     _ends_healthy,
     hint="raftfleet repaired nothing: see `raftfleet status`. If a node needs more time, raise `--recovery-timeout`. If it was removed for good, pass `--retire NODE`",
     topic=Topic.ACTIONS,
-    needs=_OBSERVED,
+    examines=_observed(
+        "member", lambda drill: sum(len(e.members) for e in drill.of(ev.RecoveryAwaited))
+    ),
 )
 """`ends-healthy`: after an observed procedure, all members must run, agree and accept writes.
 
@@ -115,7 +138,14 @@ SAFETY_MARGIN = Check(
     _margin,
     hint="wait until each node has rejoined and caught up before the procedure stops the next",
     topic=Topic.AVAILABILITY,
-    needs=_OBSERVED,
+    examines=replace(
+        _observed(
+            "procedure",
+            lambda drill: sum(bool(each.margin) for each in drill.result(Procedures).observed),
+        ),
+        continuous=True,
+        parts=_not_of_restores,
+    ),
 )
 """`safety-margin` (warning): an observed procedure should stop one node at a time.
 

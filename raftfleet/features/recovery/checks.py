@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.checks.finding import Check, Finding, Prerequisite, Severity, Topic
+from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.checks.missing_evidence import HINT_RERUN
 
 from .result import Recovery
@@ -82,9 +82,10 @@ RETURNS_UNASSISTED = Check(
     _judge,
     hint="run `raftfleet audit`, which checks restart policies and what starts at boot",
     topic=Topic.ACTIONS,
-    needs=Prerequisite(
-        lambda window: window.result(Recovery).incidents or window.cut,
-        "no node was left to return by itself",
-        "add a `raft_crash` or `raft_reboot` task",
+    examines=Examines(
+        "returned node",
+        lambda window: sum(len(each.awaited.nodes) for each in window.result(Recovery).incidents),
+        absent="no node was left to return by itself",
+        action="add a `raft_crash` or `raft_reboot` task",
     ),
 )

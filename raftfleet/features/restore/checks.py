@@ -12,7 +12,7 @@ import math
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.checks.data_loss_limit import LOST_WRITES
-from raftfleet.checks.finding import Check, Finding, Prerequisite, Severity, Topic, count_of
+from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic, count_of
 from raftfleet.journal.dynamic_groups import some_of
 
 from .result import Restores
@@ -89,9 +89,11 @@ RESTORES = Check(
     _judge,
     hint="check that the backup is a consistent snapshot, and that all its parts were restored",
     topic=Topic.DURABILITY,
-    needs=Prerequisite(
-        lambda drill: drill.result(Restores).measured,
-        "no restore was measured",
-        "use `raftfleet observe --read-from CLUSTER`",
+    examines=Examines(
+        "restored write",
+        lambda drill: sum(each.restored for each in drill.result(Restores).measured),
+        configured=lambda drill: drill.result(Restores).measured,
+        absent="no restore was measured",
+        action="use `raftfleet observe --read-from CLUSTER`",
     ),
 )

@@ -57,6 +57,11 @@ class Restore(Record, frozen=True):
         """The data of the node with the most holes or missing writes, or None if none was read."""
         return max(self.nodes, key=lambda data: (len(data.holes), data.missing), default=None)
 
+    @property
+    def restored(self) -> int:
+        """The number of acknowledged writes that were found on the worst node."""
+        return self.worst.acknowledged - self.worst.missing if self.worst else 0
+
 
 class Restores(FeatureResult, frozen=True):
     """The restore that `raftfleet observe --read-from` measured. Other runs have none."""

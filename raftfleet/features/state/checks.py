@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.analysis.data_changes import Effect
-from raftfleet.checks.finding import Check, Finding, Severity, Topic
+from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 
 from .comparison import new_findings
 from .result import StateChanges, first_and_last, in_one_line
@@ -77,7 +77,12 @@ def _no_new_findings(drill: DrillFacts) -> Iterator[Finding]:
     for rule, reason in () if after.down or after.absent else after.unchecked.items():
         if rule not in before.unchecked:
             text = f"the audit rule {rule} could not be checked after the {run}: {reason}"
-            yield Finding(name, Severity.WARNING, text)
+            yield Finding(name, Severity.WARNING, text, untested=f"{rule}: {reason}")
+
+
+def _rules(drill: DrillFacts) -> int:
+    states = first_and_last(drill)
+    return len({*states[1].failing_rules} - {*states[1].unchecked}) if states else 0
 
 
 CLUSTER_RESTORED = Check(
@@ -88,6 +93,11 @@ CLUSTER_RESTORED = Check(
     topic=Topic.ACTIONS,
     halts=True,
     lasting=True,
+    examines=Examines(
+        "cluster state",
+        lambda drill: len(first_and_last(drill) or ()),
+        absent="the state was not read before and after",
+    ),
 )
 """`cluster-restored`: every node must be as healthy as before, and the user's objects as redundant.
 
@@ -102,6 +112,12 @@ USER_DATA_SURVIVES = Check(
     topic=Topic.ACTIONS,
     halts=True,
     lasting=True,
+    examines=Examines(
+        "object",
+        lambda drill: sum(drill.result(StateChanges).compared),
+        absent="no object of the user was compared",
+        parts=lambda drill: drill.result(StateChanges).claims,
+    ),
 )
 """`user-data-survives`: no table, topic or other object of the user may be missing or emptied.
 
@@ -109,7 +125,10 @@ Expiry, retention and the application's own deletions [are not losses](../concep
 """
 
 NO_NEW_FINDINGS = Check(
-    "no-new-findings", _no_new_findings, hint="run `raftfleet audit` for the current findings"
+    "no-new-findings",
+    _no_new_findings,
+    hint="run `raftfleet audit` for the current findings",
+    examines=Examines("audit rule", _rules, absent="no audit rule was checked before and after"),
 )
 """`no-new-findings`: a drill causes no new finding of the audit rules that depend on roles.
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.analysis.outages import SHORTEST_SEEN
-from raftfleet.checks.finding import Check, Finding, Severity, Topic
+from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.checks.missing_evidence import HINT_GAP
 from raftfleet.checks.progress import outage_budget
 from raftfleet.journal.dynamic_groups import some_of
@@ -37,7 +37,14 @@ def _judge(drill: DrillFacts) -> Iterator[Finding]:
     if topics.problems:
         text = f"the application's topics and queues could not be listed on {topics.problems[0]}"
         unknown = Severity.WARNING if limit is None else Severity.GAP
-        yield Finding(_NAME, unknown, text, stated=limit is not None, hint="run the drill again")
+        yield Finding(
+            _NAME,
+            unknown,
+            text,
+            stated=limit is not None,
+            hint="run the drill again",
+            untested="the list of topics and queues is incomplete",
+        )
     if not topics.outages:
         return
     budget = outage_budget(drill)
@@ -76,4 +83,16 @@ def _was(outage: TopicOutage) -> str:
     return "was" if len(outage.names) == 1 else "the worst of them was"
 
 
-TOPICS_AVAILABLE = Check(_NAME, _judge, hint=_HINT_REPLICAS, topic=Topic.AVAILABILITY)
+TOPICS_AVAILABLE = Check(
+    _NAME,
+    _judge,
+    hint=_HINT_REPLICAS,
+    topic=Topic.AVAILABILITY,
+    examines=Examines(
+        "topic",
+        lambda drill: len(drill.result(Topics).observed),
+        absent="no topic or queue of the application was observed",
+        continuous=True,
+        parts=lambda drill: drill.result(Topics).claims,
+    ),
+)

@@ -13,8 +13,9 @@ from raftfleet.analysis.feature_results import FeatureResult
 from raftfleet.analysis.outages import SHORTEST_SEEN, outage_cause
 from raftfleet.analysis.roles import DATA_LEADER
 from raftfleet.analysis.spans import joined, longest_of, within, without
+from raftfleet.claims import Unknown
 from raftfleet.journal.cluster_state import SETTLES
-from raftfleet.journal.dynamic_groups import needed_to_write, newest_status
+from raftfleet.journal.dynamic_groups import needed_to_write, newest_status, some_of
 from raftfleet.journal.values import Interval, majority
 from raftfleet.record import Record
 
@@ -85,6 +86,13 @@ class Topics(FeatureResult, frozen=True):
             problems,
             leaders,
         )
+
+    @property
+    def claims(self) -> list[Unknown]:
+        """The topics whose elections were not measured."""
+        names = some_of(sorted({*self.unobserved}), 3)
+        reason = "their leaders were not observed"
+        return [Unknown(f"elections of {names}", reason)] if self.unobserved else []
 
     @property
     def faulted_roles(self) -> Sequence[str]:

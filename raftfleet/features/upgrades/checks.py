@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.checks.finding import Check, Counter, Finding, Severity, Topic
+from raftfleet.checks.finding import Check, Counter, Examines, Finding, Severity, Topic
 from raftfleet.journal.cluster_state import ProcessState
 
 from .result import Upgrades
@@ -61,6 +61,12 @@ UPGRADED = Check(
     _judge,
     hint="upgrade no other node. Look up the node's error in the upgrade notes of the new version, and check the supported upgrade path",
     topic=Topic.ACTIONS,
+    examines=Examines(
+        "upgrade",
+        lambda window: len(window.result(Upgrades).steps),
+        absent="no node was upgraded",
+        parts=lambda window: window.result(Upgrades).claims,
+    ),
 )
 UPGRADES = Counter(
     "upgrades",

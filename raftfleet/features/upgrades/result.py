@@ -7,6 +7,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Final, Self
 
 from raftfleet.analysis.feature_results import FeatureResult
+from raftfleet.claims import Unknown
 from raftfleet.journal import events as ev
 from raftfleet.reasons import LAST_LINES
 from raftfleet.record import Record
@@ -79,6 +80,12 @@ class Upgrades(FeatureResult, frozen=True):
             mixed=tuple(sorted({version for result in results for version in result.mixed})),
             seconds=sum(result.seconds for result in results),
         )
+
+    @property
+    def claims(self) -> list[Unknown]:
+        """The upgraded nodes that reported no version afterwards."""
+        nodes = ", ".join(sorted({step.node for step in self.steps if step.ended and not step.new}))
+        return [Unknown("versions", f"{nodes} reported none", comparison=True)] if nodes else []
 
 
 def _began_during(outage: Outage, lo: float, hi: float) -> bool:

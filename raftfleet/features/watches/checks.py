@@ -10,11 +10,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.checks.finding import Check, Finding, Severity, Topic
+from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.journal import events as ev
 
-from .events import WatchClosed
-from .result import check_watches
+from .events import WatchClosed, WatchOpened
+from .result import Watches, check_watches
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -33,6 +33,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             _NAME,
             Severity.NOTE,
             f"watches were not checked for missed or reordered events, because {reason}",
+            untested=reason,
         )
     elif result.defects:
         for defect in result.defects:
@@ -51,7 +52,9 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             f"the last {result.undelivered} acknowledged writes did not reach every watch client "
             "before the drill ended, so it is unknown whether they were late or lost"
         )
-        yield Finding(_NAME, Severity.NOTE, text)
+        yield Finding(
+            _NAME, Severity.NOTE, text, untested="the last writes were not delivered in time"
+        )
 
 
 def why_not_checked(window: DrillFacts) -> str:
@@ -91,4 +94,10 @@ WATCHES_COMPLETE = Check(
     hint="clients that rely on watches can end up with wrong data: report it to the system's maintainers with the `watch.received` events of journal.jsonl",
     gap_hint="the `watch.closed` events of journal.jsonl in the run directory show why the watches failed",
     topic=Topic.CONSISTENCY,
+    examines=Examines(
+        "watch event",
+        lambda window: sum(watches.received for watches in window.result(Watches).drills),
+        absent="the drill ran no watch client",
+        configured=lambda window: window.of(WatchOpened) or window.of(WatchClosed),
+    ),
 )

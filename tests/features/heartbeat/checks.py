@@ -2,8 +2,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from raftfleet.checks.finding import Check, Finding, Severity
+from raftfleet.checks.finding import Check, Examines, Finding, Severity
 
+from .events import Beat
 from .result import Heartbeats
 
 __all__ = ["HEARTBEATS"]
@@ -14,4 +15,9 @@ def _judge(drill: Any) -> list[Finding]:
     return [finding] * drill.result(Heartbeats).too_few
 
 
-HEARTBEATS = Check("heartbeats", _judge, hint="lower `raft_heartbeats`")
+HEARTBEATS = Check(
+    "heartbeats",
+    _judge,
+    hint="lower `raft_heartbeats`",
+    examines=Examines("heartbeat", lambda drill: len(drill.of(Beat)), absent="none was sent"),
+)

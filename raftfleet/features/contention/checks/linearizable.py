@@ -12,7 +12,7 @@ import math
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from raftfleet.checks.finding import Check, Finding, Severity, Topic
+from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.features.contention.analysis import (
     Kind,
     Operation,
@@ -50,7 +50,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         )
     elif reason := _may_be_lost(window.allowed_losses):
         text = f"linearizability was not checked, because acknowledged writes may be lost: {reason}"
-        yield Finding(_NAME, Severity.NOTE, text)
+        yield Finding(_NAME, Severity.NOTE, text, untested="the configuration allows lost writes")
     else:
         for key, operations in used.items():
             yield from _of_key(key, operations)
@@ -148,4 +148,10 @@ READS_AND_WRITES_IN_ORDER = Check(
     hint="locks and counters on this system are unsafe: report it to its maintainers with the `client.key` events of journal.jsonl",
     gap_hint="run the drill again. The `client.key` events of journal.jsonl show which requests timed out or failed",
     topic=Topic.CONSISTENCY,
+    examines=Examines(
+        "operation",
+        lambda window: sum(use.outcome in {"ok", "differs"} for use in window.of(ev.SharedKeyUsed)),
+        absent="no client used a shared key",
+        configured=lambda window: window.of(ev.SharedKeyUsed),
+    ),
 )

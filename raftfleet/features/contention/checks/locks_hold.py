@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from raftfleet.checks.finding import Check, Finding, Severity, Topic
+from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.journal import events as ev
 from raftfleet.record import Record
 
@@ -118,4 +118,12 @@ LOCKS_HOLD = Check(
     _judge,
     hint="the lock does not guarantee mutual exclusion: report it to the system's maintainers with the `client.lock` events of journal.jsonl",
     topic=Topic.CONSISTENCY,
+    examines=Examines(
+        "granted lock",
+        lambda window: sum(
+            (use.kind, use.outcome) == ("take", "ok") for use in window.of(ev.SharedLockUsed)
+        ),
+        absent="no client requested a lock",
+        configured=lambda window: window.of(ev.SharedLockUsed),
+    ),
 )

@@ -62,6 +62,7 @@ class MessagingResult(Record, frozen=True):
         bug: A description of a bug in the client class, which invalidates all measurements.
         broken_before: What did not work before the first fault, or "" if messages were delivered.
         sends: The number of sends with each outcome: ``ok``, ``refused`` and ``unknown``.
+        delivered: The number of messages that the subscription with the most deliveries received.
         redelivered: The number of deliveries of messages that a subscription already had, or that
             the broker marked as redelivered.
         stalls: The notable stalls, including those of clients on a faulty node.
@@ -77,6 +78,7 @@ class MessagingResult(Record, frozen=True):
     bug: str = ""
     broken_before: str = ""
     sends: Mapping[str, int] = {}
+    delivered: int = 0
     redelivered: int = 0
     losses: Losses = Losses()
     anomalies: Anomalies = Anomalies()
@@ -164,6 +166,7 @@ def analyse_messaging(
         described=described,
         broken_before=broken,
         sends=dict(Counter(send.outcome for send in history.measured)),
+        delivered=max(map(len, history.first_receipts.values()), default=0),
         redelivered=len(history.receipts) - first_deliveries,
         losses=losses,
         anomalies=find_anomalies(history, offsets),

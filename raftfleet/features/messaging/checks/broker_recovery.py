@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.analysis.percentiles import percentile
 from raftfleet.analysis.spans import overlapping, within
-from raftfleet.checks.finding import Check, Finding, Prerequisite, Severity, Topic
+from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.checks.logs_clean import about_lines
 from raftfleet.checks.missing_evidence import HINT_GAP
 from raftfleet.features.messaging.events import DeliverySampled, ReplicasAwaited
@@ -84,10 +84,11 @@ REPLICAS_IN_SYNC = Check(
     _judge_replicas,
     hint="read the logs of the partition's replicas in logs/",
     topic=Topic.AVAILABILITY,
-    needs=Prerequisite(
-        lambda window: window.of(ReplicasAwaited),
-        "the drill did not wait for in-sync replicas",
-        "add a `raft_replicas` task that is not skipped",
+    examines=Examines(
+        "replica set",
+        lambda window: len(window.of(ReplicasAwaited)),
+        absent="the drill did not wait for in-sync replicas",
+        action="add a `raft_replicas` task that is not skipped",
     ),
 )
 """`replicas-in-sync`: a partition's in-sync replicas must be exactly those on running nodes.
@@ -100,10 +101,12 @@ DELIVERY_SAMPLE = Check(
     _judge_samples,
     hint="read the node's log in logs/",
     topic=Topic.AVAILABILITY,
-    needs=Prerequisite(
-        lambda window: window.of(DeliverySampled),
-        "the drill sent no sample of messages",
-        "add a `raft_deliver` task that is not skipped",
+    examines=Examines(
+        "delivered message",
+        lambda window: sum(len(sample.latencies) for sample in window.of(DeliverySampled)),
+        configured=lambda window: window.of(DeliverySampled),
+        absent="the drill sent no sample of messages",
+        action="add a `raft_deliver` task that is not skipped",
     ),
 )
 """`delivery-sample`: a sample of messages must arrive completely, and within a latency limit.

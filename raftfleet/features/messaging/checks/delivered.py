@@ -19,7 +19,7 @@ from raftfleet.checks.finding import Check, Severity, Topic, count_of
 from raftfleet.features.messaging.events import MessageSent, RetentionLimited
 from raftfleet.features.messaging.result import Messaging
 
-from .findings import SENT_MESSAGES, messaging_finding
+from .findings import DELIVERED_MESSAGES, messaging_finding
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -130,7 +130,9 @@ def _undelivered(window: DrillFacts, result: MessagingResult) -> Finding:
         f"{missing.count} of {result.acknowledged} acknowledged messages were not delivered. "
         f"They may be delayed or lost, because {why} ({_details(result, missing)})"
     )
-    return messaging_finding(_NAME, result, severity, text, hint)
+    return messaging_finding(_NAME, result, severity, text, hint, untested=why)
 
 
-MESSAGES_DELIVERED = Check(_NAME, _judge, hint=_HINT, topic=Topic.DURABILITY, needs=SENT_MESSAGES)
+MESSAGES_DELIVERED = Check(
+    _NAME, _judge, hint=_HINT, topic=Topic.DURABILITY, examines=DELIVERED_MESSAGES
+)

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.checks.finding import Finding, Prerequisite
+from raftfleet.checks.finding import Examines, Finding
 from raftfleet.features.messaging.result import Messaging
 
 if TYPE_CHECKING:
     from raftfleet.checks.finding import Severity
     from raftfleet.features.messaging.analysis.workloads import MessagingResult
 
-__all__ = ["HINT_BROKEN_BEFORE", "INTEGRITY_CHECKS", "SENT_MESSAGES", "messaging_finding"]
+__all__ = ["DELIVERED_MESSAGES", "HINT_BROKEN_BEFORE", "INTEGRITY_CHECKS", "messaging_finding"]
 
 HINT_BROKEN_BEFORE: Final = (
     "check the client options in `raft_messaging`, the cluster's configuration, and the known "
@@ -25,10 +25,13 @@ INTEGRITY_CHECKS: Final = (
     "message-order",
 )
 """The names of the checks that no message is overwritten, invented, stored twice or reordered."""
-SENT_MESSAGES: Final = Prerequisite(
-    lambda window: window.result(Messaging).clients,
-    "the drill sent no messages",
-    "run the drill with `--messaging` (docs/guides/messaging.md)",
+DELIVERED_MESSAGES: Final = Examines(
+    "delivered message",
+    lambda window: sum(result.delivered for result in window.result(Messaging).clients),
+    absent="the drill sent no messages",
+    configured=lambda window: window.result(Messaging).clients,
+    action="run the drill with `--messaging` (docs/guides/messaging.md)",
+    parts=lambda window: window.result(Messaging).claims,
 )
 
 
@@ -40,7 +43,17 @@ def messaging_finding(
     hint: str = "",
     *,
     t: float | None = None,
+    untested: str = "",
 ) -> Finding:
     """Return a finding about a messaging workload. It counts even if `expects:` omits the check."""
     message = f"messaging client {result.name}: {text}"
-    return Finding(check, severity, message, t=t, stated=True, hint=hint, client=result.label)
+    return Finding(
+        check,
+        severity,
+        message,
+        t=t,
+        stated=True,
+        hint=hint,
+        client=result.label,
+        untested=untested,
+    )

@@ -15,7 +15,7 @@ from raftfleet.features.messaging.analysis.workloads import label_of
 from raftfleet.features.messaging.events import MessagingOmitted, MessagingRemoved
 from raftfleet.features.messaging.result import Messaging
 
-from .findings import HINT_BROKEN_BEFORE, SENT_MESSAGES, messaging_finding
+from .findings import DELIVERED_MESSAGES, HINT_BROKEN_BEFORE, messaging_finding
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -66,7 +66,7 @@ def _omitted(window: DrillFacts) -> Iterator[Finding]:
             if omitted.reason:
                 hint = "fix that cause, or correct the client's settings in `raft_messaging`"
             severity = Severity.GAP if untested else Severity.WARNING
-            yield Finding(_NAME, severity, text, stated=True, hint=hint)
+            yield Finding(_NAME, severity, text, stated=True, hint=hint, untested=omitted.reason)
 
 
 def stall_subject(stall: Stall) -> str:
@@ -139,4 +139,6 @@ def _residue(window: DrillFacts) -> Iterator[Finding]:
             )
 
 
-MESSAGE_FLOW = Check(_NAME, _judge, hint=_HINT, topic=Topic.AVAILABILITY, needs=SENT_MESSAGES)
+MESSAGE_FLOW = Check(
+    _NAME, _judge, hint=_HINT, topic=Topic.AVAILABILITY, examines=DELIVERED_MESSAGES
+)

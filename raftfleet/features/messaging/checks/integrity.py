@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.checks.finding import Check, Severity, Topic, count_of
 from raftfleet.features.messaging.result import Messaging
 
-from .findings import SENT_MESSAGES, messaging_finding
+from .findings import DELIVERED_MESSAGES, messaging_finding
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -36,7 +36,8 @@ def _finding(
 ) -> Finding:
     severity = Severity.VIOLATION if guaranteed else Severity.NOTE
     text += f"{': ' if len(anomalies) == 1 else '. The first: '}{anomalies[0].text}"
-    return messaging_finding(check, result, severity, text, t=anomalies[0].t)
+    untested = "" if guaranteed else f"the settings of {result.name} do not guarantee it"
+    return messaging_finding(check, result, severity, text, t=anomalies[0].t, untested=untested)
 
 
 def _were(anomalies: Sequence[Anomaly]) -> str:
@@ -94,7 +95,7 @@ NO_PHANTOM_MESSAGES = Check(
     _phantoms,
     hint=f"check that no other client uses the drill's topics. If none does, {_HINT_REPORT}",
     topic=Topic.DURABILITY,
-    needs=SENT_MESSAGES,
+    examines=DELIVERED_MESSAGES,
 )
 """`no-phantom-messages`: a consumer must receive only messages that could have been stored.
 
@@ -107,7 +108,7 @@ NO_DUPLICATE_MESSAGES = Check(
     _duplicates,
     hint=_HINT_REPORT,
     topic=Topic.DURABILITY,
-    needs=SENT_MESSAGES,
+    examines=DELIVERED_MESSAGES,
 )
 """`no-duplicate-messages`: a message of an idempotent producer must not be stored twice.
 
@@ -116,7 +117,7 @@ check applies to every drill that sends messages.
 """
 
 MESSAGE_ORDER = Check(
-    "message-order", _order, hint=_HINT_REPORT, topic=Topic.DURABILITY, needs=SENT_MESSAGES
+    "message-order", _order, hint=_HINT_REPORT, topic=Topic.DURABILITY, examines=DELIVERED_MESSAGES
 )
 """`message-order`: a producer's messages must be stored and first delivered in their order.
 
@@ -129,7 +130,7 @@ MESSAGE_OFFSETS = Check(
     _offsets,
     hint="a log was truncated or had two leaders: check whether an out-of-sync replica can be elected",
     topic=Topic.DURABILITY,
-    needs=SENT_MESSAGES,
+    examines=DELIVERED_MESSAGES,
 )
 """`message-offsets`: two messages must not be acknowledged or delivered at the same offset.
 
