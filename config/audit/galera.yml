@@ -173,6 +173,11 @@ facts:
   health:
     about: Why the node does not serve clients as a full member, or an empty string.
     function: galera.health
+  saved_counts:
+    about: The row counts of InnoDB's tables and partitions that a restart keeps. Only drills and `observe` read them.
+    applies: in_drill
+    needs: *tables
+    ask: {sql: {file: galera/saved_counts.sql}}
   objects:
     about: The node's databases and tables, and the size of the primary component.
     needs: *tables

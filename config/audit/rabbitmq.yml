@@ -126,6 +126,12 @@ facts:
     needs: *system_user
     ask: {erlang: {file: rabbitmq/messages.erl}}
     value: json
+  idle_queues:
+    about: The quorum queues that the node leads and that can lose no message by themselves. Only drills and `observe` read them.
+    applies: in_drill
+    needs: *system_user
+    ask: {erlang: {file: rabbitmq/idle_queues.erl}}
+    value: json
   objects: {function: rabbitmq_state.objects}
 
 rules:

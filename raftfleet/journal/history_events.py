@@ -38,6 +38,7 @@ class StateRecorded(Event, frozen=True, kw_only=True, tag="history.state"):
         unchecked: The reason for each audit rule that could not be evaluated on every node.
         failing_rules: The rules of which a new finding is a violation.
         expected_losses: The value of `raft_expected_losses`.
+        compares: The value of `raft_compare_state`.
     """
 
     state: dict[str, dict[str, dict[str, str | None]]]
@@ -51,6 +52,7 @@ class StateRecorded(Event, frozen=True, kw_only=True, tag="history.state"):
     unchecked: dict[str, str] = field(default_factory=dict)
     failing_rules: tuple[str, ...] = ()
     expected_losses: tuple[str, ...] = ()
+    compares: bool = True
 
 
 class HistoryUnavailable(Event, frozen=True, kw_only=True, tag="history.unavailable"):

@@ -118,6 +118,7 @@ class StateGate(Participant):
                 configuration,
                 fail_on_regression=self._settings.fail_on_regression,
                 expected_losses=self._settings.expected_losses,
+                compares=self._settings.compares,
                 data=data,
                 activity=activity_in(readings),
                 absent=tuple(n for n in self._control.cluster.names if n not in self._running),

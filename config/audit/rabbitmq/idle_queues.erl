@@ -1,0 +1,21 @@
+% Returns the quorum queues that the node leads and that can lose no message by themselves, as JSON. It stops after 0.2 s.
+% Such a queue has no consumer and no length limit. Its first message has no TTL, and messages expire only from the head.
+Deadline = erlang:monotonic_time(millisecond) + 200,
+Query = fun(State) ->
+  try
+    #{num_consumers := 0, num_ready_messages := Ready, config := #{max_length := undefined, max_bytes := undefined}} = rabbit_fifo:overview(State),
+    true = case rabbit_fifo:query_peek(1, State) of
+      {error, no_message_at_pos} -> true;
+      {ok, [_ | Header]} -> is_integer(Header) orelse not maps:is_key(expiry, Header) end,
+    [Ready, lists:max(lists:filter(fun erlang:is_integer/1, tuple_to_list(State)))]
+  catch _:_ -> null end end,
+Read = fun Next(Queues) ->
+  case erlang:monotonic_time(millisecond) < Deadline andalso Queues of
+    [Queue | Others] ->
+      {_, Vhost, _, Name} = amqqueue:get_name(Queue),
+      case catch ra:local_query(amqqueue:get_pid(Queue), Query, 100) of
+        {ok, {_, [_, _] = Values}, _} -> [[Vhost, Name | Values] | Next(Others)];
+        _ -> Next(Others) end;
+    _ -> [] end end,
+ByLeader = maps:groups_from_list(fun amqqueue:qnode/1, rabbit_db_queue:get_all_by_type(rabbit_quorum_queue)),
+rabbit_json:encode(Read(maps:get(node(), ByLeader, []))).
