@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+from bisect import bisect_right
 from typing import TYPE_CHECKING
 
 from msgspec import field
@@ -55,6 +57,8 @@ class StoresChecked(Record):
         failovers: The losses of each failover, for systems that are allowed to lose writes.
         not_read: The nodes that were not read completely at the end, each with the reason.
         looked_for: The number of writes that were verified.
+        unverified: The number of writes that were acknowledged after the last read-back, or of
+            all acknowledged writes if none was verified.
         digests_skipped: Why the nodes' complete data, including that of other clients, was not
             compared. It is empty if the data was compared.
     """
@@ -64,6 +68,7 @@ class StoresChecked(Record):
     failovers: list[FailoverLoss] = field(default_factory=list)
     not_read: dict[str, str] = field(default_factory=dict)
     looked_for: int = 0
+    unverified: int = 0
     digests_skipped: str = ""
 
     @property
@@ -166,6 +171,11 @@ def check_stores(
         window, read, lambda read_round, name: (read_round.number, name) in excused
     )
     checked.digests_skipped = _digests_skipped(read)
+    last = max(
+        (each.ended for each in read if each.usable and checked.looked_for), default=-math.inf
+    )
+    if window.writes_via:
+        checked.unverified = len(window.acknowledged) - bisect_right(window.acknowledged, last)
     return checked
 
 

@@ -11,11 +11,19 @@ if TYPE_CHECKING:
 
     from raftfleet.analysis.drill import DrillFacts
 
-__all__ = ["unread_data"]
+__all__ = ["unread_data", "unverified_writes"]
+
+
+def unverified_writes(window: DrillFacts) -> Iterator[Unknown]:
+    """Yield a claim if some writes were verified, but others were acknowledged only afterwards."""
+    stores = window.stores_checked
+    if stores.looked_for and stores.unverified:
+        yield Unknown("the last writes", f"{stores.unverified} followed the last read-back")
 
 
 def unread_data(window: DrillFacts) -> Iterator[Unknown]:
-    """Yield a claim if the followers' local data or the hashes of the replicas were not read."""
+    """Yield a claim for each of these that was not read: late writes, followers' data and hashes."""
+    yield from unverified_writes(window)
     stores = window.stores_checked
     if window.cluster and window.cluster.forwards_reads and stores.lost:
         yield Unknown("replicas", "followers forward reads to the leader", comparison=True)

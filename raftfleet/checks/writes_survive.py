@@ -16,6 +16,7 @@ from raftfleet.analysis.write_rate import generated_writes
 from .data_loss_limit import exceeded_loss_limit
 from .finding import Check, Examines, Finding, Severity
 from .missing_evidence import HINT_RERUN
+from .unread_data import unverified_writes
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -113,5 +114,7 @@ WRITES_SURVIVE = Check(
     _judge,
     hint="copy the nodes' data directories before you wipe anything: they are the evidence for finding the cause",
     gap_hint=HINT_RERUN,
-    examines=Examines("verified key", lambda window: window.stores_checked.looked_for),
+    examines=Examines(
+        "verified key", lambda window: window.stores_checked.looked_for, parts=unverified_writes
+    ),
 )

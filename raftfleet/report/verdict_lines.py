@@ -260,6 +260,8 @@ def _outage(drill: DrillSummary) -> tuple[str, Verdict]:
         text = (
             f"none longer than {drill.shortest_outage:.2g} s" if drill.shortest_outage else "none"
         )
+        if drill.is_unknown("progress"):
+            text, verdict = f"{text} while writes were observed", Verdict.INCONCLUSIVE
     elif not bounds.lo:
         text, verdict = "not known", Verdict.INCONCLUSIVE
         if math.isfinite(bounds.hi):
@@ -300,13 +302,12 @@ def _lost(drill: DrillSummary) -> tuple[str, Verdict]:
         more = f"; {allowed} more were lost as the configuration allows" if allowed else ""
         return f"YES: {', '.join(lost)} {of}{more}{age}", Verdict.FAIL
     if allowed:
-        known = Verdict.INCONCLUSIVE if drill.unread else Verdict.PASS
-        return (
-            f"yes, as configured: {'at least ' if drill.unread else ''}{allowed} {of}{age}",
-            known,
-        )
+        is_partial = bool(drill.unread) or not drill.all_verified
+        bound = "at least " if is_partial or drill.lost_in_power_failure else ""
+        known = Verdict.INCONCLUSIVE if is_partial else Verdict.PASS
+        return f"yes, as configured: {bound}{allowed} {of}{age}", known
     if not drill.acknowledged:
-        return "none: no write was acknowledged", Verdict.PASS
+        return "not tested: no write was acknowledged", Verdict.INCONCLUSIVE
     if not drill.lost:
         return (
             f"not known: the {drill.acknowledged} acknowledged writes were not verified, because no node's data was read completely after writes stopped",
@@ -317,6 +318,8 @@ def _lost(drill: DrillSummary) -> tuple[str, Verdict]:
             f"none {of} on the nodes that were read; {', '.join(drill.unread)} could not be read completely",
             Verdict.INCONCLUSIVE,
         )
+    if not drill.all_verified:
+        return f"not known: not all {of} were verified", Verdict.INCONCLUSIVE
     return f"none {of}", Verdict.PASS
 
 
@@ -338,7 +341,8 @@ def _exits(drill: DrillSummary) -> tuple[str, Verdict]:
             Verdict.INCONCLUSIVE,
         )
     if not drill.exits:
-        return "none: no process exited", Verdict.PASS
+        is_certain = not drill.is_unknown("bystanders-alive")
+        return "none: no process exited" if is_certain else "none observed", Verdict.PASS
     if drill.unclean:
         known = [exit_ for exit_ in drill.unclean if exit_.kind is not ExitClass.UNKNOWN]
         worst = (known or drill.unclean)[0]
@@ -390,6 +394,8 @@ def _outage_cell(drill: DrillSummary) -> str:
         return "unknown"
     if not drill.acknowledged:
         return "no writes"
+    if drill.is_unknown("progress"):
+        return "unknown"
     return duration_range(Interval(0.0, drill.shortest_outage)) if drill.shortest_outage else "none"
 
 
@@ -400,7 +406,7 @@ def _lost_cell(drill: DrillSummary) -> str:
         return f"{drill.lost_as_configured} as configured"
     if not drill.acknowledged:
         return "no writes"
-    return "unknown" if drill.unread or not drill.lost else "none"
+    return "unknown" if drill.unread or not (drill.lost and drill.all_verified) else "none"
 
 
 def table_cells(drill: DrillSummary) -> dict[str, str]:

@@ -14,7 +14,7 @@ from raftfleet.analysis.outages import longest_bounds
 from raftfleet.analysis.spans import longest_of
 from raftfleet.checks import ExitClass, Finding, Outcome, Severity, Verdict, cause_first
 from raftfleet.checks.released_attributes import OfSeveralDrills
-from raftfleet.claims import Unknown
+from raftfleet.claims import Unknown, unknowns
 from raftfleet.journal.events import (
     ClusterDescribed,
     DrillEnded,
@@ -37,6 +37,7 @@ if TYPE_CHECKING:
     from raftfleet.analysis.write_rate import WriteRate
     from raftfleet.checks import DrillJudgement, Exit, Failover, Judgement, Outage
     from raftfleet.checks.recommendations import Recommendation
+    from raftfleet.claims import Claim
     from raftfleet.journal import Journal
     from raftfleet.journal.values import Interval
 
@@ -116,6 +117,16 @@ class DrillSummary(OfSeveralDrills, frozen=True):
     exit_limit: Limit | None
     unknown: tuple[Unknown, ...]
     """The claims that the verdict lists as not tested or not compared."""
+    claims: tuple[Claim, ...]
+    """The outcome of every check, limit and comparison."""
+    all_verified: bool
+    """Whether every acknowledged write was looked for in the data of some node."""
+    lost_in_power_failure: bool
+    """Whether a power failure lost writes. ``lost_as_configured`` is then a lower bound."""
+
+    def is_unknown(self, subject: str) -> bool:
+        """Return whether the claim of a check, limit or comparison is unknown in any drill."""
+        return any(claim.subject == subject for claim in unknowns(self.claims))
 
     @property
     def exit_latencies(self) -> dict[str, Interval]:
@@ -277,6 +288,9 @@ def summarize_drill(
             outage for outage in drill.outages if outage.gaps and not outage.via
         ),
         damaged=drill.damaged,
+        claims=drill.claims,
+        all_verified=not drill.stores.unverified,
+        lost_in_power_failure=any(not loss.takeover.new for loss in drill.stores.allowed),
         unknown=tuple(unknowns_of_drills([drill])),
         lost_contact=drill.lost_contact,
     )
@@ -333,6 +347,9 @@ def _combined(
         ),
         unobserved_outage=_longest(drill.unobserved_outage for drill in drills),
         unknown=(*unknowns_of_drills(judgement.drills), *_untested_snapshots(judgement, clusters)),
+        claims=tuple(claim for drill in drills for claim in drill.claims),
+        all_verified=all(drill.all_verified for drill in drills),
+        lost_in_power_failure=any(drill.lost_in_power_failure for drill in drills),
         damaged=any(drill.damaged for drill in drills),
         lost_contact=tuple(dict.fromkeys(node for drill in drills for node in drill.lost_contact)),
     )

@@ -30,10 +30,10 @@ def findings(drill: DrillJudgement) -> list[Finding]:
     return [finding for finding in drill.findings if finding.check == "topics-available"]
 
 
-def row(story: BrokerStory) -> str:
+def row(story: BrokerStory, label: str = "topics") -> str:
     journal = story.journal()
     rows = result_rows(summarize_verdict(judge(journal), journal))
-    return next((row.text for row in rows if row.about == "topics"), "")
+    return next((row.text for row in rows if row.about == label), "")
 
 
 def down_for_40_s(story: BrokerStory, *nodes: str) -> DrillJudgement:
@@ -99,7 +99,7 @@ def test_listed_queues_are_measured_by_their_nodes_and_reported_as_unobserved() 
     story.record(TopicsListed(node="n3", replicas={"elsewhere": 1, "events": 3}))
     (finding,) = findings(down_for_40_s(story, "n2"))
     assert finding.message.startswith("tasks had too few replicas")
-    assert row(story).endswith("; elections were not measured for events")
+    assert "elections of events (their leaders were not observed)" in row(story, "unknown")
 
 
 def test_a_raft_group_that_no_node_lists_is_not_a_queue() -> None:

@@ -198,7 +198,8 @@ def test_each_drill_is_a_case_of_its_own() -> None:
 
 def test_a_drill_that_passed_says_what_it_lost() -> None:
     lost = parsed(configured(failover("a")))
-    (system_out,) = lost.iter("system-out")
+    system_out, of_check = lost.iter("system-out")
+    assert (of_check.text or "").startswith("warning: 1 of ")
     assert system_out.text == "PASS, 1 write lost as configured"
     assert not list(parsed(good().end().journal()).iter("system-out"))
 

@@ -46,7 +46,9 @@ def _samples(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
             "offset_conflicts": len(anomalies.conflicts),
         }
         for anomaly, count in counts.items():
-            yield Sample("raftfleet_messaging_anomalies", (*series, anomaly), count)
+            is_known = result.is_verified if anomaly.startswith("lost") else result.delivered
+            if count or is_known:
+                yield Sample("raftfleet_messaging_anomalies", (*series, anomaly), count)
         for side, bounds in result.longest.items():
             for bound, seconds in (("min", bounds.lo), ("max", bounds.hi)):
                 if math.isfinite(seconds):
@@ -76,7 +78,8 @@ METRICS = FeatureMetrics(
             Kind.GAUGE,
             (*_WORKLOAD, "anomaly"),
             help="Number of messages that were lost, duplicated, reordered or otherwise not "
-            "delivered exactly once in the drill's latest run.",
+            "delivered exactly once in the drill's latest run. Absent instead of 0 if too few "
+            "messages were delivered to rule that out.",
         ),
         Metric(
             "raftfleet_messaging_stall_min_seconds",

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.checks.statuses import STATUSES
 from raftfleet.claims import Unknown
 from raftfleet.journal import events as ev
 from raftfleet.reasons import Cause
@@ -139,12 +140,7 @@ SAFETY_MARGIN = Check(
     hint="wait until each node has rejoined and caught up before the procedure stops the next",
     topic=Topic.AVAILABILITY,
     examines=replace(
-        _observed(
-            "procedure",
-            lambda drill: sum(bool(each.margin) for each in drill.result(Procedures).observed),
-        ),
-        continuous=True,
-        parts=_not_of_restores,
+        _observed(STATUSES.noun, STATUSES.count), continuous=True, parts=_not_of_restores
     ),
 )
 """`safety-margin` (warning): an observed procedure should stop one node at a time.

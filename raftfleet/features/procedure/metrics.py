@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.claims import unknowns
 from raftfleet.metrics.definition import FeatureMetrics, Kind, Metric, Sample
 
+from .checks import SAFETY_MARGIN
 from .result import Procedures
 
 if TYPE_CHECKING:
@@ -23,7 +25,10 @@ def _samples(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
     for procedure in drill.features[Procedures].observed:
         if procedure.seconds is not None:
             yield Sample("raftfleet_procedure_last_duration_seconds", labels, procedure.seconds)
-        if margin := procedure.margin:
+        is_unknown = any(claim.subject == SAFETY_MARGIN.name for claim in unknowns(drill.claims))
+        if (margin := procedure.margin) and (
+            margin.spare <= 0 or procedure.started.read_from or not is_unknown
+        ):
             yield Sample("raftfleet_procedure_spare_nodes", labels, margin.spare)
             yield Sample("raftfleet_procedure_smallest_margin_seconds", labels, margin.seconds)
 
@@ -44,7 +49,7 @@ METRICS = FeatureMetrics(
             Kind.GAUGE,
             _DRILL,
             help="Smallest number of further nodes that could have failed during the procedure. "
-            "Negative if the quorum was lost.",
+            "Negative if the quorum was lost. Absent if a margin could not be verified.",
         ),
         Metric(
             "raftfleet_procedure_smallest_margin_seconds",

@@ -16,6 +16,7 @@ from raftfleet.report.rows import ResultRow
 from raftfleet.report.text import one_line
 from raftfleet.suggestions import program
 
+from .checks import SAFETY_MARGIN
 from .result import Procedures
 
 if TYPE_CHECKING:
@@ -114,6 +115,8 @@ class ProcedureReport(FeatureReport):
                 is_risky = margin.spare < 0 or margin.overlaps
                 colour = Verdict.INCONCLUSIVE if is_risky else Verdict.PASS
                 added.append(ResultRow("margin", str(margin), colour))
+            if drill.is_unknown(SAFETY_MARGIN.name) and not procedure.started.read_from:
+                added[1:] = map(_as_observed, added[1:])
             rows[:] = [*added, *(row for row in rows if row.about != "exits")]
 
     def details(self, drill: DrillJudgement) -> Iterator[str]:
@@ -184,6 +187,10 @@ class ProcedureReport(FeatureReport):
                 moment=moment,
             )
         return ""
+
+
+def _as_observed(row: ResultRow) -> ResultRow:
+    return row._replace(text=f"{row.text}, as far as observed", verdict=Verdict.INCONCLUSIVE)
 
 
 def _command(procedure: ObservedProcedure) -> str:

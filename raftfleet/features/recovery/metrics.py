@@ -27,8 +27,9 @@ def _samples(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
         yield Sample("raftfleet_time_to_redundancy_min_seconds", labels, longest.lo)
         if math.isfinite(longest.hi):
             yield Sample("raftfleet_time_to_redundancy_max_seconds", labels, longest.hi)
-        failed = sum(each.observed for incident in incidents for each in incident.failed)
-        yield Sample("raftfleet_nodes_not_returned", labels, failed)
+        observed = [each.observed for incident in incidents for each in incident.failed]
+        if any(observed) or not observed:
+            yield Sample("raftfleet_nodes_not_returned", labels, sum(observed))
 
 
 METRICS = FeatureMetrics(
@@ -60,7 +61,7 @@ METRICS = FeatureMetrics(
             Kind.GAUGE,
             _DRILL,
             help="Number of nodes that did not return by themselves with their data, in the "
-            "drill's latest run.",
+            "drill's latest run. Absent instead of 0 if a node was not observed.",
         ),
     ),
 )

@@ -30,7 +30,7 @@ class UnassistedIncident(TypedDict):
     """A crash, reboot or reset after which raftfleet only watched.
 
     ``time_to_return`` ends when all ``nodes`` are ready, and ``time_to_redundancy`` when they have
-    also caught up. ``not_returned`` lists those that needed a repair.
+    also caught up. ``not_returned`` lists those that needed a repair or were not observed.
     """
 
     incident: str
@@ -82,8 +82,11 @@ class RecoveryReport(FeatureReport):
 
 
 def _describe(incidents: Sequence[Incident]) -> str:
-    if failed := [each.node for incident in incidents for each in incident.failed]:
-        return f"{', '.join(dict.fromkeys(failed))} did not recover without assistance"
+    missing = [each for incident in incidents for each in incident.failed]
+    if failed := dict.fromkeys(each.node for each in missing if each.observed):
+        return f"{', '.join(failed)} did not recover without assistance"
+    if unobserved := dict.fromkeys(each.node for each in missing):
+        return f"not known: {', '.join(unobserved)} could not be observed"
     back = longest_of(incident.back for incident in incidents)
     redundant = longest_of(incident.redundant for incident in incidents)
     assert back and redundant  # noqa: S101, PT018 - there is an incident

@@ -62,7 +62,11 @@ class TopicsReport(FeatureReport):
         if not (text := "; ".join(_phrases(topics))):
             return
         findings = [finding for finding in drill.look_at if finding.check == TOPICS_AVAILABLE.name]
-        doubt = Verdict.INCONCLUSIVE if findings or topics.unobserved else Verdict.PASS
+        doubt = (
+            Verdict.INCONCLUSIVE
+            if findings or drill.is_unknown(TOPICS_AVAILABLE.name)
+            else Verdict.PASS
+        )
         verdict = Verdict.worst([Verdict.of(findings), doubt])
         rows.add([ResultRow("topics", one_line(text), verdict)], before=("load", "lost"))
         if Verdict.of(findings) is not Verdict.PASS:
@@ -92,8 +96,5 @@ def _phrases(topics: Topics) -> Iterator[str]:
         yield f"{some_of(outage.names, 3)} unavailable for {took} ({outage.reason})"
     if topics.observed and not topics.outages:
         yield f"no outage in the {len({*topics.observed})} observed"
-    if topics.unobserved:
-        names = some_of(sorted({*topics.unobserved}), 3)
-        yield f"elections were not measured for {names}"
     if topics.problems:
         yield "the list of topics and queues is incomplete"

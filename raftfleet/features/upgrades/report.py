@@ -53,7 +53,7 @@ class UpgradesReport(FeatureReport):
 
     def rows(self, drill: DrillSummary, rows: Rows) -> None:
         """Add the line `upgrade` above all others."""
-        rows[:0] = _rows(drill.features[result.Upgrades])
+        rows[:0] = _rows(drill)
 
     def json(self, drill: DrillJudgement) -> _Keys:
         """Return the keys `upgrades` and `mixed_versions_seconds`."""
@@ -64,8 +64,9 @@ class UpgradesReport(FeatureReport):
         }
 
 
-def _rows(upgrades: result.Upgrades) -> Iterator[ResultRow]:
+def _rows(drill: DrillSummary) -> Iterator[ResultRow]:
     """Yield the result line of an upgrade drill, or nothing if no upgrade was attempted."""
+    upgrades = drill.features[result.Upgrades]
     steps = upgrades.steps
     if not steps:
         return
@@ -78,8 +79,8 @@ def _rows(upgrades: result.Upgrades) -> Iterator[ResultRow]:
     if bounds := longest_bounds(outage for outage, _ in costly):
         _, node = max(costly, key=lambda pair: pair[0].seconds)
         text += f"; the longest outage was {duration_range(bounds)}, at the restart of {node}"
-    else:
-        text += "; no outage was measured"
+    elif drill.acknowledged:
+        text += "; no outage was observed"
     if upgrades.mixed:
         together = " and ".join(map(one_line, upgrades.mixed))
         text += f"; mixed versions ({together}) ran for {upgrades.seconds:.1f} s"

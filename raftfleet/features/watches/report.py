@@ -80,7 +80,8 @@ def _json(watches: WatchSummary) -> Watches:
 def _line(drills: Sequence[WatchSummary]) -> str:
     """Describe what the watch clients of one or more drills received, and their longest stall."""
     worst = max(drills, key=lambda drill: drill.longest_stall)
-    text = f"{sum(drill.received for drill in drills)} events, longest delivery stall {worst.longest_stall:.2f} s"
+    bound = "at least " if any(drill.undelivered for drill in drills) else ""
+    text = f"{sum(drill.received for drill in drills)} events, longest delivery stall {bound}{worst.longest_stall:.2f} s"
     if resumed := sum(drill.resumed for drill in drills):
         text += f", {resumed} {'reconnect' if resumed == 1 else 'reconnects'}"
     if restarted := sum(drill.restarted for drill in drills):

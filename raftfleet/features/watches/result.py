@@ -44,6 +44,8 @@ class WatchSummary(Record, frozen=True):
         longest_stall: The longest time in seconds from the acknowledgement of a write to its
             delivery to a client. Pinned clients do not count, because they wait for their node.
         stalled_on: The node that delivered that write.
+        undelivered: The number of writes that never reached some client. If there are any,
+            ``longest_stall`` is a lower bound.
     """
 
     clients: int
@@ -52,6 +54,7 @@ class WatchSummary(Record, frozen=True):
     restarted: int
     longest_stall: float
     stalled_on: str
+    undelivered: int = 0
 
 
 class WatchResult(Record, frozen=True):
@@ -123,7 +126,9 @@ def check_watches(window: Window) -> WatchResult:
         if session is latest[session.first.watcher] and not session.first.pinned:
             undelivered.update((write.key, write.value) for write in missing)
     ordered = tuple(sorted(defects.values(), key=lambda defect: defect.t))
-    return WatchResult(_summary(window, sessions, writes), ordered, len(undelivered))
+    return WatchResult(
+        _summary(window, sessions, writes, len(undelivered)), ordered, len(undelivered)
+    )
 
 
 def _sessions(window: Window) -> list[_Session]:
@@ -233,7 +238,10 @@ def _skipped(
 
 
 def _summary(
-    window: Window, sessions: Sequence[_Session], writes: Mapping[_Content, ev.WriteEnded]
+    window: Window,
+    sessions: Sequence[_Session],
+    writes: Mapping[_Content, ev.WriteEnded],
+    undelivered: int,
 ) -> WatchSummary | None:
     stalls = [
         (max(0.0, arrival.t - writes[arrival.content].t), arrival.via)
@@ -250,4 +258,5 @@ def _summary(
         sum(opened.resumed for opened in window.of(WatchOpened)),
         len(sessions) - clients,
         *max(stalls),
+        undelivered,
     )

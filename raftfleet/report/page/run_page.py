@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from urllib.parse import quote
 
 from raftfleet.checks import Severity, cause_first
+from raftfleet.claims import Holds, Violated
 from raftfleet.journal import events as ev
 from raftfleet.report.feature_report import feature_reports
 from raftfleet.report.many_failovers import describe_dynamic
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from raftfleet.checks import Finding, Judgement
+    from raftfleet.claims import Claim
     from raftfleet.journal.reader import Journal
 
 __all__ = ["run_page"]
@@ -75,6 +77,7 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
         answers=result_rows(summary),
         drills=[table_cells(drill) for drill in summary.drills],
         judgement=judgement,
+        claim_cells=_claim_cells,
         by_severity=_by_severity,
         timeline=drawn,
         moment=moment,
@@ -87,6 +90,15 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
         repeat=_command(summary.argv),
         run=run,
     )
+
+
+def _claim_cells(claim: Claim) -> tuple[str, str, str]:
+    """Return the CSS class, the outcome and the explanation of a claim."""
+    if isinstance(claim, Holds):
+        return "pass", "holds", str(claim.evidence)
+    if isinstance(claim, Violated):
+        return "fail", "violated", claim.problem
+    return "inconclusive", claim.label, claim.reason
 
 
 def _command(argv: Sequence[str]) -> str:

@@ -36,6 +36,7 @@ class PartitionResult(Record, frozen=True):
     Attributes:
         lost: The number of lost messages, including those whose loss the settings allow.
         longest: The bounds of the longest stall of the producers and of the consumers.
+        is_verified: Whether messages were acknowledged, and each is known to be delivered or lost.
     """
 
     name: str
@@ -43,6 +44,7 @@ class PartitionResult(Record, frozen=True):
     lost: int
     longest: Mapping[Side, Interval]
     latency: EndToEnd | None
+    is_verified: bool
 
 
 class FailedWait(Record, frozen=True):
@@ -62,7 +64,7 @@ class MessagingResult(Record, frozen=True):
         bug: A description of a bug in the client class, which invalidates all measurements.
         broken_before: What did not work before the first fault, or "" if messages were delivered.
         sends: The number of sends with each outcome: ``ok``, ``refused`` and ``unknown``.
-        delivered: The number of messages that the subscription with the most deliveries received.
+        delivered: The largest number of the sent messages that one subscription received.
         redelivered: The number of deliveries of messages that a subscription already had, or that
             the broker marked as redelivered.
         stalls: The notable stalls, including those of clients on a faulty node.
@@ -166,7 +168,9 @@ def analyse_messaging(
         described=described,
         broken_before=broken,
         sends=dict(Counter(send.outcome for send in history.measured)),
-        delivered=max(map(len, history.first_receipts.values()), default=0),
+        delivered=min(
+            len(history.measured), max(map(len, history.first_receipts.values()), default=0)
+        ),
         redelivered=len(history.receipts) - first_deliveries,
         losses=losses,
         anomalies=find_anomalies(history, offsets),
@@ -203,7 +207,8 @@ def _partitions(
         by_partition[stall.partition].append(stall)
     for name in history.described.partitions:
         longest, latency = _longest(by_partition[name]), deliveries.end_to_end([name])
-        yield PartitionResult(name, acknowledged[name], lost[name], longest, latency)
+        is_verified = name in acknowledged and name not in losses.undelivered.partitions
+        yield PartitionResult(name, acknowledged[name], lost[name], longest, latency, is_verified)
 
 
 def _failed_waits(

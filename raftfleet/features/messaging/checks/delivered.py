@@ -63,17 +63,17 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _reachable_limits(window: DrillFacts, result: MessagingResult) -> list[str]:
-    """Describe the broker's retention limits that the drill's messages can have exceeded."""
+    """Describe the broker's retention limits that every partition with a loss can have exceeded."""
     sent = Counter(
         send.partition for send in window.of(MessageSent) if send.workload == result.name
     )
-    most_messages = max((sent[name] for name in result.losses.lost.partitions), default=0)
+    fewest_messages = min((sent[name] for name in result.losses.lost.partitions), default=0)
     settings = (
         limit.setting
         for event in window.of(RetentionLimited)
         if event.workload == result.name
         for limit in event.limits
-        if limit.messages < most_messages and limit.seconds < window.end - result.described.t
+        if limit.messages < fewest_messages and limit.seconds < window.end - result.described.t
     )
     return list(dict.fromkeys(settings))
 

@@ -40,7 +40,7 @@ class MessagingReport(FeatureReport):
     def rows(self, drill: DrillSummary, rows: Rows) -> None:
         """Add the lines `messages`. Without key-value writes, also replace `outage` and `lost`."""
         messaging = drill.features[Messaging]
-        rows.add(_rows(drill, messaging), before=("replicas", "hashes", "exits"))
+        rows.add(_rows(drill, messaging))
         if messaging.only_messages:
             rows.replace("outage", *_outage(drill, messaging))
             rows.replace("lost", *_lost(messaging))
@@ -55,7 +55,7 @@ class MessagingReport(FeatureReport):
             bounds = longest_of(
                 [None if messaging.only_messages else drill.outage_bounds, *healthy]
             )
-            is_measured = any(result.is_verified for result in workloads)
+            is_measured = bool(workloads) and all(r.is_verified and r.longest for r in workloads)
             otherwise = "no stall" if is_measured else "unknown" if workloads else "no writes"
             cells["outage"] = duration_range(bounds) if bounds else otherwise
         if any(drill.lost.values()):
@@ -146,6 +146,8 @@ def _rows(drill: DrillSummary, messaging: Messaging) -> Iterator[ResultRow]:
         verdict = Verdict.worst([*verdicts, text.lost_text(results)[1]])
         if brief:  # stalls and losses have their own lines
             verdict = Verdict.of(f for f in drill.look_at if f.check in INTEGRITY_CHECKS)
+            if not any(result.delivered for result in results):
+                verdict = Verdict.worst([verdict, Verdict.INCONCLUSIVE])
         yield ResultRow("messages", text.messaging_text(results, limit, brief=brief), verdict)
     if messaging.samples:
         verdict = Verdict.of(f for f in drill.look_at if f.check == DELIVERY_SAMPLE.name)

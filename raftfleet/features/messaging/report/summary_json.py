@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Literal, TypedDict
+from typing import TYPE_CHECKING, Literal, NotRequired, TypedDict
 
 from raftfleet.checks.verdict import Verdict
 from raftfleet.report.json_values import json_interval
@@ -72,7 +72,8 @@ class Messaging(TypedDict):
     they were never sent or were refused. ``duplicated`` messages were stored at two offsets, while
     ``redelivered`` counts all repeated deliveries. The stalls are the longest of any client on a
     healthy node. ``counted_outage`` excludes the time in which the drill left no quorum, and is
-    compared with limits. ``recovered`` is null if it is unknown.
+    compared with limits. ``recovered`` is null if it is unknown. A count of 0 rules out a loss only
+    if ``verified`` is true.
     """
 
     name: str
@@ -83,6 +84,7 @@ class Messaging(TypedDict):
     recovered: bool | None
     drain: str | None
     acknowledged: int
+    verified: NotRequired[bool]
     refused: int
     unknown: int
     lost: int
@@ -128,6 +130,7 @@ def messaging_json(result: MessagingResult, drill: DrillJudgement) -> Messaging:
         "recovered": result.recovered,
         "drain": result.drain.outcome if result.drain else None,
         "acknowledged": result.acknowledged,
+        "verified": result.is_verified,
         "refused": result.sends.get("refused", 0),
         "unknown": result.sends.get("unknown", 0),
         "lost": losses.lost.count,

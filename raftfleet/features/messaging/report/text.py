@@ -174,6 +174,8 @@ def _anomalies(results: Sequence[MessagingResult]) -> str:
         "late": sum(result.losses.late for result in results),
     }
     text = ", ".join(f"{count} {kind}" for kind, count in counts.items() if count)
+    if not any(result.delivered for result in results):
+        return text or "no message was delivered"
     return text or "none duplicated or reordered"
 
 
@@ -229,7 +231,7 @@ def partition_cells(partition: PartitionResult) -> tuple[str, ...]:
     return (
         one_line(partition.name),
         str(partition.acknowledged),
-        str(partition.lost),
+        str(partition.lost) if partition.lost or partition.is_verified else "unknown",
         *(_stall(partition.longest.get(side)) for side in SIDES),
         *map(_milliseconds, percentiles),
     )
