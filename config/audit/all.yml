@@ -4,19 +4,22 @@ restart_procedure: >-
   node, wait until it has rejoined and caught up, and do not continue if it has not. Its clients have to reconnect, and restarting the
   leader causes a failover
 
-# The first facts are defaults, which the file of a product replaces.
+# The first facts are defaults, which the file of a product replaces. A product without the subject of a placeholder
+# defines that fact as none or as an empty list.
 facts:
   zone:
     about: The node's rack or zone in the product's own settings. `raft_zone` takes precedence.
     value: none
   required_files:
     about: The files that the next start has to read, besides the configuration files.
+    placeholder_for: the files that a start needs
     value: "[]"
   peer_addresses:
     about: >-
       The addresses that an election, a rejoin or a resynchronization uses, each with `host`, `port` and `purpose`. `advertised` marks
       the node's own address, which its peers test, and `service` that of another service. `on_demand` marks a port that is not always
       open. `needed` is the direction without which the node cannot rejoin: `outbound`, `inbound` or `either`.
+    placeholder_for: the peers
     value: "[]"
   peer_tls:
     about: >-
@@ -25,24 +28,30 @@ facts:
     value: none
   stored_membership:
     about: The `group` that has a stored membership, its number of `voters`, and the names of those that are `absent`. One node is enough to report it.
+    placeholder_for: the peers
     value: none
   start_requirements:
     about: >-
       The files and other resources that the next start obtains, each with `kind`, `value`, `source` and `certain` (whether the start
       fails without it). The kinds include `readable` (a file), `output` (a file to write or create), `writable` (a pattern of existing
       files) and `memory` (bytes).
+    placeholder_for: the files that a start needs
     value: "[]"
   start_conflicts:
     about: A sentence for each value that the next start would read or compute, and that conflicts with the stored state.
+    placeholder_for: the product's settings
     value: none
   certificate_files:
     about: The PEM files with the node's certificates and those of its CAs.
+    placeholder_for: the certificates
     value: "[]"
   tls_ports:
     about: The ports on which the running node serves TLS, in the form that `certificates` takes.
+    placeholder_for: the certificates
     value: "[]"
   running_settings:
     about: The settings of the running process, by name, for comparison with `next_settings`.
+    placeholder_for: the product's settings
     value: none
   next_settings:
     about: The same settings as the next start would read them.
@@ -52,9 +61,11 @@ facts:
     value: "'the configuration'"
   config_error:
     about: The error from the product's own configuration check, or an empty string. It is none if there is no such check.
+    placeholder_for: the product's settings
     value: none
   shared_settings:
     about: The settings that all nodes should have in common, by name.
+    placeholder_for: the product's settings
     value: none
   serves_clients:
     about: Whether the node serves applications. `keeps_quorum` is false if a finding affects all such nodes.
@@ -100,6 +111,9 @@ rules:
     about: The loss of one zone would cost the cluster its quorum. Zones come from `raft_zone`, or from the product's own settings.
     kind: placement
     applies: nodes | selectattr('declared_zone') | list or nodes | selectattr('zone') | list
+    out_of_scope:
+      when: General.is_partly_set(nodes | selectattr('node', 'in', voters), 'declared_zone', 'zone')
+      reason: some voters have no zone
     for_each: single_points
     when: item.kind == 'zone'
     nodes: items | map(attribute='nodes') | flatten
@@ -263,6 +277,9 @@ rules:
     about: A data directory is mounted with `nofail`, and the node's unit does not wait for the mount.
     kind: return
     applies: not deployed and supervisor in ['systemd', 'commands']
+    out_of_scope:
+      when: not deployed and supervisor == 'commands' and disks | selectattr('mounted_at_boot', 'eq', 'unknown') | list
+      reason: the host does not run systemd
     for_each: disks | unique(attribute='mount')
     item: item.mount
     when: item.mounted_at_boot == 'unordered'
@@ -323,6 +340,9 @@ rules:
     about: The next start needs a directory, a binary or a host name that a reboot removes, or the next boot starts a competing unit, closes a port or misses a device.
     kind: return
     applies: start_problems is not none
+    out_of_scope:
+      when: not deployed and supervisor in ['container', 'pod']
+      reason: the audit does not check the next boot of a container's host
     for_each: start_problems | selectattr('effect', 'eq', 'reboot')
     evidence: "{{ item.text }}"
     consequence: after a reboot, the node does not return unless something else restores that state
@@ -443,7 +463,7 @@ rules:
   settings-differ:
     about: A setting that all nodes should share differs between them.
     kind: drift
-    applies: nodes | selectattr('shared_settings') | list
+    applies: nodes | selectattr('shared_settings') | list | length > 1
     for_each: drift
     evidence: "{{ item.name }} is {{ General.describe_values(item['values']) }}"
     consequence: the cluster behaves differently after a failover
@@ -455,6 +475,7 @@ rules:
   versions-differ:
     about: The nodes run different versions.
     kind: drift
+    applies: nodes | length > 1
     when: nodes | map(attribute='version') | unique | length > 1
     evidence: "{{ General.describe_by_node(nodes, 'version') }}"
     consequence: a failover changes the version that serves clients, and products support mixed versions only during an upgrade
@@ -464,6 +485,7 @@ rules:
   clocks-differ:
     about: The clocks of two hosts differ by more than one second.
     kind: drift
+    applies: nodes | length > 1
     when: nodes and General.clock_skew(nodes, 'clock_offset').seconds > 1
     evidence: "{{ 'the clock of %(ahead)s is at least %(seconds).1f s ahead of %(behind)s' % General.clock_skew(nodes, 'clock_offset') }}"
     consequence: after a failover, leases and keys expire at the wrong time, and timestamps can go backwards

@@ -8,6 +8,7 @@ restart_procedure: >-
 recommendations_with_restart: [pre-vote, election-timeout, fsync]
 
 facts:
+  stored_membership: none    # this file has its own rule `absent-voter`
   peer_addresses:
     about: The peer URLs in the member list.
     function: peers.etcd

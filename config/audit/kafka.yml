@@ -7,6 +7,7 @@ restart_procedure: >-
 recommendations_with_restart: [min-insync-replicas]
 
 facts:
+  config_error: none    # Kafka has no configuration check
   peer_addresses:
     about: The configured controllers, and the inter-broker listeners of the other brokers.
     function: peers.kafka
@@ -142,6 +143,7 @@ rules:
   topic-in-one-zone:
     about: The loss of one zone would leave a partition with fewer replicas than `min.insync.replicas`. Zones come from `raft_zone` or `broker.rack`.
     kind: placement
+    applies: topics_in_one_zone or nodes | selectattr('declared_zone') | list or nodes | selectattr('zone') | list
     for_each: topics_in_one_zone
     critical: true
     evidence: >-
@@ -244,6 +246,15 @@ rules:
 
   start-conflicts-with-state:
     extends: true
+    out_of_scope:
+      when: supervisor == 'pod'
+      reason: the audit runs no command inside a pod
     fix: >-
       keep the node running, and restore the settings and passwords with which it started. If a partition is in two directories, find
       the copy in use with `kafka-log-dirs.sh --describe`, and move only the other copy out of `log.dirs`
+
+  absent-voter:
+    extends: true
+    out_of_scope:
+      when: not nodes | selectattr('deployed') | list and not nodes | selectattr('stored_membership') | list
+      reason: no audited node is the active controller

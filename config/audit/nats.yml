@@ -7,6 +7,7 @@ restart_procedure: >-
 recommendations_with_restart: [sync-interval]
 
 facts:
+  running_settings: none    # see `configuration-not-loaded`
   peer_addresses:
     about: The addresses in `cluster.routes`, and that of a URL resolver.
     function: peers.nats
@@ -238,6 +239,9 @@ rules:
     about: A configuration file was modified after the server last loaded it.
     kind: restart
     applies: changed_files is not none
+    out_of_scope:
+      when: changed_files is none
+      reason: &no_file the audit cannot locate the server's configuration file
     for_each: changed_files
     evidence: "{{ item }} was modified after the server loaded it"
     consequence: the next crash or restart changes the server's behaviour, at a time that nobody chose
@@ -247,6 +251,9 @@ rules:
 
   absent-voter:
     extends: true
+    out_of_scope:
+      when: nodes | length > 1 and not nodes | selectattr('stored_membership') | list
+      reason: no audited server is the meta leader
     fix: >-
       start the absent server. If it was renamed or will never return, first check with `nats stream report` that each of its streams has
       a leader and a current replica elsewhere. Then run `nats server cluster peer-remove NAME` in the system account, while all other
@@ -258,3 +265,7 @@ rules:
       give all servers the same value, and restart those that change. Choose the highest `max_payload` and `max_connections`, because a
       lower limit rejects clients. Choose the `cluster.name` and `jetstream.domain` with which the streams were created
     fix_restarts: true
+
+  invalid-configuration:
+    extends: true
+    out_of_scope: {when: config_error is none, reason: *no_file}

@@ -6,6 +6,7 @@ restart_procedure: >-
   while no replica is running
 
 facts:
+  stored_membership: none    # the members do not vote
   peer_addresses:
     about: The REST API and PostgreSQL of each member, and the configured addresses of etcd or ZooKeeper.
     function: peers.patroni
@@ -449,6 +450,7 @@ rules:
   single-dcs-endpoint:
     about: Patroni's configuration names only one member of etcd or ZooKeeper, on another host.
     kind: placement
+    applies: dcs_endpoints
     when: dcs_endpoints | length == 1 and dcs_endpoints[0] | regex_replace(':\d+$', '') not in [address, 'localhost', '127.0.0.1', '[::1]']
     evidence: "{{ dcs_kind }} has the single endpoint {{ dcs_endpoints[0] }}"
     consequence: >-
@@ -519,6 +521,9 @@ rules:
   missing-library:
     about: A node does not have the library of an installed extension, or the output plugin of a logical slot.
     kind: role
+    out_of_scope:
+      when: needed_libraries is none
+      reason: the audit does not search a custom `dynamic_library_path`
     for_each: needed_libraries
     item: item.path | basename
     when: not item.readable

@@ -5,6 +5,8 @@ restart_procedure: >-
   failover is possible while fewer than a quorum or a majority are running
 
 facts:
+  stored_membership: none    # `sentinel-quorum` in redis.yml counts absent Sentinels
+  config_error: none    # Sentinel has no configuration check
   peer_addresses:
     about: The other Sentinels, at the addresses that this Sentinel has stored, and a master that it has stored by host name.
     value: Peers.redis(other_sentinels, 'Sentinel', 'sentinel') + Start.sentinel_addresses(text, redis_sentinel_name)
@@ -70,6 +72,9 @@ rules:
   # --- the fixes of general rules ----------------------------------------------------------------------------------------
   pending-changes:
     extends: true
+    out_of_scope:
+      when: running_settings is none
+      reason: the audit cannot locate the Sentinel's configuration file
     fix: >-
       keep the Sentinel running, because its file can name a former master. Copy {{ settings_source }}, and run `SENTINEL FLUSHCONFIG`
       to replace its values with the running values. If the Sentinel cannot write the file, correct it by hand. Then apply any

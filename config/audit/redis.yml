@@ -7,6 +7,7 @@ restart_procedure: >-
   replicas are online. Before Redis 7, the master's last writes can be lost
 
 facts:
+  stored_membership: none    # the servers do not vote
   peer_addresses:
     about: The master and the replicas, at the addresses that the Sentinels report.
     value: Peers.redis(sentinel_words, 'replication', 'master|slave')
@@ -288,6 +289,9 @@ rules:
       up to date. That is critical on a master that is restarted before the Sentinels have replaced it.
     kind: restart
     applies: next_start_is_known
+    out_of_scope: &wrapper
+      when: not next_start_is_known
+      reason: a script starts the server, so its next command line is unknown
     when: appends != next_appends
     critical: returns_as_master and (next_appends or running_settings.save == '')
     evidence: >-
@@ -302,6 +306,7 @@ rules:
       Sentinels have replaced it.
     kind: restart
     applies: next_start_is_known and (appends or snapshot_interval)
+    out_of_scope: *wrapper
     for_each: "['dir'] if appends else ['dir', 'dbfilename']"
     when: running_settings.get(item) != next_settings.get(item)
     critical: returns_as_master
@@ -424,6 +429,7 @@ rules:
       restarted before the Sentinels have replaced it.
     kind: restart
     applies: next_start_is_known
+    out_of_scope: *wrapper
     for_each: unsaved_users
     critical: returns_as_master and items | intersect(connected_users)
     evidence: the user {{ item }} is in neither the configuration nor the `aclfile`
@@ -510,6 +516,9 @@ rules:
   host-memory:
     about: A server uses more than half of its host's memory.
     kind: headroom
+    out_of_scope:
+      when: not memory.host
+      reason: the server does not report the memory of its host
     when: memory.host and memory.resident > memory.host / 2
     evidence: "the server uses {{ memory.resident | human_readable }} of the host's {{ memory.host | human_readable }}"
     consequence: >-
@@ -553,6 +562,7 @@ rules:
 
   pending-changes:
     extends: true
+    out_of_scope: *wrapper
     fix: >-
       keep the server running, because a restart with other settings can empty it and its replicas. Copy {{ settings_source }}, and
       run `CONFIG REWRITE` to replace its values with the running values. Correct read-only files, included files and command-line
@@ -575,6 +585,13 @@ rules:
 
   start-conflicts-with-state:
     extends: true
+    out_of_scope: *wrapper
     fix: >-
       keep the server running, and correct its configuration. Replace a damaged append-only file with `BGREWRITEAOF`, which needs disk
       space for a full copy of the data, and memory for the writes that arrive meanwhile
+
+  invalid-configuration:
+    extends: true
+    out_of_scope:
+      when: config_error is none
+      reason: the check needs Redis 7 or later, and a server that no script starts

@@ -10,6 +10,8 @@ restart_procedure: >-
 recommendations_with_restart: [topic-replicas]
 
 facts:
+  stored_membership: none    # see `voter-not-in-inventory`
+  start_conflicts: none    # see `data-path-changed`
   peer_addresses:
     about: The addresses in `meta_addrs`.
     function: peers.robustmq

@@ -7,6 +7,8 @@ restart_procedure: >-
 recommendations_with_restart: [performance-multiplier]
 
 facts:
+  stored_membership: none    # see `autopilot-unhealthy`
+  running_settings: none    # see `configuration-changed`
   peer_addresses:
     about: The `cluster_addr` of the other nodes, the addresses of `retry_join`, and that of a transit seal.
     function: peers.vault
@@ -154,6 +156,9 @@ rules:
     about: The configuration has another kind of seal than the running node.
     kind: restart
     applies: next_seal
+    out_of_scope: &no_files
+      when: next_seal is none
+      reason: the audit cannot locate the node's configuration files
     when: next_seal != seal.kind
     evidence: the node runs with {{ seal.kind }}, but its configuration selects {{ next_seal }}
     consequence: after its next start, the node cannot be unsealed without a seal migration
@@ -166,6 +171,7 @@ rules:
     about: The configuration does not set `disable_mlock`, which Vault 1.20 and later require with integrated storage.
     kind: restart
     applies: sets_mlock is not none
+    out_of_scope: *no_files
     when: not sets_mlock and version is not match('v?1[.]1?[0-9][.]')
     critical: not keeps_quorum
     evidence: the configuration does not set `disable_mlock`
@@ -177,6 +183,7 @@ rules:
     about: The configured `node_id` is not in the Raft configuration.
     kind: restart
     applies: next_node_id
+    out_of_scope: *no_files
     when: next_node_id not in node_ids
     evidence: "`node_id` is {{ next_node_id }}, but the cluster's servers are {{ node_ids | join(', ') }}"
     consequence: after its next start, the node is not a member under that id and cannot become the active node
@@ -186,6 +193,7 @@ rules:
   configuration-changed:
     about: A configuration file is newer than the node's process. Vault reloads only a few settings on SIGHUP.
     kind: restart
+    out_of_scope: *no_files
     for_each: config_paths
     item: item.path
     when: item.changed
@@ -198,6 +206,7 @@ rules:
   api-address-loopback:
     about: A node advertises a loopback address as `api_addr`.
     kind: role
+    out_of_scope: *no_files
     when: next_api_address is search('//(127[.]|localhost|\[::1\])') and address is not match('127[.]|::1$|localhost$')
     evidence: "`api_addr` is {{ next_api_address }}"
     consequence: while this node is active, the standbys redirect clients to an address that they cannot reach
@@ -233,3 +242,11 @@ rules:
       give all nodes the value of the active node, and restart those whose configuration changes. Copy missing plugins, and delete none.
       Another kind of seal than the running one needs a seal migration
     fix_restarts: true
+
+  invalid-configuration:
+    extends: true
+    out_of_scope: *no_files
+
+  missing-file:
+    extends: true
+    out_of_scope: *no_files

@@ -7,6 +7,7 @@ restart_procedure: >-
 recommendations_with_restart: [sync-limit]
 
 facts:
+  stored_membership: none    # this file has its own rule `absent-voter`
   peer_addresses:
     about: The election port and the quorum port in each voter's `server.ID` entry.
     function: peers.zookeeper
@@ -155,6 +156,9 @@ rules:
     kind: placement
     applies: mode == 'leader' and quorum_sockets and participants | length > voters | length
     # Observers connect to the quorum port too.
+    out_of_scope: &in_pod
+      when: supervisor == 'pod'
+      reason: the audit runs no command inside a pod
     when: quorum_sockets.connected - (cluster_size - voters | length) + 1 < participants | length
     critical: quorum_sockets.connected - (cluster_size - voters | length) <= participants | length // 2
     evidence: >-
@@ -197,6 +201,7 @@ rules:
     about: The host name in a `server.ID` entry does not resolve.
     kind: role
     applies: unresolved_names is not none
+    out_of_scope: *in_pod
     for_each: unresolved_names
     evidence: "{{ item }} does not resolve"
     consequence: the server cannot connect to that peer after an election or a restart
@@ -207,6 +212,7 @@ rules:
     about: Another process listens on a follower's quorum port, which the server opens only when it becomes leader.
     kind: role
     applies: quorum_sockets and nodes | selectattr('machine', 'eq', machine) | list | length == 1
+    out_of_scope: *in_pod
     when: mode == 'follower' and quorum_sockets.listening
     critical: true
     evidence: another process listens on port {{ zookeeper_quorum_port }}
@@ -219,6 +225,7 @@ rules:
       The next start would reject the snapshots and transaction logs or find none, after a change of `dataLogDir` or a faulty cleanup.
     kind: restart
     applies: data_files
+    out_of_scope: *in_pod
     when: >-
       Zookeeper.has_misplaced_files(data_files)
       or not data_files.snapshots and (not trusts_empty_snapshot if data_files.logs else server_id)
@@ -245,6 +252,9 @@ rules:
     about: zoo.cfg was modified after the server started. ZooKeeper reads it only when it starts.
     kind: restart
     applies: config_file_status
+    out_of_scope:
+      when: config_file_status is none and running_settings is none
+      reason: the file's age is no evidence in this set-up, and `4lw.commands.whitelist` does not have `conf`
     when: config_file_status.changed and running_settings in [none, next_settings]
     evidence: "{{ settings_source }} is newer than the running process"
     consequence: the next crash or restart applies the changes, at a time that nobody chose
@@ -278,6 +288,7 @@ rules:
     about: A follower would have to receive and load the newest snapshot at more than 50 MB/s to finish within `initLimit`.
     kind: headroom
     applies: data_files and timing.initLimit
+    out_of_scope: *in_pod
     when: data_files.snapshot_size > 50000 * timing.initLimit | int * timing.tickTime | int
     evidence: >-
       the newest snapshot has {{ data_files.snapshot_size | human_readable }},

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
     from pathlib import Path
 
-__all__ = ["Defect", "Trigger", "load_defects"]
+__all__ = ["Defect", "Trigger", "load_defects", "version_number"]
 
 _VERSION: Final = re.compile(r"\d+(\.\d+)+")
 _BOUNDS: Final = ("first", "last", "fixed")
@@ -55,12 +55,12 @@ class Versions(Record, frozen=True):
     fixed: str
 
     def __contains__(self, version: str) -> bool:
-        number = _number(version)
-        if not number or number < _number(self.first):
+        number = version_number(version)
+        if not number or number < version_number(self.first):
             return False
         if self.last:
-            return number <= _number(self.last)
-        return not self.fixed or number < _number(self.fixed)
+            return number <= version_number(self.last)
+        return not self.fixed or number < version_number(self.fixed)
 
 
 class Defect(Record, frozen=True, kw_only=True):
@@ -123,7 +123,7 @@ def _versions(bounds: Section) -> Versions:
     return Versions(*(str(bounds.text(key)) for key in _BOUNDS))
 
 
-def _number(version: str) -> tuple[int, ...]:
+def version_number(version: str) -> tuple[int, ...]:
     """Return the first version number in a text such as "4.1.5 with PostgreSQL 15.20"."""
     match = _VERSION.search(version)
     return tuple(map(int, match[0].split("."))) if match else ()

@@ -67,11 +67,17 @@ class Fact(Record, frozen=True, kw_only=True):
     value: str = ""
     secret: bool = False
     needs: str = ""
+    placeholder_for: str = ""
 
     @property
     def parameters(self) -> tuple[str, ...]:
         """The facts that are passed to ``function``."""
         return (*inspect.signature(self.function).parameters,) if self.function else ()
+
+    @property
+    def reads_status(self) -> bool:
+        """Whether ``value`` interprets the status of its request, and so handles a failure."""
+        return "status" in names_in(self.value)
 
     @property
     def uses(self) -> frozenset[str]:
@@ -123,6 +129,7 @@ def parse_fact(
         value=read_value("value", (*names, *ANSWER) if source else names),
         secret=fact.switch("secret"),
         needs=str(fact.text("needs")),
+        placeholder_for=str(fact.text("placeholder_for")),
     )
 
 

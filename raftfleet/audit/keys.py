@@ -22,7 +22,7 @@ FACT: Final = {
     "ask": "A query through a connection method of the description, as `{METHOD: QUERY}`. It must change nothing. A fact that is a string or a list is inserted with the method's quotes, but an entry of a mapping is not, so give such an entry a fact of its own.",
     "http": "A GET request to a named port of the node, as `{PORT: PATH}`.",
     "adapter": "The name of a reader in `audit_readers` of the product's Python adapter. Its result is `answer`.",
-    "command": "A shell command for the node's host. It must change nothing. `answer` is its output and `status` its exit status. Insert values with the filter `quote`.",
+    "command": "A shell command for the node's host. It must change nothing. `answer` is its output and `status` its exit status. Insert values with the filter `quote`. If the shell cannot run a program, the fact is unknown, unless `value` uses `status`.",
     "as_node": "`true` to run `command` as the user of the node's process, in its working directory and its container. That needs root, or sudo for that user.",
     "in_container": "`true` to apply `as_node` only if the node runs in a container.",
     "binary": 'An expression for the path of the server binary, which `command` then runs as `"$binary"`. It implies `as_node`. The fact is unknown unless that file is a compiled program with the product\'s name and, if the node is running, its executable.',
@@ -33,6 +33,7 @@ FACT: Final = {
     "value": "An expression for the fact. After `ask`, `http` or `command`, it can use `answer`, `json`, `fields` and `status`. The default is `answer`. If the expression fails or is undefined, the fact is unknown. `undef('REASON')` states why.",
     "secret": "`true` if the value can hold a password. Other facts can use it, but rules cannot, so it is never stored.",
     "needs": "The privilege that the fact requires. It is shown if the fact cannot be read.",
+    "placeholder_for": "Marks a default that each product has to replace, and names its subject, such as `the peers`. Until then, a rule that depends on the fact can have a finding, but cannot pass.",
 }
 
 SCRIPT: Final = {
@@ -71,7 +72,8 @@ OF_FINDING: Final = ("items", "affected", "keeps_quorum")
 RULE: Final = {
     "about": "One sentence that describes the weakness. Required.",
     "kind": "The category. Required.",
-    "applies": "A condition. If it is false, the rule neither passes nor is listed as not checked.",
+    "applies": "A condition. If it is false, the rule neither passes nor is listed as not checked. The same is true if `for_each` is none, or if none of the facts in `for_each` and `when` applies.",
+    "out_of_scope": "A set-up in which the rule cannot detect the weakness reliably, as the condition `when` and the text `reason`. The rule can still have a finding there, but is otherwise not checked. `--strict` ignores that.",
     "for_each": "An expression for a list of objects, such as topics. `when`, `item` and `evidence` are then evaluated with each of them as `item`. All affected objects make one finding.",
     "item": "An expression for the name of an object. The default is `item.name`, or the object itself if it is not a mapping.",
     "when": "The condition for a finding. It is required without `for_each`.",

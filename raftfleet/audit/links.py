@@ -6,7 +6,7 @@ from collections import defaultdict
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
-from raftfleet.journal.audit import Facts, Unknown
+from raftfleet.journal.audit import Facts, Gap, Unknown
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -55,10 +55,23 @@ def link_facts(facts: ClusterFacts) -> Facts:
         "broken_links": [link for link in links if link["problem"]],
         "stranded_nodes": [entry for name in networks for entry in _stranded(name, links, voters)],
     }
-    return Facts(
-        values if links else dict.fromkeys(_NAMES),
-        dict.fromkeys(_NAMES, unknown) if unknown else {},
-    )
+    # Only a link that is marked as needed can show that a node is stranded.
+    needed = [link for link in links if link["needed"] and link["result"] != "lookup-failed"]
+    gaps = {
+        name: why
+        for name, tested in zip(_NAMES, (links, needed), strict=True)
+        if (why := unknown or _untested(nodes, tested))
+    }
+    return Facts(values if links else dict.fromkeys(_NAMES), gaps)
+
+
+def _untested(nodes: Mapping[str, Json], links: Sequence[Json]) -> Unknown | None:
+    """Return the gap that the nodes without a tested link leave, if any node was probed."""
+    tested = {link[end] for link in links for end in ("source", "target")}
+    names = [name for name in nodes if name not in tested]
+    if names and len(nodes) > 1 and any(node["peer_probes"] for node in nodes.values()):
+        return Unknown(f"no link of {', '.join(names)} was tested", gap=Gap.OUT_OF_SCOPE)
+    return None
 
 
 def _links(nodes: Mapping[str, Json], networks: Mapping[str, Json]) -> Iterator[Json]:

@@ -7,6 +7,8 @@ import re
 import threading
 from collections.abc import Mapping
 from functools import cache
+from itertools import groupby, islice
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.cluster.hosts.host_shell import host_script
@@ -179,7 +181,9 @@ def _problems(reply: Reply, source: Any) -> object:
     if "fault" in reply:
         return UnknownFactError("a fault of raftfleet is active")
     result = json.loads(reply.last("start"))
-    problems = sorted(result["problems"], key=lambda problem: problem["effect"])[:_MOST_PROBLEMS]
+    # Each effect has its own rule, which would pass if the limit removed all its problems.
+    by_effect = groupby(sorted(result["problems"], key=itemgetter("effect")), itemgetter("effect"))
+    problems = [problem for _, group in by_effect for problem in islice(group, _MOST_PROBLEMS)]
     if isinstance(source, UnknownFactError):
         why = source.unknown
         return UnknownFactError(why.reason, why.needs, problems, internal=why.internal)

@@ -14,6 +14,7 @@ import msgspec
 from raftfleet.clock import Deadline
 from raftfleet.cluster.inspection.discovery import read_setup
 from raftfleet.errors import AuthenticationError, RaftfleetError, UnreachableError
+from raftfleet.journal.audit import Gap
 from raftfleet.journal.values import Role
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.playbook.templating.check_syntax import names_in
@@ -28,6 +29,7 @@ from raftfleet.systems.queries import ProgramQuery, Response
 from raftfleet.systems.reported_settings import unreadable_in
 
 from . import host, keys
+from .defects import version_number
 from .expressions import internal_error, value_of
 from .next_start import read_next_start
 
@@ -46,6 +48,8 @@ _REQUEST_TIMEOUT: Final = 10.0
 _STATUS_TIMEOUT: Final = 5.0
 _DENIED: Final = (401, 403)
 _SUCCEEDED: Final = (0, 200)
+_NOT_RUN: Final = (126, 127)
+_FIRST_HTTP_ERROR: Final = 400
 _SUDO_DENIED: Final = re.compile(r"cannot become (\S+): ")
 _LOGIN_FAILED: Final = "the login failed"
 _SHOWN: Final = 160
@@ -200,6 +204,8 @@ class NodeFacts:
         if not self._rules.defects:
             return {"known_defects": None}
         version = self.get("version")
+        if not version_number(version):
+            raise UnknownFactError(f"{version} is not a release number", gap=Gap.OUT_OF_SCOPE)
         defects = [
             {"reference": d.reference, "link": d.link, "symptom": d.symptom}
             | {"version": version, "remedy": remedy}
@@ -317,7 +323,7 @@ class NodeFacts:
             error.partial = None  # `value` expects the whole answer
             raise
         try:
-            return value_of(scope.over(response), fact.value)
+            return _value_in(response, fact, scope)
         except TemplatingError as error:
             problem = error.message
         except UnknownFactError as error:
@@ -344,7 +350,12 @@ class NodeFacts:
         if fact.function:
             return {"answer": fact.function(**{name: self.get(name) for name in fact.parameters})}
         if fact.source == "command":
-            return ResponseVariables(self._run(fact, scope), exact=False)
+            response = self._run(fact, scope)
+            # `command -v` also exits with 127, but prints no error.
+            if response.status in _NOT_RUN and response.text and not fact.reads_status:
+                reason = f"a program that `{fact.name}` runs is missing or is not executable"
+                raise UnknownFactError(reason, fact.needs)
+            return ResponseVariables(response, exact=False)
         request = value_of(scope, fact.request)
         if not isinstance(request, list):
             raise UnknownFactError(f"`{fact.source}` of the fact `{fact.name}` is not a list")
@@ -410,6 +421,14 @@ class NodeFacts:
             excerpt = " ".join(response.text.split())[:_SHOWN]
             raise UnknownFactError(f"access denied: {excerpt or response.status}", fact.needs)
         return variables
+
+
+def _value_in(response: Mapping[str, Any], fact: Fact, scope: Scope) -> Any:
+    """Evaluate a fact's `value`. An empty list from an HTTP error page is no evidence."""
+    value, status = value_of(scope.over(response), fact.value), response.get("status") or 0
+    if value in ([], {}) and status >= _FIRST_HTTP_ERROR and not fact.reads_status:
+        raise UnknownFactError(f"the request for `{fact.name}` failed with status {status}")
+    return value
 
 
 def _script_text(script: Script, scope: Scope) -> str:

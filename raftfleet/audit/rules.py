@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from raftfleet.errors import nearest
 from raftfleet.inventory import load_yaml, mark_of
-from raftfleet.journal.audit import Hazard
+from raftfleet.journal.audit import Gap, Hazard, Unknown
 from raftfleet.playbook.templating.check_syntax import names_in
 from raftfleet.record import Record
 from raftfleet.shipped import shipped
@@ -28,7 +28,7 @@ from .expressions import MODULES
 from .facts import Fact, check_cycles, names_in_all, parse_fact
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Mapping
+    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 
     from raftfleet.systems import System
 
@@ -42,11 +42,21 @@ _DERIVED_FROM: Final = {
         ("broken_links", "stranded_nodes"), ("peer_probes", "machine", "ports", "running")
     ),
 }
-_READ_WITH: Final = dict.fromkeys(
-    ("peer_probes", "start_problems"),
-    ("peer_addresses", "peer_tls", "start_requirements", "needed_files", "data_paths"),
-)
-"""The facts of audit files that the readers of built-in facts use."""
+_COMPUTED_FROM: Final = {
+    "peer_probes": ("running", "peer_addresses", "peer_tls"),
+    "start_problems": ("running", "start_requirements", "needed_files", "data_paths"),
+}
+"""The facts that the readers of built-in facts use."""
+_READ_WITH: Final = dict.fromkeys(_COMPUTED_FROM, frozenset[str]().union(*_COMPUTED_FROM.values()))
+"""One request reads all those built-in facts, so each requires the inputs of all."""
+_FROM_CONFIGURATION: Final = ("files", "missing_files", "text", "config")
+
+
+class OutOfScope(Record, frozen=True):
+    """The condition under which a rule cannot detect its weakness reliably, and the reason."""
+
+    when: str = ""
+    reason: str = ""
 
 
 class Rule(Record, frozen=True, kw_only=True):
@@ -68,6 +78,7 @@ class Rule(Record, frozen=True, kw_only=True):
     after_drill: bool
     fix_restarts: str = ""
     blocks_restarts: str = ""
+    out_of_scope: OutOfScope = OutOfScope()
 
     @property
     def refuses_restarts(self) -> bool:
@@ -84,7 +95,7 @@ class Rule(Record, frozen=True, kw_only=True):
         """All expressions and templates of the rule."""
         parts = (self.applies, *self.conditions, self.item, self.nodes, self.critical)
         advice = (self.fix, self.fix_restarts, self.blocks_restarts)
-        return (*parts, self.evidence, self.consequence, *advice)
+        return (*parts, self.out_of_scope.when, self.evidence, self.consequence, *advice)
 
 
 class RuleSet(Record, frozen=True):
@@ -99,6 +110,8 @@ class RuleSet(Record, frozen=True):
     defects: tuple[Defect, ...] = ()
     restart_procedure: str = ""
     recommendations_with_restart: tuple[str, ...] = ()
+    undefined: Mapping[str, Unknown] = {}
+    """The facts that have only a placeholder as their value, because nothing reads them."""
     is_subset: bool = False
     reads_data: bool = True
     """Whether an audit also reads the facts in `keys.STATE`."""
@@ -134,13 +147,20 @@ class RuleSet(Record, frozen=True):
 
     def with_dependencies(self, names: Iterable[str]) -> set[str]:
         """Return these facts and all facts that reading them can require."""
+        return self._closure(names, _READ_WITH)
+
+    def sources_of(self, names: Iterable[str]) -> set[str]:
+        """Return these facts and all facts from which their values are computed."""
+        return self._closure(names, {**_COMPUTED_FROM, **_DERIVED_FROM})
+
+    def _closure(self, names: Iterable[str], built_in: Mapping[str, Iterable[str]]) -> set[str]:
         found, pending = set(), [*names]
         while pending:
             if (name := pending.pop()) not in found:
                 found.add(name)
                 if fact := self.facts.get(name):
                     pending += fact.uses | names_in(fact.applies)
-                pending += _READ_WITH.get(name, ())
+                pending += built_in.get(name, ())
         return found
 
     @property
@@ -150,6 +170,7 @@ class RuleSet(Record, frozen=True):
         names.update(*(sources for name, sources in _DERIVED_FROM.items() if name in names))
         if any("keeps_quorum" in names_in_all(*rule.texts) for rule in self.rules.values()):
             names.add("serves_clients")
+        names |= {"running"} & self.sources_of(names)
         return frozenset(names - _DERIVED_FROM.keys())
 
 
@@ -191,9 +212,25 @@ def load_rules(system: System, folders: Iterable[Path] = ()) -> RuleSet:
     recommends = (*(rule.name for rule in advice if rule.risk), *_shipped_advice(system))
     lists = (place / "defects" / f"{system.name}.yml" for place in places)
     defects = load_defects(lists, for_facts - {"known_defects"})
+    undefined = dict(_undefined(system, facts))
     return RuleSet(
-        facts, rules, variables, syntax, recommends, defects, procedure, (*with_restart,)
+        facts, rules, variables, syntax, recommends, defects, procedure, (*with_restart,), undefined
     )
+
+
+def _undefined(system: System, facts: Mapping[str, Fact]) -> Iterator[tuple[str, Unknown]]:
+    """Yield each fact that is not read for this product, with the way to define it."""
+    for name, fact in facts.items():
+        if subject := fact.placeholder_for:
+            names = ", ".join(f"`{n}`" for n, f in facts.items() if f.placeholder_for == subject)
+            needs = f"{names} in audit/{system.name}.yml"
+            yield name, Unknown(f"the audit has not examined {subject}", needs, gap=Gap.UNDEFINED)
+    if not (
+        system.description.discovery.files if isinstance(system, Described) else system.discovery
+    ):
+        reason = "the audit has not examined the configuration files"
+        why = Unknown(reason, "`discovery.files` in the description", gap=Gap.UNDEFINED)
+        yield from ((name, why) for name in _FROM_CONFIGURATION if name not in facts)
 
 
 def _shipped_advice(system: System) -> list[str]:
@@ -221,6 +258,9 @@ def _rule(rules: Section, name: str, names: Collection[str], earlier: Rule | Non
         raise rule.error("extends", "needs an earlier rule of the same name", "check the name")
     of_item = (*names, "item") if "for_each" in rule or (earlier and earlier.for_each) else names
     of_finding = (*names, *keys.OF_FINDING)
+    limit = rule.section("out_of_scope", ("when", "reason"))
+    if "out_of_scope" in rule:
+        limit.need("when", "reason")
     parsed = Rule(
         name=name,
         about=str(rule.text("about")),
@@ -238,6 +278,9 @@ def _rule(rules: Section, name: str, names: Collection[str], earlier: Rule | Non
         after_drill=rule.switch("after_drill"),
         fix_restarts=rule.expression("fix_restarts", of_finding),
         blocks_restarts=rule.expression("blocks_restarts", of_finding),
+        out_of_scope=OutOfScope(
+            limit.expression("when", names), str(limit.text("reason")) or "out of scope"
+        ),
     )
     if earlier:
         return replace(earlier, **{key: getattr(parsed, key) for key in rule if key != "extends"})

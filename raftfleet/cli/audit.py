@@ -43,7 +43,9 @@ _FILE = click.Path(path_type=Path, dir_okay=False)
     help="Print every command, query and connection that the audit can use, with its user. No host is contacted. -v adds the source of the scripts.",
 )
 @click.option(
-    "--strict", is_flag=True, help="Exit with 6 if a rule or a cluster could not be checked."
+    "--strict",
+    is_flag=True,
+    help="Exit with 6 if a cluster or a rule could not be checked, unless the rule is out of scope.",
 )
 @TEXTFILE_DIR
 @PUSH_GATEWAY
@@ -65,7 +67,7 @@ def command(
 
     The audit only reads, so it can run in production. It takes no lock, writes no key, signals no
     process and leaves no file on the hosts. Rules that need a missing privilege are listed as
-    unchecked. -v also lists the rules that passed.
+    unchecked. -v also lists the rules that passed, and those that do not apply.
 
     With HOST, the clusters on those hosts are discovered as by `raftfleet init`, and no inventory is
     needed. Otherwise every cluster of the inventory is audited, or the one that --cluster selects.
@@ -110,7 +112,7 @@ def command(
         return ExitCode.DEFECT
     if any(audit.facts.errors for audit in audits):
         return ExitCode.UNREACHABLE
-    is_incomplete = notes or any(audit.unchecked for audit in audits)
+    is_incomplete = notes or any(audit.unchecked_in_scope for audit in audits)
     return ExitCode.INCONCLUSIVE if strict and is_incomplete else ExitCode.PASSED
 
 

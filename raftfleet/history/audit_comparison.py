@@ -12,6 +12,7 @@ import msgspec
 
 from raftfleet.analysis.data_changes import Circumstances, Effect, compare_data
 from raftfleet.analysis.settings_state import difference
+from raftfleet.journal.dynamic_groups import some_of
 
 from .audit_pairs import common_nodes, with_node_names
 from .audit_state import state_of
@@ -94,6 +95,8 @@ def compare_audits(
         *(_changes if same_cluster else _dissimilarities)(old, new, labels),
         *_not_compared(old.facts, new.facts, labels[0]),
         *_not_compared(new.facts, old.facts, labels[1]),
+        *_unchecked_rules(old, labels[0]),
+        *_unchecked_rules(new, labels[1]),
     ]
     return AuditComparison(
         system=new.facts.system,
@@ -130,6 +133,11 @@ def _state(facts: ClusterFacts, other: ClusterFacts) -> State:
         for values in state.get("shared_setting", {}).values():
             values.update({n: None for names in later.values() for n in names if n not in values})
     return state
+
+
+def _unchecked_rules(audit: Audit, label: str) -> Iterator[Row]:
+    if rules := [*dict.fromkeys(entry.rule for entry in audit.unchecked)]:
+        yield Row(Topic.NOT_COMPARED, f"{label}: unchecked rules: {some_of(rules)}")
 
 
 def _not_compared(facts: ClusterFacts, other: ClusterFacts, label: str) -> Iterator[Row]:
@@ -203,7 +211,7 @@ def _own_findings(audit: Audit, other: Audit, label: str) -> Iterator[Row]:
         title = f"{finding.rule} ({finding.severity})"
         if finding.rule in shared:
             continue
-        if was_unchecked(finding.rule, other, audit):
+        if was_unchecked(finding, other, audit):
             yield Row(Topic.NOT_COMPARED, f"the finding {title} was checked only in {label}")
         else:
             yield Row(Topic.FINDINGS, f"{title}: only in {label}", finding.fails, finding.rule)

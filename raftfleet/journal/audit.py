@@ -8,6 +8,8 @@ from typing import Any, Final
 
 import msgspec
 
+from raftfleet.claims import Claim
+
 from .user_data import DataState
 
 __all__ = [
@@ -17,6 +19,7 @@ __all__ = [
     "ClusterFacts",
     "Evidence",
     "Facts",
+    "Gap",
     "Hazard",
     "NodeSettings",
     "Unchecked",
@@ -25,6 +28,21 @@ __all__ = [
 
 _LISTED: Final = 5
 _SHORT_FIX: Final = 200
+
+
+class Gap(enum.StrEnum):
+    """The kinds of missing evidence. Each keeps a rule from passing.
+
+    Attributes:
+        UNREADABLE: A fact could not be read or computed.
+        UNDEFINED: No audit file of the product defines a fact.
+        OUT_OF_SCOPE: The audit has no check for the set-up, or for a node that is stopped or is
+            not in the inventory. No privilege changes that, so `--strict` ignores it.
+    """
+
+    UNREADABLE = "unreadable"
+    UNDEFINED = "undefined"
+    OUT_OF_SCOPE = "out-of-scope"
 
 
 class Unknown(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -36,6 +54,7 @@ class Unknown(msgspec.Struct, frozen=True, omit_defaults=True):
     reason: str
     needs: str = ""
     internal: bool = False
+    gap: Gap = Gap.UNREADABLE
 
 
 class Facts(msgspec.Struct, frozen=True):
@@ -209,24 +228,43 @@ class Unchecked(msgspec.Struct, frozen=True, kw_only=True):
     reason: str
     needs: str = ""
     internal: bool = False
+    gap: Gap = Gap.UNREADABLE
+
+    @property
+    def cause(self) -> str:
+        """The missing privilege or else the reason, for a summary."""
+        return f"needs {self.needs}" if self.needs and self.gap is Gap.UNREADABLE else self.reason
 
     @property
     def explanation(self) -> str:
-        """The reason, followed by the privilege that is needed."""
+        """The reason, followed by the privilege or definition that is needed."""
+        if self.gap is Gap.OUT_OF_SCOPE:
+            return f"{self.reason} (out of scope)"
         return f"{self.reason} (needs {self.needs})" if self.needs else self.reason
 
 
 class Audit(msgspec.Struct, frozen=True, kw_only=True):
     """The result of applying the rules to the facts of one cluster.
 
-    A rule has passed only if it was evaluated on every node to which it applies. ``findings`` has at
-    most one entry per rule, with the critical entries first.
+    Attributes:
+        findings: At most one entry per rule, with the critical entries first.
+        unchecked: The missing evidence. A rule with a finding can also be listed here.
+        passed: The rules whose claim holds on every node to which they apply.
+        claims: The outcome of each rule that applies. Releases before 1.3 did not store it.
+        not_applicable: The rules whose subject the cluster does not have, such as zones.
     """
 
     facts: ClusterFacts
     findings: tuple[AuditFinding, ...]
     unchecked: tuple[Unchecked, ...]
     passed: tuple[str, ...]
+    claims: tuple[Claim, ...] = ()
+    not_applicable: tuple[str, ...] = ()
+
+    @property
+    def unchecked_in_scope(self) -> tuple[Unchecked, ...]:
+        """The missing evidence that the user can supply, for which `--strict` fails the audit."""
+        return tuple(entry for entry in self.unchecked if entry.gap is not Gap.OUT_OF_SCOPE)
 
     @property
     def fails(self) -> bool:

@@ -33,6 +33,8 @@ __all__ = [
 
 _WIDEST: Final = 120
 _MOST_LINES: Final = 12
+_NEVER_SHORTENED: Final = ("fix", "unchecked", "passed", "n/a")
+"""Half of a procedure is dangerous, and a shortened list would hide rules or their reason."""
 _LABEL: Final = 10
 _LISTED: Final = 6
 
@@ -61,7 +63,7 @@ def finding_line(finding: AuditFinding) -> str:
 def unchecked_line(audit: Audit) -> str:
     """Return one line that names the unchecked rules and the privileges they need, or ""."""
     rules = [*dict.fromkeys(entry.rule for entry in audit.unchecked)]
-    causes = [*dict.fromkeys(f"needs {e.needs}" if e.needs else e.reason for e in audit.unchecked)]
+    causes = [*dict.fromkeys(entry.cause for entry in audit.unchecked)]
     because = "; ".join(causes[:2]) + ("; ..." if causes[2:] else "")
     return one_line(f"not checked: {_listed(rules)} ({because})") if rules else ""
 
@@ -79,7 +81,7 @@ def unchecked_lines(audit: Audit) -> list[str]:
 
 def _show_row(terminal: Terminal, label: str, text: str, indent: int, style: str = "") -> None:
     width = max(min(terminal.width, _WIDEST) - indent - _LABEL, 20)
-    most = len(text) if label == "fix" else _MOST_LINES  # half of a procedure is dangerous
+    most = len(text) if label in _NEVER_SHORTENED else _MOST_LINES
     for number, line in enumerate(wrapped(one_line(text), width, most=most)):
         head = " " * indent + ("" if number else label).ljust(_LABEL)
         terminal.parts((head, style), (line, ""))
@@ -96,7 +98,7 @@ def show_finding(terminal: Terminal, finding: AuditFinding, indent: int = 0) -> 
 
 
 def show_audit(terminal: Terminal, audit: Audit, *, verbose: bool = False) -> None:
-    """Print the audit of one cluster. With ``verbose``, also list the rules that passed."""
+    """Print the audit of one cluster. With ``verbose``, also list the other rules."""
     facts = audit.facts
     nodes = f"{len(facts.nodes)} node{'s' * (len(facts.nodes) != 1)}"
     terminal.line(f"cluster {facts.cluster}: {facts.product}, {nodes}", "bold")
@@ -110,6 +112,8 @@ def show_audit(terminal: Terminal, audit: Audit, *, verbose: bool = False) -> No
         _show_row(terminal, "unchecked", line, 0, "yellow")
     if verbose and audit.passed:
         _show_row(terminal, "passed", ", ".join(audit.passed), 0, "green")
+    if verbose and audit.not_applicable:
+        _show_row(terminal, "n/a", ", ".join(audit.not_applicable), 0, "dim")
     _show_row(terminal, "result", audit.tally, 0, "bold")
 
 
@@ -147,7 +151,8 @@ def audit_cases(audit: Audit) -> list[Case]:
         message = f"{_label(finding)}: {_title(finding)}: {finding.observations[0]}"
         if acceptance := finding.accepted:
             message += f"; until {acceptance.expires} ({acceptance.reason})"
-        text = "\n".join([message, *(f"{label}: {text}" for label, text in finding.details)])
+        gaps = [("not checked", e.explanation) for e in audit.unchecked if e.rule == finding.rule]
+        text = "\n".join([message, *map(": ".join, [*finding.details, *gaps])])
         cases[finding.rule] = Case(finding.rule, where, 0.0, kind, message, text, finding.severity)
     return [*cases.values(), *(Case(rule, where, 0.0) for rule in audit.passed)]
 

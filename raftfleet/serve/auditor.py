@@ -77,8 +77,10 @@ class Auditor:
         self._latest = audit_metrics(audit, self._stale_after)
         self._export(audit)
         critical = ",".join(finding.rule for finding in audit.findings if finding.fails)
-        fields = {"result": audit.tally} | ({"critical": critical} if critical else {})
-        (_log.warning if critical else _log.info)("audit ended", extra=fields)
+        unchecked = ",".join(dict.fromkeys(entry.rule for entry in audit.unchecked))
+        fields = {"result": audit.tally, "critical": critical, "unchecked": unchecked}
+        log = _log.warning if critical or audit.errors else _log.info
+        log("audit ended", extra={name: text for name, text in fields.items() if text})
         return True
 
     def _during_drill(self) -> bool:

@@ -54,7 +54,7 @@ def check_rule(
     rules = rules_of(system).only(lambda candidate: candidate.name == rule)
     assert rules.rules, f"{system} has no rule {rule}"
     audit = evaluate(cluster_facts(system, *nodes, **shared), rules)
-    assert audit.unchecked == ()
+    assert audit.unchecked_in_scope == ()
     return next(iter(audit.findings), None)
 
 

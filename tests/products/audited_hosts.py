@@ -27,7 +27,7 @@ def audit(fleet: Fleet, *options: str, system: str = "") -> Audit:
 def assert_fit_for_production(fleet: Fleet, system: str = "") -> Audit:
     """Assert that every rule was checked, and that there are only a few warnings."""
     result = audit(fleet, system=system)
-    assert (result.unchecked, result.facts.errors) == ((), ())
+    assert (result.unchecked_in_scope, result.facts.errors) == ((), ())
     assert not result.fails
     assert not [f for f in result.findings if f.rule.startswith(("start-", "peer-", "cannot-"))]
     assert len(result.findings) <= MOST_WARNINGS

@@ -81,7 +81,7 @@ def check_layout(hosts: Hosts, *warnings: str, options: Collection[str] = ()) ->
     run("audit", *hosts.addresses.values(), "--json", path)
     audits = stored_audits(path).values()
     assert {f.rule for audit in audits for f in audit.findings} - {"known-defects"} == {*warnings}
-    assert {entry.rule for audit in audits for entry in audit.unchecked} == set()
+    assert {entry.rule for audit in audits for entry in audit.unchecked_in_scope} == set()
     run("init", *hosts.addresses.values())
     run("validate", "-i", fleet.inventory, "--level", "quick", "--json", path, *options)
     cluster = json.loads(path.read_text())["clusters"][0]

@@ -95,7 +95,7 @@ def audit_keys() -> Iterator[str]:
     yield "These can hold secrets. Facts can use them, but rules cannot, so they are never stored."
     yield _meanings("fact", keys.PROCESS_FACTS)
     yield "## Facts that a product defines"
-    yield "Defining one of these facts for a product switches on the general rule that uses it."
+    yield "Defining one of these facts for a product switches on the general rule that uses it. Most of those rules are unchecked until then. Define a fact as none or as an empty list if the product does not have its subject."
     general = load_yaml(path=shipped("config", "audit", f"{GENERAL}.yml"))["facts"]
     described = {n: f["about"] for n, f in general.items() if isinstance(f, dict) and "about" in f}
     yield _meanings("fact", described)

@@ -43,7 +43,7 @@ def audit_with(*entries: AuditFinding | Unchecked, **facts: Any) -> Audit:
         facts=replace(cluster_facts("etcd", {}, {}, {}), cluster="east", **facts),
         findings=tuple(entry for entry in entries if isinstance(entry, AuditFinding)),
         unchecked=tuple(entry for entry in entries if isinstance(entry, Unchecked)),
-        passed=("disk-space",),
+        passed=("disk-space",) if entries else ("disk-space", "missing-file"),
     )
 
 
@@ -133,7 +133,7 @@ def test_a_stored_baseline_is_compared_with_the_new_audit(project: Project) -> N
         ([ACCEPTED], [CRITICAL], ("regressed", "is critical, was accepted")),
         ([WARNING], [replace(WARNING, nodes=("n1", "n3"))], ("regressed", "also affects n3")),
         ([CRITICAL], [], ("improved", "is gone")),
-        ([CRITICAL], [UNCHECKED], ("not compared", "could not be checked")),
+        ([CRITICAL], [UNCHECKED], ("not compared", "could not be checked: denied (needs root)")),
         ([UNCHECKED], [CRITICAL], ("not compared", "not checked in the baseline")),
         (None, [CRITICAL], ("not compared", "the baseline has no audit")),
         ([CRITICAL], None, ("not compared", "only the baseline has an audit")),

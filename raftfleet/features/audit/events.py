@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from raftfleet.journal.events import Event
 
-__all__ = ["DefectSuspected"]
+__all__ = ["DefectSuspected", "RisksUnchecked"]
 
 
 class DefectSuspected(Event, frozen=True, kw_only=True, tag="audit.defect"):
@@ -18,3 +18,13 @@ class DefectSuspected(Event, frozen=True, kw_only=True, tag="audit.defect"):
     version: str
     remedy: str
     checks: tuple[str, ...]
+
+
+class RisksUnchecked(Event, frozen=True, kw_only=True, tag="audit.unchecked"):
+    """Rules that could have refused this drill were not checked. ``rules`` has each one's reason.
+
+    ``cluster`` is "" for the cluster under test.
+    """
+
+    cluster: str
+    rules: dict[str, str]

@@ -13,7 +13,7 @@ from raftfleet.session.audit import is_audit_enabled
 from raftfleet.session.cluster_variables import cluster_names
 from raftfleet.session.feature_run import FeatureRun
 
-from .events import DefectSuspected
+from .events import DefectSuspected, RisksUnchecked
 from .hazards import can_stop_other_clusters, possible_events, predicted_hazards
 from .refusal import refusal
 
@@ -87,7 +87,7 @@ class AuditRun(FeatureRun):
             raise error
 
     def join(self, control: Control, drill: Declaration) -> None:
-        """Record the known defects that `admit` has found."""
+        """Record the known defects and the unchecked rules that `admit` has found."""
         del control
         events, self._events = self._events, []
         for event in events if drill.leaves != "down" else ():
@@ -129,7 +129,10 @@ class AuditRun(FeatureRun):
             objectives={} if name else limits,
         )
         rules = self.run.audit_rules(control.system).only(only)
-        return evaluate(collect(target, rules), rules)
+        audit = evaluate(collect(target, rules), rules)
+        if risks := {e.rule: e.cause for e in audit.unchecked if rules.rules[e.rule].refuses}:
+            self._events.append(RisksUnchecked(cluster=name, rules=risks))
+        return audit
 
 
 def _suspected(audit: Audit, defects: Collection[Defect]) -> Iterator[DefectSuspected]:

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from raftfleet.audit import Target, collect, evaluate
 from raftfleet.history.audit_state import state_of
+from raftfleet.journal.audit import Gap
 from raftfleet.journal.history_events import StateRecorded
 from raftfleet.journal.user_data import DataState
 from raftfleet.session.audit import accepted_findings, is_audit_enabled
@@ -86,6 +87,7 @@ class StateReader:
             recorded,
             state=recorded.state | (state_of(audit.facts) if self._is_procedure else {}),
             findings=audit.findings,
-            unchecked={entry.rule: entry.explanation for entry in audit.unchecked},
+            # Other gaps are no failed readings, and must not excuse a finding that is new.
+            unchecked={e.rule: e.explanation for e in audit.unchecked if e.gap is Gap.UNREADABLE},
             failing_rules=tuple(map(str, dict.fromkeys((*of_roles, *critical)))),
         )

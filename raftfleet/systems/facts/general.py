@@ -15,6 +15,7 @@ __all__ = [
     "describe_by_node",
     "describe_margin",
     "describe_values",
+    "is_partly_set",
     "spare_voters",
 ]
 
@@ -39,6 +40,11 @@ def clock_skew(nodes: Sequence[Mapping[str, Any]], fact: str) -> dict[str, Any]:
     behind = min(nodes, key=lambda node: node[fact]["max"])
     seconds = ahead[fact]["min"] - behind[fact]["max"]
     return {"ahead": ahead["node"], "behind": behind["node"], "seconds": seconds}
+
+
+def is_partly_set(nodes: Iterable[Mapping[str, Any]], *facts: str) -> bool:
+    """Return whether some nodes, but not all, have a value for one of these facts."""
+    return len({any(node[fact] for fact in facts) for node in nodes}) > 1
 
 
 def spare_voters(membership: Mapping[str, Any]) -> int:

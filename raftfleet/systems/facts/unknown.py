@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from raftfleet.journal.audit import Unknown
+from raftfleet.journal.audit import Gap, Unknown
 
 __all__ = ["ROOT", "UnknownFactError"]
 
@@ -25,11 +25,12 @@ class UnknownFactError(Exception):
         partial: list[Any] | None = None,
         *,
         internal: bool = False,
+        gap: Gap = Gap.UNREADABLE,
     ) -> None:
         super().__init__(reason)
-        self.unknown, self.partial = Unknown(reason, needs, internal), partial
+        self.unknown, self.partial = Unknown(reason, needs, internal, gap), partial
 
     @classmethod
     def because(cls, unknown: Unknown) -> UnknownFactError:
         """Return the error for something that depends on an unknown fact."""
-        return cls(unknown.reason, unknown.needs, internal=unknown.internal)
+        return cls(unknown.reason, unknown.needs, internal=unknown.internal, gap=unknown.gap)

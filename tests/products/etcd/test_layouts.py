@@ -41,7 +41,7 @@ def check_crash(hosts: Hosts, etcdctl: str) -> None:
     for host in hosts:
         assert hosts.on(host, f"{etcdctl} get '' --prefix --consistency s").split() == ["ours", "1"]
     result = audit(hosts.fleet)
-    assert result.unchecked == ()
+    assert result.unchecked_in_scope == ()
     assert "/etc/etcd/server.crt, port 12379" in findings_of(result)["certificate-expiry"].items
 
 

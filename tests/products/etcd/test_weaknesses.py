@@ -49,10 +49,12 @@ def test_a_start_script_a_configuration_file_and_a_full_database(cluster) -> Non
     cluster.restart("n1", "n2")
 
     audit = cluster.audit_without("n3", "incomplete-inventory")
-    assert audit.unchecked == ()
+    assert audit.unchecked_in_scope == ()
     assert findings_of(audit)["member-not-in-inventory"].items == ("n3",)
     assert findings_of(audit)["fsync"].nodes == (n1,)
-    assert {"config-file-changed", "pending-changes", "absent-voter"} <= {*audit.passed}
+    assert "absent-voter" in audit.passed
+    only_on_n3 = {e.rule for e in audit.unchecked if e.nodes == ("n3",)} - findings_of(audit).keys()
+    assert {"config-file-changed", "pending-changes"} <= only_on_n3
 
     hosts.on("n2", f"touch -d '2 seconds' {CONFIG_FILE}")  # start times are rounded up
     cluster.configure("n3", "ETCD_QUOTA_BACKEND_BYTES=1000")

@@ -75,6 +75,7 @@ class Cluster(ProductCluster):
     SYSTEM = "etcd"
     RELEASES = ("systemd", "docker", "podman")
     HOST_OPTIONS = ("--disk-mb", "1500")
+    UNCHECKED = ("start-at-risk-after-reboot",)  # out of scope in a container
 
     undamaged: tuple[str, ...] = ALL
 

@@ -44,7 +44,7 @@ def audit_without_changes(cluster: Cluster, *arguments: str):
 @pytest.mark.in_ci
 def test_an_audit_changes_nothing_and_checks_every_rule(cluster: Cluster) -> None:
     audit = audit_without_changes(cluster)
-    assert audit.unchecked == ()
+    assert audit.unchecked_in_scope == ()
     assert {"data-not-mounted-at-boot", "not-started-at-boot", "clocks-differ"} <= {*audit.passed}
     assert not audit.fails
 

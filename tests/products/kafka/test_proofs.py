@@ -95,4 +95,4 @@ def test_fragile_topics_refuse_writes(tmp_path: Path) -> None:
         assert "usual" in degraded["under-replicated-partitions"]
         assert not [rule for rule in fixed if rule.startswith(("topic-", "under-", "missing-"))]
         result = stored_audits(tmp_path / "fixed.json")["kafka"]
-        assert (result.facts.product, result.unchecked) == (f"kafka {VERSION}", ())
+        assert (result.facts.product, result.unchecked_in_scope) == (f"kafka {VERSION}", ())

@@ -69,7 +69,7 @@ def topic_facts(
 def findings(facts: dict[str, Any]) -> dict[str, bool]:
     """Return whether each finding about topics is critical."""
     rules = [name for name, rule in RULES.rules.items() if RULES.direct(rule.for_each) & {*facts}]
-    results = [check_rule("kafka", rule, {}, {}, {}, **facts) for rule in rules]
+    results = [check_rule("kafka", rule, *[{"zone": None}] * 3, **facts) for rule in rules]
     return {finding.rule: finding.critical for finding in results if finding}
 
 
@@ -100,7 +100,7 @@ def test_hidden_settings_are_unknown_but_do_not_hide_a_single_replica() -> None:
 
 def test_5000_partitions_give_one_finding_from_two_requests() -> None:
     facts = topic_facts((1, 2), topics=1000)
-    finding = check_rule("kafka", "topic-needs-all-replicas", {}, {}, {}, **facts)
+    finding = check_rule("kafka", "topic-needs-all-replicas", *[{"zone": None}] * 3, **facts)
     assert finding
     assert (len(finding.items), len(finding.evidence)) == (1000, 5)
     assert len(json.dumps(facts)) < 200_000

@@ -46,7 +46,7 @@ def test_a_stream_or_consumer_with_one_replica_fails_with_its_server(cluster: Cl
     cluster.check_stream("single")
     cluster.await_healthy()
     fixed = cluster.audit()
-    assert ([f.rule for f in fixed.findings if f.critical], fixed.unchecked) == ([], ())
+    assert ([f.rule for f in fixed.findings if f.critical], fixed.unchecked_in_scope) == ([], ())
     for host, subject in failures:
         assert survives(cluster, host, subject), subject
     cluster.await_healthy()

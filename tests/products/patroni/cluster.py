@@ -314,7 +314,7 @@ class Cluster(ProductCluster):
     def findings(self, name: str = "", *options: str) -> dict[str, AuditFinding]:
         """Audit the cluster, and assert that every rule was checked."""
         audit = self.audit(name, *options)
-        assert audit.unchecked == ()
+        assert audit.unchecked_in_scope == ()
         return findings_of(audit)
 
     def nodes(self, *hosts: str) -> tuple[str, ...]:

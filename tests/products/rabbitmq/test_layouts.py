@@ -75,7 +75,7 @@ class TestRole:
         path = rabbitmq.folder / "audit.json"
         output = rabbitmq.run("audit", "-i", rabbitmq.inventory, "--json", path)
         audit = stored_audits(path)["rabbitmq"]
-        assert (output.code, audit.unchecked) == (0, ()), output.text
+        assert (output.code, audit.unchecked_in_scope) == (0, ()), output.text
         # The defaults of a node differ from those of its Erlang applications, but are no pending change.
         assert findings_of(audit).keys() <= {
             "disk-free-limit",

@@ -34,4 +34,4 @@ def test_the_bundled_role_has_no_findings(tmp_path) -> None:
         fleet.up()
         result = audit(fleet)
     assert result.findings == ()
-    assert {entry.reason for entry in result.unchecked} <= {"the node reports no version"}
+    assert {entry.reason for entry in result.unchecked_in_scope} <= {"the node reports no version"}

@@ -295,7 +295,7 @@ class Cluster(ProductCluster):
     def findings(self, name: str = "") -> dict[str, AuditFinding]:
         """Audit the ensemble, assert that every rule was checked, and omit the allowed warnings."""
         audit = self.audit(name)
-        assert audit.unchecked == ()
+        assert audit.unchecked_in_scope == ()
         return {
             rule: finding
             for rule, finding in findings_of(audit).items()

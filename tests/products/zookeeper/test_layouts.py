@@ -99,7 +99,7 @@ def test_an_ensemble_under_an_init_script(tmp_path: Path) -> None:
         assert "zookeeper" in listing
         assert "raftfleet" not in listing
         result = audit(hosts.fleet)
-        assert result.unchecked == ()
+        assert result.unchecked_in_scope == ()
         warnings = {"no-autopurge", "not-started-at-boot", "not-restarted-after-crash"}
         assert warnings <= findings_of(result).keys()
         assert {"unit-cannot-start", "start-would-fail", "start-at-risk"} <= {*result.passed}
