@@ -25,6 +25,7 @@ from .inspection.tunable_settings import tunable_settings
 from .locking.fence import Fence
 from .locking.heal import find_residue
 from .locking.lock import TTL, ClusterLock
+from .locking.reservations import node_keys
 from .membership.member_changes import MemberChanges
 from .node_logs.log_settings import log_rules
 from .node_logs.logs import NodeLogs
@@ -216,7 +217,9 @@ class Cluster:
         self.lock: ClusterLock | None = None
         if holder and fence:
             shells = tuple(self._shells.values())
-            self.lock = ClusterLock(shells, fence, holder, recorder, clock, ttl=lock_ttl)
+            self.lock = ClusterLock(
+                shells, fence, holder, recorder, clock, ttl=lock_ttl, keys_of=self._node_keys
+            )
         self._processes = {
             node_name: NodeProcess(shell, system, recorder, self.clocks)
             for node_name, shell in self._shells.items()
@@ -344,6 +347,10 @@ class Cluster:
         """
         self.process(name).deployed[path] = digest
         self.recorder.record(ev.NodeDeployed(node=name, path=path, digest=digest))
+
+    def _node_keys(self, name: str) -> list[str]:
+        node = next(node for node in self.settings.nodes if node.name == name)
+        return [*node_keys(self.system, node, self._processes[name].supervisor.variables)]
 
     def find_residue(self) -> tuple[list[Residue], dict[str, RaftfleetError]]:
         """Find the faults that interrupted runs left on the hosts.

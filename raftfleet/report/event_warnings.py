@@ -12,6 +12,12 @@ def warning_of(event: ev.Event) -> str:
     """Return the warning that an event carries, or "" if it carries none."""
     if isinstance(event, ev.SettingsDiffer | ev.UndoIncomplete):
         return event.text
+    if isinstance(event, ev.LockNotShared):
+        return (
+            f"{event.host}: the cluster lock does not exclude runs with another login or inventory group, because "
+            f"none of {', '.join(event.directories)} is a writable directory of root with mode 1777. "
+            "Make sure that nobody else drills this cluster now"
+        )
     if isinstance(event, SetupReplaced):
         return f"recreated {event.name}, which was empty, because its replicas had diverged: {event.reason}"
     if isinstance(event, ev.WritesRemoved) and event.left.count:

@@ -13,6 +13,7 @@ from raftfleet.errors import (
     UnreachableError,
 )
 from raftfleet.journal import Recorder
+from raftfleet.journal.events import Event, LockNotShared
 from raftfleet.transport import SILENT_HOST_TIMEOUT, add_defaults
 
 if TYPE_CHECKING:
@@ -139,12 +140,17 @@ class ClusterAccess:
         from raftfleet.cluster import Control  # noqa: PLC0415 - only for a cluster
 
         cluster = self._cluster_of(fleet, Recorder(None, self._run.clock), period=_STORE_PERIOD)
+        cluster.recorder.subscribe(self._forward_lock_warning)
         return Control(
             cluster,
             self._run.signals.stop,
             limit=self.limited_nodes(),
             neighbour=lambda: self._control if self._run.fleet.hosts else None,
         )
+
+    def _forward_lock_warning(self, event: Event) -> None:
+        if isinstance(event, LockNotShared):
+            self._run.recorder.record(LockNotShared(host=event.host, directories=event.directories))
 
     def find_setups(self, fleet: Fleet, variables: Variables) -> Variables:
         """Discover the nodes' configuration on their hosts. Inventory variables take precedence."""

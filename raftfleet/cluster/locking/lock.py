@@ -14,6 +14,8 @@ controller that was suspended until its lock expired.
 
 The hosts' clocks can differ, but must run at about the same rate. Each new holder gets a higher
 epoch number, which lets a host reject delayed requests from an earlier holder.
+
+These records are private to one login. `reservations.py` explains how other logins are excluded.
 """
 
 from __future__ import annotations
@@ -23,6 +25,7 @@ import random
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from functools import cache
 from typing import TYPE_CHECKING
 
 from raftfleet.clock import Deadline
@@ -33,9 +36,10 @@ from raftfleet.journal.values import majority
 from raftfleet.reasons import Cause, Reason
 
 from .lock_holder import Holder, LockStatus
+from .reservations import reservation_variables
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from raftfleet.clock import Clock
     from raftfleet.cluster.hosts.host_shell import HostShell, Reply
@@ -68,6 +72,7 @@ class ClusterLock:
     """Acquires, renews and releases the lock that admits only one run at a time to a cluster.
 
     ``shells`` runs commands on each node's host. ``ttl`` is the lock's lifetime in seconds.
+    ``keys_of`` returns the keys under which the node with a given name is reserved.
     Acquiring and releasing are not thread-safe.
     """
 
@@ -80,8 +85,13 @@ class ClusterLock:
         clock: Clock,
         *,
         ttl: float = TTL,
+        keys_of: Callable[[str], Iterable[str]] = lambda _: (),
     ) -> None:
-        self._hosts = LockHosts(shells, fence)
+        @cache
+        def reservation(nodes: tuple[str, ...]) -> Mapping[str, str]:
+            return reservation_variables(holder, (key for node in nodes for key in keys_of(node)))
+
+        self._hosts = LockHosts(shells, fence, reservation)
         self._fence = fence
         self._holder = holder
         self._recorder = recorder
@@ -90,6 +100,7 @@ class ClusterLock:
         self._read: dict[str, int] = {}  # each host's clock as last read
         self._proven: dict[str, int] = {}  # its reading before the last successful round
         self._not_ready: set[str] = set()  # hosts that respond but still reject commands
+        self._unshared: set[str] = set()  # hosts that could not store a reservation
         self._granted = 0.0
         self._epoch = 0
         self._previous_lock = ""
@@ -130,8 +141,8 @@ class ClusterLock:
         has expired, or if that run was on this machine and has died. Returns a description of that
         run's lock, or "" if there was none.
 
-        Raises `LockHeldError` if no majority of the hosts grants the lock within ``timeout``
-        seconds, and `UnreachableError` if too few hosts respond.
+        Raises `LockHeldError` if, after ``timeout`` seconds, no majority of the hosts grants the lock
+        or another run has reserved any node. Raises `UnreachableError` if too few hosts respond.
         """
         if self.held:
             return ""
@@ -156,6 +167,8 @@ class ClusterLock:
         statuses = {host: status for host, status in seen.items() if isinstance(status, LockStatus)}
         if len(statuses) < self._hosts.majority:
             return self._hosts.silent(seen)
+        if reserved := _reserved_error(statuses):
+            return reserved
         dead = {s.token for s in statuses.values() if s.held and s.holder.is_dead(self._holder)}
         replaceable = {*dead, self._fence.token}  # our token remains if a release was lost
         others = [s for s in statuses.values() if s.held and s.token not in replaceable]
@@ -202,21 +215,23 @@ class ClusterLock:
     def _take(self, statuses: Mapping[str, LockStatus], dead: set[str]) -> RaftfleetError | None:
         began = self._clock.boottime()
         replies = self._hosts.ask(lambda host: self._take_variables(statuses.get(host), dead))
+        seen = {
+            host: LockStatus.of(reply)
+            for host, reply in replies.items()
+            if not isinstance(reply, RaftfleetError)
+        }
+        if reserved := _reserved_error(seen):
+            return reserved
         if self._grant(began, replies) >= self._hosts.majority:
             return None
-        seen = [LockStatus.of(r) for r in replies.values() if not isinstance(r, RaftfleetError)]
-        if held := [s for s in seen if s.held and s.token != self._fence.token]:
+        if held := [s for s in seen.values() if s.held and s.token != self._fence.token]:
             return lock_held_error(held)
-        if busy := [
-            host
-            for host, r in replies.items()
-            if not isinstance(r, RaftfleetError) and LockStatus.of(r).refusal == "acting"
-        ]:
+        if busy := [host for host, status in seen.items() if status.refusal == "acting"]:
             return LockHeldError(
                 f"cannot acquire the cluster lock: a command of the previous run is still running on {', '.join(busy)}",
                 hint="the lock becomes free when that command ends, such as the start or stop of a node. Try again in a moment",
             )
-        if any(s.refusal == "rebooted" for s in seen):
+        if any(s.refusal == "rebooted" for s in seen.values()):
             return LockHeldError(
                 f"cannot acquire the cluster lock yet: hosts were rebooted less than {self._ttl:g} s ago",
                 hint="a lock that another run took before the reboot may not have expired yet; try again in a moment",
@@ -272,6 +287,10 @@ class ClusterLock:
             if isinstance(reply, RaftfleetError):
                 continue
             self._fence.roots[host] = reply.last("root")
+            if "unshared" in reply and host not in self._unshared:
+                self._unshared.add(host)
+                directories = tuple(reply.last("unshared").split())
+                self._record(ev.LockNotShared(host=host, directories=directories))
             # A competing controller may have left a higher epoch on a host.
             self._epoch = max(self._epoch, int(number(reply.last("epoch", "0"))))
             if reply.last("refused", "busy").partition(" ")[0] != "busy":
@@ -367,12 +386,22 @@ _TIMEOUT = 5.0
 class LockHosts:
     """The hosts that store the cluster lock.
 
-    Nodes that run on the same machine as the same user count as one host.
+    Nodes that run on the same machine as the same user count as one host. ``reservation`` takes the
+    names of a host's nodes, and returns the shell variables that reserve them.
     """
 
-    def __init__(self, shells: Sequence[HostShell], fence: Fence) -> None:
-        once = {(shell.node.identity.machine, shell.become): shell for shell in reversed(shells)}
-        self._shells: dict[str, HostShell] = {p.host: p for p in reversed(list(once.values()))}
+    def __init__(
+        self,
+        shells: Sequence[HostShell],
+        fence: Fence,
+        reservation: Callable[[tuple[str, ...]], Mapping[str, str]] = lambda _: {},
+    ) -> None:
+        hosts: dict[tuple[str, str | None], list[HostShell]] = {}
+        for shell in shells:
+            hosts.setdefault((shell.node.identity.machine, shell.become), []).append(shell)
+        self._shells = {same[0].host: same[0] for same in hosts.values()}
+        self._nodes = {same[0].host: tuple(s.node.name for s in same) for same in hosts.values()}
+        self._reservation = reservation
         self._fence = fence
 
     def __len__(self) -> int:
@@ -399,7 +428,8 @@ class LockHosts:
         """
 
         def run_on(host: str) -> Reply | RaftfleetError:
-            variables = {"token": self._fence.token, **variables_for(host)}
+            reservation = self._reservation(self._nodes[host])
+            variables = {"token": self._fence.token, **reservation, **variables_for(host)}
             try:
                 return self._shells[host].ask("lock.sh", timeout=_TIMEOUT, stdin=b"", **variables)
             except RaftfleetError as error:
@@ -421,6 +451,21 @@ class LockHosts:
             f"{errors[0].message}",
             hint=errors[0].hint,
         )
+
+
+def _reserved_error(statuses: Mapping[str, LockStatus]) -> LockHeldError | None:
+    """Return an error if another run has reserved a node.
+
+    One host suffices, because the other run's inventory can have a different majority.
+    """
+    for host, status in statuses.items():
+        if status.reservation:
+            return LockHeldError(
+                f"another controller holds the cluster lock: {status.describe()}",
+                hint="wait until that raftfleet run has finished. If it has crashed, run `raftfleet heal` with its login and inventory. "
+                f"If there is no such run, {status.owner} or root can delete {status.reservation} on {host}",
+            )
+    return None
 
 
 def lock_held_error(others: Sequence[LockStatus]) -> LockHeldError:

@@ -7,6 +7,9 @@ import os
 import socket
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Self
+from urllib.parse import parse_qsl
+
+from msgspec.structs import replace
 
 from raftfleet.cluster.hosts.host_shell import number, plain
 from raftfleet.portability import pid_namespace, process_start
@@ -17,7 +20,10 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster.hosts.host_shell import Reply
 
-__all__ = ["Holder", "LockStatus"]
+__all__ = ["PUBLIC_FIELDS", "Holder", "LockStatus"]
+
+PUBLIC_FIELDS = ("user", "machine", "pid", "run")
+"""The fields of a `Holder` that its reservations show to all users of a host."""
 
 
 class Holder(Record, frozen=True):
@@ -76,8 +82,11 @@ class LockStatus(Record, frozen=True):
     """The state of the cluster lock on one host.
 
     ``token`` identifies the holder, and is empty if the lock is free. ``left`` is the seconds until
-    the lock expires. ``now`` is the host's uptime in hundredths of a second. ``epoch`` is a counter
-    that increases with each new holder.
+    the lock expires, and is negative afterwards. ``now`` is the host's uptime in hundredths of a
+    second. ``epoch`` is a counter that increases with each new holder.
+
+    If a run with another login or inventory group has reserved a node, the status describes that
+    run. ``reservation`` is then the path of its reservation, and ``owner`` the user that owns it.
     """
 
     holder: Holder
@@ -87,19 +96,34 @@ class LockStatus(Record, frozen=True):
     epoch: int
     now: int
     refusal: str = ""
+    reservation: str = ""
+    owner: str = ""
 
     @classmethod
     def of(cls, reply: Reply) -> Self:
         """Parse a host's reply about the lock. Terminal control codes in it are removed."""
         fields = {f: plain(reply.last(f"lock.{f}")) for f in Holder.__struct_fields__}
-        return cls(
+        status = cls(
             holder=Holder(**fields),
             token=reply.last("lock.token"),
             held=reply.last("lock.state") == "held",
-            left=max(0.0, number(reply.last("lock.left", "0")) / 100),
+            left=number(reply.last("lock.left", "0")) / 100,
             epoch=int(number(reply.last("epoch", "0"))),
             now=int(number(reply.last("now", "0"))),
             refusal=reply.last("refused").partition(" ")[0],
+        )
+        if "reserved.path" not in reply:
+            return status
+        claimed = parse_qsl(reply.last("reserved.holder"))
+        fields = {f: " ".join(plain(text).split()) for f, text in claimed if f in PUBLIC_FIELDS}
+        return replace(
+            status,
+            holder=Holder(**fields),
+            token=f"reservation {reply.last('reserved.controller')}",
+            held=True,
+            left=(number(reply.last("reserved.holds")) - status.now) / 100,
+            reservation=reply.last("reserved.path"),
+            owner=plain(reply.last("reserved.owner")),
         )
 
     def is_left_from(self, us: str, dead: Collection[str]) -> bool:
@@ -114,7 +138,8 @@ class LockStatus(Record, frozen=True):
         when = f"expires in {self.left:.0f} s unless renewed" if self.held else "expired"
         when = "whose process is dead" if dead else when
         since = _clock_time(self.holder.since)
-        return f"{self.holder}{since}, {when}"
+        login = f", as the host's user {self.owner}" if self.owner else ""
+        return f"{self.holder}{login}{since}, {when}"
 
 
 def _clock_time(since: str) -> str:

@@ -1,7 +1,7 @@
 # Runs one step of the cluster lock on this host.
 # Input: $act (look, take, renew or release) and $token. take and renew also need $epoch and $ttl. take needs $holder
 # (lines that identify the controller) and $over (the token of a holder that is known to be dead, or empty). renew
-# needs $acts.
+# needs $acts. All steps need the input of reservation.sh.
 #
 # Times are hundredths of a second on this host's boot clock. Until `holds`, no other controller can take the lock.
 # Until `acts`, the holder's commands are accepted. lock.py explains why they differ.
@@ -13,6 +13,7 @@ now
 recorded
 highest=0
 { read -r highest <"$lock/epoch"; } 2>/dev/null
+# include reservation.sh
 
 free() { [ "$its_boot" != "$boot" ] || [ "$its_holds" -le "$now" ] || [ "$its_token" = "${over:-none}" ]; }
 
@@ -36,7 +37,10 @@ about() {
 }
 
 case $act in
-  look) about ;;
+  look)
+    about
+    reserved_by_another
+    ;;
   take)
     if [ "$its_token" != "$token" ] && ! free; then
       echo "refused held"
@@ -48,17 +52,19 @@ case $act in
     else
       # A command of the previous holder may still be running. It must end before we take the lock.
       exec 7>>"$lock/acting"
-      if flock -n -x 7; then
+      if ! flock -n -x 7; then
+        echo "refused acting"
+        about
+      elif reserve; then
         write 0 "$holder"
         echo taken
       else
-        echo "refused acting"
-        about
+        echo "refused reserved"
       fi
     fi
     ;;
   renew)
-    if [ "$its_token" = "$token" ] && [ "$its_boot" = "$boot" ] && [ "$its_holds" -gt "$now" ]; then
+    if [ "$its_token" = "$token" ] && [ "$its_boot" = "$boot" ] && [ "$its_holds" -gt "$now" ] && renew_reservation; then
       [ "$acts" -gt "$its_acts" ] || acts=$its_acts
       holder=
       while IFS= read -r line; do
@@ -74,6 +80,7 @@ case $act in
   release)
     if [ "$its_token" = "$token" ]; then
       rm -f "$lock/held"
+      withdraw_reservation
       echo released
     fi
     ;;

@@ -51,7 +51,7 @@ from .faults import (
     FaultStruck,
     FaultUndone,
 )
-from .lock import LockAcquired, LockLost, LockReleased, LockRenewedLate
+from .lock import LockAcquired, LockLost, LockNotShared, LockReleased, LockRenewedLate
 from .logs import LogCollected, LogLine, LogMissing, LogTally
 from .nodes import (
     AfterStartEnded,
@@ -136,6 +136,7 @@ __all__ = [
     "ListingRead",
     "LockAcquired",
     "LockLost",
+    "LockNotShared",
     "LockReleased",
     "LockRenewedLate",
     "LogCollected",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from .base import Event
 
-__all__ = ["LockAcquired", "LockLost", "LockReleased", "LockRenewedLate"]
+__all__ = ["LockAcquired", "LockLost", "LockNotShared", "LockReleased", "LockRenewedLate"]
 
 
 class LockAcquired(Event, frozen=True, kw_only=True, tag="cluster.lock.acquired"):
@@ -19,6 +19,13 @@ class LockAcquired(Event, frozen=True, kw_only=True, tag="cluster.lock.acquired"
     hosts: tuple[str, ...]
     life: float
     after: str = ""
+
+
+class LockNotShared(Event, frozen=True, kw_only=True, tag="cluster.lock.not_shared"):
+    """A host could not store the part of the lock that excludes other logins in ``directories``."""
+
+    host: str
+    directories: tuple[str, ...]
 
 
 class LockRenewedLate(Event, frozen=True, kw_only=True, tag="cluster.lock.renewed_late"):
