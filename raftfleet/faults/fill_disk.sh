@@ -25,16 +25,7 @@ room() {
   echo $(($1 * $3))
 }
 
-# allocate BYTES: the order of the arguments has to match the sudoers line. With the file first, its wildcard cannot
-# name another file.
-allocate() {
-  if [ -n "$sudo" ] && sudo -n -l 2>/dev/null | tr -s ' \n' ' ' | grep -qF -e "fallocate $file -l"; then
-    allocate() { as_root fallocate "$file" -l "$1"; }
-  else
-    allocate() { as_root fallocate -l "$1" "$file"; }
-  fi
-  allocate "$1"
-}
+allocate() { fallocate -l "$1" "$file"; }
 
 # fill: allocates 90% of the free space, or all of it if less than 16 MiB is left. It works in steps because an
 # allocation fails completely if other processes use up the space in the meantime.
@@ -92,18 +83,36 @@ open_filler() {
   [ -f "$file" ] && run_apart '' sleep infinity && within 500 runs
 }
 
-# A sudoers rule can only name the file by its path. tee keeps the file open until the process that feeds its input
-# exits. Output from tee proves that it has opened the file.
+# A sudoers rule can only name the file by its path, so the commands follow a symbolic link. They therefore run as the
+# directory's owner, who gains nothing from a link. Where the rules allow only root, no command writes data or changes
+# a file's size (-n).
+choose_sudo_commands() {
+  writer="$sudo -u $(owner_of "$folder")"
+  if [ "${writer##* }" != root ] && $writer -l tee -a "$file" && $writer fallocate "$file" -l 1 --version; then
+    allocate() { $writer fallocate "$file" -l "$1"; }
+    return
+  fi
+  writer=$sudo
+  if $sudo -l | tr -s ' \n' ' ' | grep -qF -e "fallocate $file -l"; then
+    allocate() { [ ! -L "$file" ] && as_root fallocate "$file" -l "$1" -n; }
+  else
+    allocate() { [ ! -L "$file" ] && as_root fallocate -l "$1" -n "$file"; }
+  fi
+} >/dev/null 2>&1
+
+# tee keeps the file open until the process that feeds its input exits. Output from tee proves that it has opened the
+# file. Root's tee gets no input: `fallocate -n` succeeds only after tee has created the file.
 open_filler_with_sudo() {
-  rm -f "$running.$1.pipe" && mkfifo "$running.$1.pipe" || return
+  choose_sudo_commands
+  rm -f "$running.$1.pipe" && mkfifo "$running.$1.pipe" && [ ! -L "$file" ] || return
   run_apart '' sh -c '
     $1 tee -a "$2" <"$3.pipe" >"$3.open" &
     exec >"$3.pipe"
-    echo
+    [ "$1" = "$4" ] || echo
     exec sleep infinity
-  ' sh "$sudo" "$file" "$running.$1"
-  taken=4096 # the newline that tee wrote occupies the first page
-  within 500 test -s "$running.$1.open"
+  ' sh "$writer" "$file" "$running.$1" "$sudo"
+  taken=4096 # the first page
+  if [ "$writer" = "$sudo" ]; then within 500 allocate "$taken" 2>/dev/null; else within 500 test -s "$running.$1.open"; fi
 }
 
 fill_disk() {

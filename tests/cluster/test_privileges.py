@@ -170,7 +170,9 @@ for line; do eval "set -- $line"; echo "command.$number $*"; number=$((number + 
 def refuse_all(command: Command, _: bytes) -> Exited:
     """Answer as a host whose sudo allows nothing; only the words of the commands are evaluated."""
     asked = next(line for line in command.line.splitlines() if line.startswith("set -- "))
-    words = subprocess.run(["sh", "-c", asked + WORDS], capture_output=True, check=True).stdout
+    words = subprocess.run(
+        ["sh", "-c", "owner_of() { echo etcd; }\n" + asked + WORDS], capture_output=True, check=True
+    ).stdout
     return Exited(status=0, stdout=b"login ops\nsudo asked\n" + words)
 
 
@@ -185,7 +187,7 @@ def refuse_all(command: Command, _: bytes) -> Exited:
 def test_the_documentation_lists_the_required_privileges(runs_it: dict[str, str]) -> None:
     page = (REPOSITORY / "docs/guides/privileges.md").read_text()
     page = page.replace("/var/lib/etcd/default", str(runs_it["etcd_data_dir"]))
-    documented = re.findall(r"^ops ALL=\(root\) NOPASSWD: .*$", page, re.MULTILINE)
+    documented = re.findall(r"^ops ALL=\(\w+\) NOPASSWD: .*$", page, re.MULTILINE)
     etcd_node = replace(node("etcd"), variables={"ansible_become": True, **runs_it})
     transport = FakeTransport("n1")
     transport.on("*", refuse_all)

@@ -54,7 +54,8 @@ def documented_rights(runs_it: str = "unit") -> str:
     if runs_it == "unit":
         return str(unit)
     others = [line for line in unit.splitlines(keepends=True) if "systemctl" not in line]
-    return container + "".join(others).replace("/var/lib/etcd/default", "/srv/etcd")
+    as_root = "".join(others).replace("(etcd)", "(root)")  # root owns the volume
+    return container + as_root.replace("/var/lib/etcd/default", "/srv/etcd")
 
 
 def log_in_as_ops(fleet: Fleet) -> dict[str, str]:
@@ -240,7 +241,8 @@ def test_a_fault_without_its_sudoers_line_is_reported_by_the_plan_and_skipped(
 def test_a_sudoers_file_with_the_size_before_the_file_name_still_fills_a_disk(
     attached: Fleet,
 ) -> None:
-    allow(attached, re.sub(r"fallocate (\S+) -l \*", r"fallocate -l * \1", documented_rights()))
+    as_root = documented_rights().replace("(etcd)", "(root)")
+    allow(attached, re.sub(r"fallocate (\S+) -l \*", r"fallocate -l * \1", as_root))
     task = "{raft_fill_disk: {node: n2, free_mb: 5, seconds: 0.1}}"
     play = attached.write("fill.yml", f"- {{hosts: raft, gather_facts: false, tasks: [{task}]}}")
     output = attached.run("play", play, "-i", attached.inventory)

@@ -48,8 +48,8 @@ _COSTS: Final = {
     "free": "free the space on the disk of {} again",
 }
 _FILL_DISK: Final = (
-    "writing to one file in the data directory as root, which can fill its disk. With write access to that "
-    "directory, a symbolic link makes it EQUIVALENT TO ROOT"
+    "writing to one file in the data directory, which can fill its disk. With write access to that "
+    "directory, a symbolic link extends it to all files of the user in parentheses, so a line that writes as root is EQUIVALENT TO ROOT"
 )
 _GRANTS: Final = {
     "network": "full control of the host's firewall, routes and network interfaces",
@@ -67,6 +67,7 @@ _PAGE: Final = "docs/guides/privileges.md"
 _TAG: Final = re.compile(r"(?<=[A-Z]): *")
 _SPECIAL: Final = re.compile(r"[,:=\\]")
 _FILE_FIRST: Final = re.compile(r"fallocate (.*) -l \\\*")
+_WRITES_FILLER: Final = re.compile(r'(?:tee -a|fallocate) (".*)/raftfleet-full-disk"')
 _COMMA: Final = re.compile(r"(?<!\\), *")
 
 
@@ -105,9 +106,10 @@ def missing_privileges(
     shell = HostShell(node, cluster, transport, supervisor=supervisor)
     commands = {**supervisor.root_commands, **supervisor.fault_commands}
     python = "yes" if system.asked_by_host else ""
-    # Existing sudoers files have the size before the file name. `fill_disk.sh` supports both orders.
-    size_first = _FILE_FIRST.sub(r"fallocate -l \\* \1", commands.get("fill", ""))
-    lines = [*commands.values(), *filter(None, [size_first])]
+    lines = [
+        *commands.values(),
+        *(form for line in commands.values() for form in _other_forms(line)),
+    ]
     reply = shell.ask("rights.sh", *lines, timeout=_TIMEOUT, python=python)
     missing = []
     if "pythonless" in reply:
@@ -127,12 +129,14 @@ def missing_privileges(
         use, further, _ = key.partition(".")
         if further and expanded[number] in expanded[:number]:
             continue
-        if _refused(reply, number) and (key != "fill" or _refused(reply, len(commands))):
+        forms = [number, *map(lines.index, _other_forms(command))]
+        if all(_refused(reply, form) for form in forms):
             words = plain(reply.last(f"command.{number}")) or " ".join(shlex.split(command))
             message = (
                 f"{reason} `{words}`: the drill would be unable to {_COSTS[use].format(node.name)}"
             )
-            line = _sudoers_line(reply, number, words)
+            owner = re.match(r"-u (\S+)", reply.last(f"command.{forms[-1]}"))
+            line = _sudoers_line(reply, number, words, owner[1] if owner else "root")
             grants = _broad_grant(use, words)
             missing.append(
                 MissingPrivilege(node.name, use, message, hint, line, grants, _used_sudo(reply))
@@ -140,6 +144,14 @@ def missing_privileges(
     if isinstance(supervisor, ExternalUnit):
         missing += _for_dependents(system, shell, supervisor)
     return tuple(missing)
+
+
+def _other_forms(command: str) -> Iterator[str]:
+    """Yield the other sudo arguments with which `fill_disk.sh` can run a command, the safest last."""
+    if fill := _FILE_FIRST.match(command):  # older sudoers files have the size first
+        yield rf"fallocate -l \* {fill[1]}"
+    if directory := _WRITES_FILLER.match(command):
+        yield f'-u "$(owner_of {directory[1]}")" {command}'
 
 
 def _for_dependents(
@@ -213,11 +225,11 @@ def _why(reply: Reply, node: Node) -> tuple[str, str]:
     return f"{plain(reply.last('login'))} may not run", hint
 
 
-def _sudoers_line(reply: Reply, number: int, words: str) -> str:
+def _sudoers_line(reply: Reply, number: int, words: str, user: str = "root") -> str:
     program, _, arguments = words.partition(" ")  # as sudo compares them
     path = reply.last(f"path.{number}") or f"/usr/bin/{program}"
     login, escaped = reply.last("login"), _SPECIAL.sub(r"\\\g<0>", arguments)
-    return plain(f"{login} ALL=(root) NOPASSWD: {path} {escaped}")
+    return plain(f"{login} ALL=({user}) NOPASSWD: {path} {escaped}")
 
 
 def _refused(reply: Reply, number: int) -> bool:

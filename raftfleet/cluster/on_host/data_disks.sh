@@ -33,3 +33,6 @@ on_each_disk() {
     exit "$status"
   }
 }
+
+# owner_of PATH: prints the user that owns PATH or its nearest accessible parent, or root if that user has no name.
+owner_of() { id -un "$(stat -L -c %u -- "$(nearest_accessible "$1")")" 2>/dev/null | grep -vx '[0-9]*' || echo root; }
