@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import errno
 import gc
 import importlib
 import io
 import logging
+import os
 import sys
 import traceback
-from contextlib import redirect_stdout
+from contextlib import redirect_stdout, suppress
 from typing import TYPE_CHECKING
 
 import click
@@ -16,7 +18,7 @@ from click.shell_completion import CompletionItem
 
 from raftfleet import __version__
 from raftfleet.debug_log import internal_error_text, stop_debug
-from raftfleet.errors import ExitCode, RaftfleetError, nearest
+from raftfleet.errors import ExitCode, RaftfleetError, UsageError, nearest
 from raftfleet.redaction import escape_controls
 
 from .caller import Caller
@@ -89,6 +91,8 @@ _WITH_EVENTS = frozenset(
     {"demo", "play", "drill", "observe", "validate", "explore", "up", "down", "report"}
 )
 """The commands for which `--output jsonl` prints all events of a run."""
+
+_STORAGE_ERRORS = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EROFS})
 
 _EXIT_CODES = """
 Exit codes: 0 passed, 2 a task failed, 3 a drill or audit failed, 4 unreachable,
@@ -166,8 +170,18 @@ def main(argv: Sequence[str] | None = None) -> None:
     if isinstance(sys.stdout, io.TextIOWrapper):  # escape what the terminal cannot encode
         sys.stdout.reconfigure(errors="backslashreplace")
     code = run(list(sys.argv[1:] if argv is None else argv))
+    try:
+        _flush_output()
+    except OSError:  # already reported; another failure at exit would change the exit code to 120
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
     gc.freeze()  # skip the full garbage collection that Python performs at exit
     sys.exit(code)
+
+
+def _flush_output() -> None:
+    if sys.stdout:
+        with suppress(BrokenPipeError):
+            sys.stdout.flush()
 
 
 def run(argv: list[str], transports: Mapping[str, Transport] | None = None) -> int:
@@ -195,6 +209,8 @@ def _run(argv: list[str], caller: Caller) -> int:
     lines = caller.lines
     try:
         code = root.main(argv, prog_name="raftfleet", standalone_mode=False, obj=caller)
+        if not code:  # a failure keeps its own exit code
+            _flush_output()
         return int(code) if isinstance(code, int) else ExitCode.PASSED
     except click.exceptions.NoArgsIsHelpError as error:
         click.echo(error.ctx.get_help())
@@ -213,12 +229,21 @@ def _run(argv: list[str], caller: Caller) -> int:
     except BrokenPipeError:
         return ExitCode.PASSED
     except Exception as error:  # noqa: BLE001 - any other exception is reported as an internal error
+        if isinstance(error, OSError) and error.errno in _STORAGE_ERRORS:
+            return _show_error(_storage_error(error), lines, argv)
         _log.exception("internal error")
         click.echo(internal_error_text(_internal_error_message(error)), err=True)
         _write_error(lines, error)
         return ExitCode.DEFECT
     finally:
         stop_debug()
+
+
+def _storage_error(error: OSError) -> UsageError:
+    return UsageError(
+        f"cannot write {error.filename or 'the output'}: {error.strerror}",
+        hint="free some space on that file system, or write to another one",
+    )
 
 
 def _show_error(error: RaftfleetError, lines: JsonLines | None, argv: Sequence[str]) -> ExitCode:

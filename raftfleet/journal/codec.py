@@ -22,6 +22,7 @@ from .user_data import compacted
 __all__ = ["Stamps", "decode", "decode_lines", "encode", "skim", "traffic_kinds"]
 
 _ENCODER = msgspec.json.Encoder()
+_TOO_DEEP = "its JSON is nested too deeply"
 _STAMPS = ("seq", "t", "u", "wall")
 
 
@@ -102,9 +103,12 @@ def _plain(value: object) -> object:
 def decode(raw: bytes) -> Event:
     """Decode one line. Raise `msgspec.MsgspecError` if it is not a valid event."""
     try:
-        return _decoder().decode(raw)
-    except msgspec.ValidationError:
-        return _decode_loosely(raw)
+        try:
+            return _decoder().decode(raw)
+        except msgspec.ValidationError:
+            return _decode_loosely(raw)
+    except RecursionError:
+        raise msgspec.ValidationError(_TOO_DEEP) from None
 
 
 def decode_lines(raw: bytes) -> list[Event]:
@@ -114,7 +118,10 @@ def decode_lines(raw: bytes) -> list[Event]:
     interval without an upper bound. The caller should then use `decode`, which handles the last two
     cases, on each line.
     """
-    return _decoder().decode_lines(raw)
+    try:
+        return _decoder().decode_lines(raw)
+    except RecursionError:
+        raise msgspec.ValidationError(_TOO_DEEP) from None
 
 
 def skim(raw: bytes) -> list[Event | Stamps]:
@@ -122,7 +129,10 @@ def skim(raw: bytes) -> list[Event | Stamps]:
 
     Only the sequence number and time of those events are kept. Their JSON syntax is still checked.
     """
-    return _skimming_decoder().decode_lines(raw)
+    try:
+        return _skimming_decoder().decode_lines(raw)
+    except RecursionError:
+        raise msgspec.ValidationError(_TOO_DEEP) from None
 
 
 def _decode_loosely(raw: bytes) -> Event:

@@ -167,3 +167,15 @@ def test_a_json_array_of_events_is_called_so(tmp_path: Path) -> None:
     file.write_text('[\n  {\n    "event": "run.ended",\n    "exit_code": 0\n  }\n]\n')
     with pytest.raises(JournalError, match="is a JSON array"):
         read_journal(file)
+
+
+@pytest.mark.parametrize("large", [1, 10**9])
+@pytest.mark.parametrize("kind", ["run.ended", "from.the.future"])
+def test_a_deeply_nested_line_is_reported(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, large: int, kind: str
+) -> None:
+    monkeypatch.setattr(reader, "_LARGE", large)
+    file, nested = written(tmp_path / "run"), "[" * 100_000 + "]" * 100_000
+    file.write_text(f'{file.read_text()}{{"event":"{kind}","x":{nested}}}\n')
+    with pytest.raises(JournalError, match=r"journal.jsonl:\d+: .* nested too deeply"):
+        read_journal(file)

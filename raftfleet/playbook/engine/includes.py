@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import sys
+import traceback
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from msgspec import field
 from msgspec.structs import replace
 
-from raftfleet.errors import RaftfleetError
+from raftfleet.errors import RaftfleetError, SourceError
 from raftfleet.playbook.module import Status
 from raftfleet.playbook.syntax.actions import DYNAMIC
 from raftfleet.playbook.syntax.arguments import finish_arguments
@@ -38,6 +40,9 @@ if TYPE_CHECKING:
     from .run_state import Job, RunState
 
 __all__ = ["Includes"]
+
+_RESERVED_FRAMES = 150
+"""The part of Python's stack that nested includes have to leave to their tasks."""
 
 
 class _Inclusion(Record):
@@ -153,6 +158,12 @@ class Includes:
     ) -> tuple[Sequence[Node], Inherited]:
         """Load an included file or role. Return (its tasks, the keywords that they inherit)."""
         task = job.task
+        if sum(1 for _ in traceback.walk_stack(None)) > sys.getrecursionlimit() - _RESERVED_FRAMES:
+            raise SourceError(
+                f"cannot include {inclusion.name}: the includes are nested too deeply",
+                task.mark,
+                hint="a file or role that includes itself needs a `when` that ends the recursion. For many repetitions, use `loop` or `until`",
+            )
         passed = {**task.settings.variables, **inclusion.passed}
         loader = job.services.loader
         apply = task.apply

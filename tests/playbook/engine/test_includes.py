@@ -33,6 +33,13 @@ class TestTasks:
         assert ran.recap["e1"] == {"ok": 8, "changed": 4}
         assert ran.recap["w1"] == {"ok": 6, "changed": 3, "skipped": 1}
 
+    def test_an_endless_recursion_fails_its_task(self, stage: Stage) -> None:
+        stage.write("again.yml", "- say: '{{ 1 + 1 }}'\n- block: [{include_tasks: again.yml}]")
+        ran = stage.tasks("- include_tasks: again.yml")
+        (failure,) = ran.failures()
+        assert "cannot include again.yml: the includes are nested too deeply" in failure
+        assert len(ran.of("e1")) > 50
+
     def test_a_repeated_loop_item_is_included_each_time(self, stage: Stage) -> None:
         stage.write("inner.yml", '- say: "{{ item }}"')
         ran = stage.tasks(
