@@ -216,7 +216,7 @@ class _Monitor:
         self.auditor = Auditor(
             lambda: audit_clusters(selected)[0],
             Exports(exports, PROJECT).deliver_audit,
-            lambda: self.watch.paused.is_set() or self.watch.locked() is not None,
+            self.watch.is_disturbed,
             self._audit_every or 0.0,
             exports.stale_after,
         )

@@ -41,6 +41,9 @@ KEPT = 1000
 """The number of recent events that a watch keeps in memory."""
 
 _TIMEOUT = 2.0
+_RECOVERY_SECONDS = 60.0
+"""The time that nodes get to rejoin after the lock of a killed run has expired."""
+
 _HOST_CHECK_SECONDS = 15.0
 _OLDEST = 10.0
 _FORKS = 20
@@ -166,6 +169,23 @@ class ClusterMonitor:
             if isinstance(status, RaftfleetError):
                 raise UnreachableError(status.message, hint=status.hint)
         return None
+
+    def is_disturbed(self) -> bool:
+        """Return whether a run, including one that was killed, can still have faults in effect.
+
+        A killed run never releases its lock. Its faults count until shortly after the lock has
+        expired, so that a node that stays down is still reported.
+        """
+        if self.paused.is_set():
+            return True
+        lock = self.cluster.lock
+        if not lock or self.host_errors:  # failed logins are retried only at growing intervals
+            return False
+        return any(
+            status.held or (status.token and -_RECOVERY_SECONDS < status.left <= 0)
+            for status in lock.look().values()
+            if isinstance(status, LockStatus)
+        )
 
     # --- checking hosts ------------------------------------------------------------------------
 

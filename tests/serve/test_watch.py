@@ -8,8 +8,10 @@ from concurrent.futures import ThreadPoolExecutor, wait
 from typing import TYPE_CHECKING, cast
 
 import pytest
+from msgspec.structs import replace
 
 from raftfleet.clock import SystemClock
+from raftfleet.cluster import Holder, LockStatus
 from raftfleet.errors import AuthenticationError, LockLostError, UnreachableError
 from raftfleet.journal import ProcessState, Recorder
 from raftfleet.journal.events import StatusMissed
@@ -220,3 +222,23 @@ def test_hosts_are_not_checked_while_a_drill_runs(
     ticks = watch.recorder.cluster_state.t
     until(lambda: watch.recorder.cluster_state.t > ticks + 1, "another tick")
     assert gates["n1"].knocks == knocks
+
+
+@pytest.mark.parametrize(
+    ("token", "held", "left", "disturbed"),
+    [
+        ("killed", True, 20, True),
+        ("killed", False, -10, True),
+        ("killed", False, -600, False),
+        ("before a reboot", False, 600, False),
+        ("", False, 0, False),
+    ],
+)
+def test_a_killed_run_postpones_audits_for_a_limited_time(
+    watch: ClusterMonitor, token: str, held: bool, left: float, disturbed: bool
+) -> None:
+    dead = replace(Holder.ourselves("run x", 0), start="-1")
+    status = LockStatus(dead, token, held, left, epoch=1, now=0)
+    watch.cluster.lock.look = lambda: {"n1": status}  # type: ignore[method-assign,union-attr]
+    assert watch.locked() is None, "the next drill takes the lock over"
+    assert watch.is_disturbed() is disturbed
