@@ -207,8 +207,8 @@ def _with_coordinator(
     is_unnamed = not options.inventories and "raft_cluster" not in configured
     if is_unnamed:
         cluster = with_added(cluster, raft_cluster=name)
+    cluster = with_sentinel_variables(cluster, store.cluster)
     if store.cluster:
-        cluster = with_sentinel_variables(cluster, store.cluster)
         prefixes = ("ansible_", variable_prefix(store.cluster.system.name))
         extra = {k: v for k, v in options.extra_vars.items() if k.startswith(prefixes)}
         if is_unnamed:

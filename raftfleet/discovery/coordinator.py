@@ -174,15 +174,30 @@ def variable_prefix(system: str) -> str:
     return f"{system.replace('-', '_')}_"
 
 
-def with_sentinel_variables(cluster: FoundCluster, store: FoundCluster) -> FoundCluster:
+def with_sentinel_variables(cluster: FoundCluster, store: FoundCluster | None) -> FoundCluster:
     """Return a Redis cluster with the inventory variables that are needed to query its Sentinels.
 
-    ``store`` holds the Sentinels. Their addresses are added only if some node has no Sentinel on
-    its own host. A cluster of a product without Sentinels is returned unchanged.
+    ``store`` holds the Sentinels, or is None if their processes were not discovered. Their
+    addresses are added only if some node has no Sentinel on its own host. A cluster of a product
+    without Sentinels is returned unchanged.
     """
-    system, prefix = cluster.system, variable_prefix(store.system.name)
+    system = cluster.system
     if not system.watchers_in:
         return cluster
+    prefix = tuple(map(variable_prefix, [store.system.name] if store else system.choosers))
+
+    def queried(member: FoundNode) -> FoundNode:
+        with suppress(AccessError, RaftfleetError):  # the Sentinels report the failover timing
+            return query_node(system, member)
+        return member
+
+    def named(member: FoundNode) -> FoundNode:
+        # The name under which the Sentinels monitor this node is part of all later queries.
+        names = {name: value for name, value in member.setup.items() if name.startswith(prefix)}
+        return queried(with_variables(member, names)) if names else member
+
+    if store is None:
+        return replace(cluster, nodes=tuple(map(named, cluster.nodes)))
     watchers = {member.node.identity.address: member for member in store.nodes}
     colocated = all(member.node.identity.address in watchers for member in cluster.nodes)
 
@@ -198,14 +213,6 @@ def with_sentinel_variables(cluster: FoundCluster, store: FoundCluster) -> Found
         if not colocated:
             known[system.watchers_in] = [*watchers]
         new = {name: value for name, value in known.items() if name not in member.host.variables}
-        member = queried(with_variables(member, new))
-        # The name under which the Sentinels monitor this node is part of all later queries.
-        names = {name: value for name, value in member.setup.items() if name.startswith(prefix)}
-        return queried(with_variables(member, names))
-
-    def queried(member: FoundNode) -> FoundNode:
-        with suppress(AccessError, RaftfleetError):  # the Sentinels report the failover timing
-            return query_node(system, member)
-        return member
+        return named(queried(with_variables(member, new)))
 
     return replace(cluster, nodes=tuple(map(connected, cluster.nodes)))

@@ -126,6 +126,7 @@ def name_clusters(
             store = elsewhere.cluster
             advice += [f"{name}: {elsewhere.advice}"] if elsewhere.advice else []
         if store is None:
+            named[name] = NamedCluster(name, with_sentinel_variables(cluster, None))
             continue
         entry = next((entry for entry in named.values() if _is_same(entry.cluster, store)), None)
         if entry is None:

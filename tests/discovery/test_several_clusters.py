@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from raftfleet.cli import run
 from raftfleet.cluster import RunningNode, make_nodes
+from raftfleet.discovery import coordinator, environment
 from raftfleet.discovery.node import FoundNode
 from raftfleet.discovery.search import Search
 from raftfleet.errors import TaskError
@@ -248,3 +249,17 @@ def test_a_peer_that_was_listed_before_its_discovery_is_resolved(
 def test_a_database_that_cannot_be_drilled_is_mentioned(staging: Environment, capsys) -> None:
     staging.init()
     assert f"PostgreSQL without Patroni runs on {HOSTS[2]}, and" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("alone", [True, False])
+def test_the_master_name_is_kept_if_the_sentinels_are_not_discovered(
+    hosts: Environment, monkeypatch: pytest.MonkeyPatch, alone: bool
+) -> None:
+    monkeypatch.setattr(coordinator, "chosen_on", lambda _: ("", ()))
+    monkeypatch.setattr(coordinator, "query_node", lambda _, member: member)
+    monkeypatch.setattr(environment, "with_sentinel_variables", coordinator.with_sentinel_variables)
+    hosts.add("redis", "redis", HOSTS[:3], redis_sentinel_name="cache")
+    if not alone:
+        hosts.add("etcd", "etcd", HOSTS[3:])
+    hosts.init()
+    assert "redis_sentinel_name: cache" in hosts.path.read_text()
