@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.cluster import check_access
+from raftfleet.cluster import check_access, is_setup_missing
 from raftfleet.drills.live_steps import LiveSteps
 from raftfleet.drills.setup import set_up
+from raftfleet.errors import TaskError
 from raftfleet.journal.agreement import disagreement
 from raftfleet.journal.events import ProcedureStarted
 from raftfleet.reasons import Cause, Reason
@@ -86,13 +87,22 @@ class ObservingSteps(LiveSteps):
         check_access(control, writes=True)
         cluster.settings.compare()
         cluster.describe()
-        with cluster.observing():
-            unsteady = self._await_steady()
+        with cluster.observing(), ExitStack() as cleanup:
+            setup, unsteady = set_up(control, keep=self.drill.keep_data), ""
+            # The nodes report their roles in the test stream, so a missing stream is created first.
+            if is_missing := is_setup_missing(cluster):
+                try:
+                    cleanup.enter_context(setup)
+                except TaskError as error:
+                    unsteady = error.message
+            unsteady = unsteady or self._await_steady()
             if unsteady or cluster.settings.unknown:
                 control.recorder.record(self._started())
                 yield self._no_steady_state(unsteady or cluster.settings.unknown)
                 return
-            with set_up(control, keep=self.drill.keep_data), following_nodes(cluster):
+            if not is_missing:
+                cleanup.enter_context(setup)
+            with following_nodes(cluster):
                 cluster.await_fresh_status()
                 cluster.sample()
                 self._expected = ExpectedMembers(

@@ -5,10 +5,12 @@ from __future__ import annotations
 from contextlib import suppress
 from types import SimpleNamespace
 from typing import Any, cast
+from unittest.mock import MagicMock
 
 import pytest
 
 from raftfleet.drills.setup import set_up
+from raftfleet.procedures import steps
 from raftfleet.systems import AccessError
 
 
@@ -49,3 +51,20 @@ def test_the_cluster_is_left_as_found(
         if fails:
             raise KeyboardInterrupt
     assert stream.replicas == after
+
+
+@pytest.mark.parametrize("before", [0, 2])
+def test_observe_creates_the_stream_before_it_waits_for_a_leader(
+    monkeypatch: pytest.MonkeyPatch, before: int
+) -> None:
+    for name in ("check_access", "following_nodes", "ExpectedMembers"):
+        monkeypatch.setattr(steps, name, MagicMock())
+    stream, observing = Stream(before), MagicMock()
+    control, cluster = observing._control, observing._control.cluster
+    control.system.setup = cluster.system.setup = stream
+    control.nodes = cluster.names = ("n1", "n2")
+    cluster.settings.unknown, observing.drill.keep_data = "", False
+    observing._await_steady = lambda: "" if stream.replicas else "no leader"
+    with steps.ObservingSteps.prepared(observing) as obstacle:
+        assert (obstacle, stream.replicas) == ("", 2)
+    assert stream.replicas == before
