@@ -89,13 +89,13 @@ def command(
         click.echo(history_json(history))
     elif as_csv:
         write_csv(history, sys.stdout)
-    elif history.runs:
+    elif history.runs or history.regressions:
         click.echo("\n".join(history_lines(history)))
     elif whole.runs:
         click.echo(f"none of the {len(whole.runs)} runs in {history_path()} matches these options")
     else:
         click.echo(f"no runs in {history_path()}. `raftfleet history import` adds the stored runs")
-    if fail_on_regression and not history.series:
+    if fail_on_regression and not (history.series or history.regressions):
         return ExitCode.INCONCLUSIVE
     return ExitCode.DRILL_FAILED if fail_on_regression and history.regressions else ExitCode.PASSED
 
@@ -191,7 +191,8 @@ def merge(files: tuple[Path, ...]) -> None:
     A run is never counted twice, and FILES are not changed.
     """
     from raftfleet.history import history_path, writer
+    from raftfleet.journal.run_order import Arrival
 
     for file in files:
-        added = writer.merge(history_path(), file)
+        added = writer.merge(history_path(), file, Arrival(time.time()))
         click.echo(f"runs added from {file} to {history_path()}: {added}")

@@ -96,9 +96,9 @@ def prune(runs: Path, keep: int | None, older_than: float | None, *, dry_run: bo
             "specify which runs to delete", hint="for example --keep 20, --older-than 30d, or both"
         )
     folders = list_runs(runs)
-    old = folders[: len(folders) - (keep or 0)]
+    old = folders[: max(0, len(folders) - (keep or 0))]
     if older_than is not None:
-        old = [folder for folder in old if _idle_seconds(_journal(folder)) > older_than]
+        old = [folder for folder in old if _age_of(folder) > older_than]
     needed = dict(_needed(runs, old))
     removed = [folder for folder in old if folder.name not in needed]
     for name, why in needed.items():
@@ -152,6 +152,14 @@ def _journal(folder: Path) -> Path:
 def _idle_seconds(journal: Path) -> float:
     """Return the seconds since a journal was last written, or 0 if it does not exist."""
     return time.time() - journal.stat().st_mtime if journal.is_file() else 0.0
+
+
+def _age_of(folder: Path) -> float:
+    """Return a run's age in seconds. If its clock was behind, the previous run limits that age."""
+    from raftfleet.journal.run_folder import recorded_position
+
+    idle, since_previous = _idle_seconds(_journal(folder)), time.time() - recorded_position(folder)
+    return min(idle, since_previous) if since_previous >= 0 else idle
 
 
 def _has_end(journal: Path) -> bool:

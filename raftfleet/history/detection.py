@@ -23,7 +23,7 @@ from .significance import (
     ratio_of,
 )
 
-__all__ = ["Detector", "Reading", "Shift"]
+__all__ = ["RUNS_TO_COMPARE", "Detector", "Reading", "Shift"]
 
 _CHANGE: Final = Criteria(alpha=1e-4, rank_alpha=2e-4, samples=6, margin=1.05)
 """Strict, because every series is tested again after every run. See tests/bench/bench_detection.py."""
@@ -34,6 +34,8 @@ _FIRST: Final = 50
 _LATEST: Final = 30
 _CONFIRMATIONS: Final = 2
 """The runs that are needed on each side, because a single slow run is not a lasting change."""
+RUNS_TO_COMPARE: Final = 2 * _CONFIRMATIONS
+"""The fewest runs in which any change can be detected."""
 _NEARLY: Final = 0.8
 _RECOVERED_WITHIN: Final = 1.2
 
@@ -68,12 +70,17 @@ class Detector(msgspec.Struct):
     readings: list[Reading] = []
     count: int = 0
 
+    @property
+    def total(self) -> int:
+        """The number of readings that were added."""
+        return self.count + sum(shift.runs_before for shift in self.shifts)
+
     def add(self, reading: Reading) -> None:
         """Add the series' next reading, and update ``shifts``."""
         self.readings.append(reading)
         self.count += 1
         del self.readings[_FIRST:-_LATEST]
-        if len(self.readings) >= 2 * _CONFIRMATIONS:
+        if len(self.readings) >= RUNS_TO_COMPARE:
             self._find_shift()
         current = level(kept.sample for kept in self.readings)
         for shift in self._recovered_at(current):

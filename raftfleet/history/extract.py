@@ -51,6 +51,7 @@ def drill_entries(
     judgement: Judgement, journal: Journal, folder: Path | None = None
 ) -> Iterator[tuple[DrillJudgement, Entry]]:
     """Yield each drill with its entry. A drill whose cluster is not recorded is left out."""
+    position = max((event.position for event in journal.of(ev.RunStarted)), default=0.0)
     for drill, span in zip(judgement.drills, journal.spans, strict=True):
         started, described = journal.events[span.start], _described(journal, span)
         if described is None or not isinstance(started, ev.DrillStarted):
@@ -72,6 +73,7 @@ def drill_entries(
             accepted=_accepted(drill, journal),
             # Each run of `explore` injects other faults.
             samples=() if kind == "exploration" else samples_of(drill, described.timing),
+            position=position if position > started.wall else 0.0,
         )
         yield drill, Entry(run, identity_of(described), state_of(journal, span))
 
@@ -106,9 +108,18 @@ def samples_of(drill: DrillJudgement, timing: Timing | None = None) -> tuple[Sam
         return ()
     failovers = list(_failovers(drill, timing))
     samples = [*failovers, *_exits(drill), *_outages(drill, failovers), *_rejoins(drill)]
+    samples += _unfinished(drill)
     longest = {(s.measure, s.kind): s for s in sorted(samples, key=lambda sample: sample.seconds)}
     measured = (sample for sample in longest.values() if math.isfinite(sample.hi))
     return tuple(sorted(measured, key=lambda s: (MEASURES.index(s.measure), s.kind)))
+
+
+def _unfinished(drill: DrillJudgement) -> Iterator[Sample]:
+    """Yield the endless durations of a failed drill, so that no shorter one stands for the drill."""
+    if drill.verdict is Verdict.FAIL:
+        censored = (f for f in drill.failovers if f.outcome is Outcome.CENSORED)
+        yield from (Sample("failover", failover.cause, 0.0, math.inf) for failover in censored)
+        yield from (Sample("rejoin", r.cause, 0.0, math.inf) for r in drill.rejoins if not r.lasted)
 
 
 def _bounds(duration: Interval) -> tuple[float, float]:

@@ -11,6 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from raftfleet.analysis.settings_state import Difference, State, causes_text
+from raftfleet.journal.run_order import RunTime
 
 from .identity import Identity
 from .samples import Sample, duration_text, factor_text, timing_name
@@ -52,6 +53,7 @@ class Run(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=Fals
         reason: The message of the first violation, or else of the first gap in the evidence.
         accepted: The reason under `accepted_failures` if that covers the failure.
         samples: The timings. An inconclusive run has none.
+        position: The position (see `journal.run_order`) if a clock was wrong, or else 0.
     """
 
     id: str
@@ -68,6 +70,12 @@ class Run(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=Fals
     reason: str = ""
     accepted: str = ""
     samples: tuple[Sample, ...] = ()
+    position: float = 0.0
+
+    @property
+    def time(self) -> RunTime:
+        """The date and the position of the run."""
+        return RunTime(self.started, self.position or self.started)
 
 
 class Entry(msgspec.Struct, frozen=True):
@@ -203,6 +211,8 @@ class Series(msgspec.Struct, frozen=True):
     kind: str
     points: tuple[Point, ...]
     changes: tuple[Change, ...]
+    total: int = 0
+    """The number of points in the whole history, of which ``points`` can be a part."""
 
     @property
     def name(self) -> str:
@@ -212,8 +222,9 @@ class Series(msgspec.Struct, frozen=True):
     @property
     def current(self) -> tuple[Point, ...]:
         """The points since the latest change. There is at least one."""
-        since = self.changes[-1].at if self.changes else -math.inf
-        return tuple(point for point in self.points if point.run.started >= since) or self.points
+        latest = [(change.first_after, change.at) for change in self.changes[-1:]]
+        runs = enumerate(point.run for point in self.points)
+        return self.points[next((n for n, run in runs if (run.id, run.started) in latest), 0) :]
 
     @property
     def median(self) -> float:
@@ -227,17 +238,19 @@ class Series(msgspec.Struct, frozen=True):
 
 
 class History(msgspec.Struct, frozen=True):
-    """The contents of a history file. ``runs`` is sorted by start, and every series has a point."""
+    """The contents of a history file. ``runs`` is oldest first, and every series has a point."""
 
     clusters: tuple[Cluster, ...] = ()
     runs: tuple[Run, ...] = ()
     series: tuple[Series, ...] = ()
+    earlier: tuple[Change, ...] = ()
+    """The open regressions of the series that have no point in the selected period."""
 
     @property
     def changes(self) -> list[Change]:
         """The changes of all series, oldest first."""
         changes = (change for series in self.series for change in series.changes)
-        return sorted(changes, key=lambda change: change.at)
+        return sorted([*self.earlier, *changes], key=lambda change: change.at)
 
     @property
     def regressions(self) -> list[Change]:
@@ -273,9 +286,12 @@ class History(msgspec.Struct, frozen=True):
             )
             return replace(series, points=points, changes=changes)
 
-        wanted = (s for s in self.series if is_wanted(s) and measure in {None, s.measure})
+        wanted = [
+            in_period(s) for s in self.series if is_wanted(s) and measure in {None, s.measure}
+        ]
         return History(
             clusters,
             tuple(run for run in self.runs if is_wanted(run) and start <= run.started < end),
-            tuple(series for series in map(in_period, wanted) if series.points),
+            tuple(series for series in wanted if series.points),
+            tuple(change for s in wanted if not s.points for change in s.regressions),
         )

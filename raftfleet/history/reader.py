@@ -25,9 +25,11 @@ if TYPE_CHECKING:
 
     from .detection import Reading, Shift
 
-__all__ = ["decode_run", "read_detectors", "read_history", "read_identities"]
+__all__ = ["POSITION", "decode_run", "read_detectors", "read_history", "read_identities"]
 
 decode_run: Final = Decoder(Run).decode
+POSITION: Final = "coalesce(nullif(json_extract(run, '$.position'), 0), started)"
+"""The SQL expression for the position of a row of the table `runs`."""
 
 
 def read_history(
@@ -54,7 +56,7 @@ def read_history(
                 of_drill = reader.runs(last)
                 runs += of_drill
                 series += reader.series(of_drill)
-    runs.sort(key=lambda run: run.started)
+    runs.sort(key=lambda run: (run.time.position, run.started))
     return History(tuple(clusters.values()), tuple(runs), tuple(series))
 
 
@@ -97,9 +99,9 @@ class _DrillReader:
         self._detectors = read_detectors(database, cluster, drill)
 
     def runs(self, last: int | None) -> list[Run]:
-        query = "SELECT started, name, run FROM runs WHERE cluster = ? AND drill = ?"
+        query = f"SELECT {POSITION}, started, name, run FROM runs WHERE cluster = ? AND drill = ?"  # noqa: S608
         key, execute = (self._key, self._drill), self._database.execute
-        rows = set(execute(f"{query} ORDER BY started DESC LIMIT ?", (*key, last or -1)))
+        rows = set(execute(f"{query} ORDER BY 1 DESC, 2 DESC LIMIT ?", (*key, last or -1)))
         for detector in self._detectors.values():
             rows.update(execute(f"{query} AND started = ?", (*key, detector.readings[-1].at)))
         return [replace(decode_run(run), cluster=self._label) for *_, run in sorted(rows)]
@@ -111,9 +113,12 @@ class _DrillReader:
                 points[sample.measure, sample.kind].append(Point(run, sample))
         for measure in MEASURES:
             for key in sorted(key for key in points if key[0] == measure):
-                shifts = self._detectors.get(key, Detector()).shifts
+                detector = self._detectors.get(key, Detector())
+                shifts = detector.shifts
                 changes = tuple(self._change(shift, shifts[-1].after) for shift in shifts)
-                yield Series(self._label, self._drill, *key, tuple(points[key]), changes)
+                yield Series(
+                    self._label, self._drill, *key, tuple(points[key]), changes, detector.total
+                )
 
     def _change(self, shift: Shift, latest: float) -> Change:
         is_reduced = shift.recovered is None and shift.before < latest < shift.after
@@ -144,12 +149,21 @@ class _DrillReader:
         """Find the acceptance by its period, because a merge can move a change by a few runs."""
         first = shift.first_after
         series = self._key, self._drill, first.sample.measure, first.sample.kind
-        row = self._database.execute(
-            "SELECT acceptance FROM acceptances CROSS JOIN runs USING (name, started, drill) "
-            "WHERE (cluster, drill, measure, kind) = (?, ?, ?, ?) AND started <= ? AND detected >= ?",
-            (*series, shift.detected, first.at),
-        ).fetchone()
-        return decode(row[0], type=Acceptance) if row else None
+        rows = self._database.execute(
+            "SELECT started, detected, acceptance FROM acceptances CROSS JOIN runs "
+            "USING (name, started, drill) WHERE (cluster, drill, measure, kind) = (?, ?, ?, ?)",
+            series,
+        )
+        for *period, acceptance in rows.fetchall():
+            start, end, began, detected = map(self._position, (*period, first.at, shift.detected))
+            if start <= detected and end >= began:
+                return decode(acceptance, type=Acceptance)
+        return None
+
+    def _position(self, started: float) -> float:
+        query = f"SELECT {POSITION} FROM runs WHERE (cluster, drill, started) = (?, ?, ?)"  # noqa: S608
+        row = self._database.execute(query, (self._key, self._drill, started)).fetchone()
+        return float(row[0]) if row else started
 
     def _state(self, reading: Reading) -> State:
         query = "SELECT state FROM states WHERE id = ?"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import time
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -11,6 +12,7 @@ from raftfleet.errors import JournalError
 from raftfleet.journal import list_runs, read_journal
 from raftfleet.journal.events import RunStarted
 from raftfleet.journal.reader import JOURNAL
+from raftfleet.journal.run_order import Arrival
 
 from .database import HistoryError, history_path, transaction
 from .extract import entries_of
@@ -65,7 +67,9 @@ def import_runs(path: Path, folders: Iterable[Path], warn: Callable[[str], None]
             warn(f"{folder} was not added to the history: {error.message}")
         except OSError as error:
             warn(f"{folder} was not added to the history: {error.strerror}")
-    return add_entries(path, entries, missing) if entries or (missing and path.exists()) else 0
+    if entries or (missing and path.exists()):
+        return add_entries(path, entries, missing, Arrival(time.time()))
+    return 0
 
 
 def import_or_warn(folders: Iterable[Path], warn: Callable[[str], None]) -> None:
@@ -86,7 +90,7 @@ def abandoned_runs(path: Path, now: float) -> list[Path]:
     """Return the directories of the runs that were killed before they could add themselves."""
     with transaction(path) as database:
         folders = [Path(directory) for (directory,) in database.execute("SELECT * FROM unfinished")]
-    return [folder for folder in folders if now - _last_write(folder) > _ABANDONED_AFTER]
+    return [folder for folder in folders if abs(now - _last_write(folder)) > _ABANDONED_AFTER]
 
 
 def _last_write(folder: Path) -> float:

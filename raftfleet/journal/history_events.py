@@ -11,7 +11,14 @@ from .audit import AuditFinding
 from .events import Event
 from .user_data import Activity, DataState
 
-__all__ = ["REGRESSION_CHECK", "HistoryUnavailable", "Moment", "RegressionOpen", "StateRecorded"]
+__all__ = [
+    "REGRESSION_CHECK",
+    "HistoryUnavailable",
+    "Moment",
+    "RegressionOpen",
+    "StateRecorded",
+    "TimingsCompared",
+]
 
 REGRESSION_CHECK: Final = "no-regression"
 """The name of the check that reports each `RegressionOpen`."""
@@ -59,6 +66,16 @@ class HistoryUnavailable(Event, frozen=True, kw_only=True, tag="history.unavaila
     """The run could not be added to the history, so it was not checked for regressions."""
 
     reason: str
+
+
+class TimingsCompared(Event, frozen=True, kw_only=True, tag="history.compared"):
+    """The history had enough runs to compare each of a drill's ``timings``, and none has regressed.
+
+    ``drill_seq`` is the ``seq`` of the drill's `DrillStarted` event.
+    """
+
+    drill_seq: int
+    timings: int
 
 
 class RegressionOpen(Event, frozen=True, kw_only=True, tag="history.regression"):

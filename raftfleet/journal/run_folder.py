@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import fcntl
+import math
 import os
 import re
 import secrets
@@ -16,6 +17,7 @@ import msgspec
 from raftfleet.errors import JournalError, nearest
 
 from .reader import JOURNAL
+from .run_order import CLOCK_SKEW, STEP
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -36,6 +38,7 @@ __all__ = [
     "is_validation",
     "list_runs",
     "make_run_folder",
+    "recorded_position",
     "runs_of",
     "set_latest",
     "write_file",
@@ -50,6 +53,9 @@ SERIES = "series.json"
 """The file whose presence shows that a directory holds the runs of a repeated drill."""
 VALIDATION = "validation.json"
 """The file whose presence shows that a directory holds the runs of `raftfleet validate`."""
+_POSITION = "position"
+"""The file with a run's position (see `run_order`). It exists only if that is not the run's date."""
+_STAMP = re.compile(r"\d{8}T\d{6}Z")
 _ATTEMPTS = 100
 
 
@@ -60,11 +66,16 @@ def make_run_folder(runs: Path, what: str, clock: Clock) -> Path:
     directory, unless it currently points at the results of a drill. Call `set_latest` to move the
     link in that case too.
     """
-    stamp = datetime.fromtimestamp(clock.wall(), tz=UTC).strftime("%Y%m%dT%H%M%SZ")
     slug = re.sub(r"[^A-Za-z0-9_.]+", "-", what).strip("-.")[:60] or "run"
     try:
         runs.mkdir(parents=True, exist_ok=True)
-        folder = _fresh(runs, f"{stamp}-{slug}")
+        # List the runs first, so that a concurrent run does not appear to be in the future.
+        previous = [run for run in list_runs(runs) if _STAMP.match(run.name)][-1:]
+        now = clock.wall()
+        folder = _fresh(runs, f"{datetime.fromtimestamp(now, tz=UTC):%Y%m%dT%H%M%SZ}-{slug}")
+        ahead = (_last_activity(run) for run in previous if now < _position(run) < math.inf)
+        if (position := max([recorded_position(runs), *ahead])) > now:
+            write_file(folder / _POSITION, f"{position + STEP:.3f}\n".encode())
         if not has_drill(runs / LATEST):
             set_latest(folder)
     except OSError as error:
@@ -73,6 +84,37 @@ def make_run_folder(runs: Path, what: str, clock: Clock) -> Path:
             hint="choose a writable directory with `--runs`",
         ) from None
     return folder
+
+
+def recorded_position(folder: Path) -> float:
+    """Return the position of a run that followed one with a later date, or else 0."""
+    with suppress(OSError, ValueError):
+        if math.isfinite(position := float((folder / _POSITION).read_bytes())):
+            return position
+    return 0.0
+
+
+def _position(folder: Path) -> float:
+    """Return the sort key of a run directory. A name without a date sorts last."""
+    stamp = _STAMP.match(folder.name)
+    try:
+        date = datetime.fromisoformat(stamp[0] if stamp else "").timestamp()
+    except ValueError:
+        return math.inf
+    with suppress(OSError):
+        # A run from a machine whose clock was ahead had started before it was copied here.
+        if (stored := (folder / JOURNAL).stat().st_ctime) < date - CLOCK_SKEW:
+            return math.floor(stored) - STEP
+    return recorded_position(folder) or date
+
+
+def _last_activity(folder: Path) -> float:
+    """Return a position that is not before that of any drill in a directory."""
+    times = [_position(folder)]
+    with suppress(OSError):
+        for run in runs_of(folder):
+            times += [recorded_position(run), (run / JOURNAL).stat().st_mtime]
+    return max(times)
 
 
 def _fresh(runs: Path, name: str) -> Path:
@@ -131,12 +173,13 @@ def find_run(name: str | Path, runs: Path) -> Path:
 
 
 def list_runs(runs: Path) -> list[Path]:
-    """Return the run directories in ``runs``, oldest first."""
+    """Return the run directories in ``runs``, oldest first, even if a clock was wrong."""
     if not runs.is_dir():
         return []
     # Test for a symlink first: the temporary link that becomes `latest` can be renamed between the
     # two tests.
-    return sorted(p for p in runs.iterdir() if not p.is_symlink() and p.is_dir())
+    folders = (p for p in runs.iterdir() if not p.is_symlink() and p.is_dir())
+    return sorted(folders, key=lambda folder: (_position(folder), folder.name))
 
 
 def is_series(folder: Path) -> bool:

@@ -27,7 +27,8 @@ REQUIRED = _names("""
     drill_accepted_until_timestamp_seconds drill_watched_ratio drill_censored_failovers
     drill_unclean_exits failover_last_seconds failover_predicted_max_seconds
     outage_counted_min_seconds outage_budget_seconds history_runs timing_regression_ratio
-    raft_has_leader node_standing observer_silence_seconds
+    raft_has_leader node_standing observer_silence_seconds run_position_seconds
+    drill_position_seconds
 """)
 """The metrics that alerts need, or that the next push to a Pushgateway reads back."""
 _REQUIRED_TOPICS = ("Audits", "Pushgateway", "Serve")

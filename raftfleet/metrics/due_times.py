@@ -35,7 +35,7 @@ def due_times(totals: MetricValues) -> dict[Labels, float]:
     for drill, started in totals.values.get(LAST_START, {}).items():
         period = totals.value(PERIOD, *drill)
         first = totals.value("raftfleet_drill_first_timestamp_seconds", *drill) or 0.0
-        if period is None and started - first > _ONE_SESSION:
+        if period is None and abs(started - first) > _ONE_SESSION:
             period = STALE_AFTER
         if period:
             due[drill] = started + period

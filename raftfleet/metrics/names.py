@@ -84,6 +84,9 @@ _TABLE = {
                help="Duration of the latest run, excluding time spent waiting for the cluster."),
         Metric("raftfleet_run_last_start_timestamp_seconds", G, _CLUSTER, kept=True,
                help="Unix time at which the latest run started."),
+        Metric("raftfleet_run_position_seconds", G, _CLUSTER,
+               help="Unix time by which the latest run is ordered among the cluster's runs. "
+                    "Absent unless a controller's clock was wrong."),
         Metric("raftfleet_run_last_completion_timestamp_seconds", G, _CLUSTER, kept=True,
                help="Unix time at which a run last ended, regardless of its result."),
         Metric("raftfleet_task_results", C, (*_CLUSTER, "status"),
@@ -113,6 +116,9 @@ _TABLE = {
                help="Duration of the drill's latest run."),
         Metric("raftfleet_drill_last_start_timestamp_seconds", G, _DRILL, kept=True,
                help="Unix time at which the drill last started."),
+        Metric("raftfleet_drill_position_seconds", G, _DRILL,
+               help="Unix time by which the drill's latest run is ordered among its runs. "
+                    "Absent unless a controller's clock was wrong."),
         Metric("raftfleet_drill_last_completion_timestamp_seconds", G, _DRILL, kept=True,
                help="Unix time at which the drill last ran to completion, regardless of its "
                     "verdict."),

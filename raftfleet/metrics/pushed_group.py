@@ -6,9 +6,11 @@ of earlier runs. The names of those runs are stored with the totals, so that no 
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING
 
 from raftfleet import __version__
+from raftfleet.journal.run_order import Arrival
 
 from .definition import Kind, Sample
 from .due_times import periods_in
@@ -33,7 +35,13 @@ _START = "raftfleet_run_last_start_timestamp_seconds"
 
 
 def merge(
-    pushed: MetricValues, local: StateFile, runs: Iterable[StateFile], *, compact: bool = False
+    pushed: MetricValues,
+    local: StateFile,
+    runs: Iterable[StateFile],
+    *,
+    compact: bool = False,
+    now: float = math.inf,
+    just_ended: str = "",
 ) -> MetricValues:
     """Add new runs to a cluster's totals from a Pushgateway, and return the totals to push back.
 
@@ -42,17 +50,20 @@ def merge(
 
     ``local`` holds the totals that are stored on this machine. They restore the counts that a
     Pushgateway lost in a restart, provided that they include every run in ``pushed``.
+
+    ``just_ended`` names the run that is the latest whatever its date. ``now`` is the Unix time.
     """
     cluster, totals = local.cluster, MetricValues()
     totals.add(pushed)
     remembered = _REMEMBERED_IF_COMPACT if compact else REMEMBERED
     counted, cutoff = _take_counted_runs(totals, cluster)
     local_is_complete = counted.keys() <= set(local.runs)
-    for run in runs:
+    for run in sorted(runs, key=lambda run: just_ended in run.runs):
         (name,), run_values = run.runs, run.metric_values()
         started = run_values.value(_START, cluster) or 0.0
-        if name not in counted and (cutoff is None or started > cutoff):
-            totals = add_run(totals, run_values, local.nodes)
+        arrival = Arrival(now, name == just_ended)
+        if name not in counted and (cutoff is None or started > cutoff or arrival.just_ended):
+            totals = add_run(totals, run_values, local.nodes, arrival)
             counted[name] = started
         else:
             totals.add(periods_in(run_values))
@@ -60,7 +71,7 @@ def merge(
     local_values = local.metric_values()
     totals.add(_zeroed_counters(local_values))
     if local_is_complete:
-        totals = _restore(totals, local_values, local.nodes)
+        totals = _restore(totals, local_values, local.nodes, now)
         # The state file has no start time per run, so the latest start serves as an upper bound.
         names = local.runs if cutoff is None else local.runs[-remembered:]
         counted = dict.fromkeys(names, local_values.value(_START, cluster) or 0.0) | counted
@@ -102,7 +113,9 @@ def _zeroed_counters(metric_values: MetricValues) -> MetricValues:
     )
 
 
-def _restore(totals: MetricValues, local: MetricValues, nodes: tuple[str, ...]) -> MetricValues:
+def _restore(
+    totals: MetricValues, local: MetricValues, nodes: tuple[str, ...], now: float
+) -> MetricValues:
     """Return a Pushgateway's ``totals`` with the counts restored that it lost in a restart.
 
     ``local`` holds the totals that are stored on this machine. The two sets can include the same
@@ -111,7 +124,7 @@ def _restore(totals: MetricValues, local: MetricValues, nodes: tuple[str, ...]) 
     """
     counters = {name for name in local.values if METRICS[name].kind is Kind.COUNTER}
     gauges = {name: series for name, series in local.values.items() if name not in counters}
-    totals = add_run(totals, MetricValues(gauges), nodes)
+    totals = add_run(totals, MetricValues(gauges), nodes, Arrival(now))
     for name in counters:
         for labels, value in local.values[name].items():
             totals.values[name][labels] = max(value, totals.values[name][labels])

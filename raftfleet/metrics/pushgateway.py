@@ -21,6 +21,7 @@ import msgspec
 
 from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import UsageError
+from raftfleet.journal.run_order import BY_DATE, Arrival
 
 from .ownership import hosts_in, require_same_cluster
 from .publication import Publication
@@ -89,6 +90,7 @@ class Pushgateway:
         run: StateFile | None,
         warn: Callable[[str], None],
         publication: Publication | None = None,
+        arrival: Arrival = BY_DATE,
     ) -> str:
         """Add a run's metrics to the cluster's totals on the Pushgateway. Return a line to print.
 
@@ -115,7 +117,14 @@ class Pushgateway:
         else:
             with self._locked(cluster) as pushed, unpushed.taken() as runs:
                 self._require_same_cluster(state.metric_values(), pushed)
-                totals = merge(pushed, state.read(), runs, compact=publication.compact)
+                totals = merge(
+                    pushed,
+                    state.read(),
+                    runs,
+                    compact=publication.compact,
+                    now=arrival.now,
+                    just_ended=run.runs[0] if run and arrival.just_ended else "",
+                )
                 self.push(publication.of(totals), cluster)
         return self._summary(cluster)
 

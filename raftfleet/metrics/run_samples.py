@@ -146,6 +146,10 @@ def _run(judgement: Judgement, journal: Journal, cluster: str) -> Iterator[Sampl
         version = started.versions.get("raftfleet", "")
         yield Sample("raftfleet_run", (cluster, judgement.run, version), 1)
         yield Sample("raftfleet_run_last_start_timestamp_seconds", (cluster,), started.wall)
+        if started.position:
+            yield Sample("raftfleet_run_position_seconds", (cluster,), started.position)
+            for name in {drill.drill for drill in judgement.drills}:
+                yield Sample("raftfleet_drill_position_seconds", (cluster, name), started.position)
     spent = overhead(journal)
     yield Sample("raftfleet_run_last_duration_seconds", (cluster,), spent.wall)
     yield Sample("raftfleet_run_last_overhead_seconds", (cluster,), spent.raftfleet_seconds)

@@ -13,6 +13,7 @@ from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import UsageError
 from raftfleet.journal import write_file
 from raftfleet.journal.events import ClusterDescribed
+from raftfleet.journal.run_order import BY_DATE, Arrival, RunTime
 
 from .cluster_files import file_name, file_of_cluster
 from .definition import Kind, Sample
@@ -34,7 +35,7 @@ if TYPE_CHECKING:
 
     from .definition import Labels, Metric
 
-__all__ = ["MetricsState", "add_run", "single_run", "state_path"]
+__all__ = ["MetricsState", "add_run", "run_time", "single_run", "state_path"]
 
 
 REMEMBERED = 2000
@@ -119,7 +120,11 @@ class MetricsState:
             return self.metric_values()
 
     def record_run(
-        self, judgement: Judgement, journal: Journal, extra: Iterable[Sample] = ()
+        self,
+        judgement: Judgement,
+        journal: Journal,
+        extra: Iterable[Sample] = (),
+        arrival: Arrival = BY_DATE,
     ) -> MetricValues:
         """Add a run's metrics to the file, and return the cluster's accumulated metrics.
 
@@ -135,12 +140,13 @@ class MetricsState:
             kept, new = self.read(), run.metric_values()
             self._check(kept, run.cluster, run.nodes, new)
             before = kept.metric_values()
-            if judgement.run in kept.runs or _is_older_than_remembered(judgement.run, kept.runs):
+            is_old = not arrival.just_ended and _is_older_than_remembered(judgement.run, kept.runs)
+            if judgement.run in kept.runs or is_old:
                 if (totals := MetricValues.merged([before, periods_in(new)])) != before:
                     self._write(totals, run.cluster, kept.nodes, kept.runs)
             else:
                 runs = tuple(sorted({*kept.runs, judgement.run})[-REMEMBERED:])
-                self._write(add_run(before, new, run.nodes), run.cluster, run.nodes, runs)
+                self._write(add_run(before, new, run.nodes, arrival), run.cluster, run.nodes, runs)
             return self.metric_values()
 
     def _write(
@@ -241,14 +247,9 @@ def _is_older_than_remembered(run: str, runs: tuple[str, ...]) -> bool:
     return len(runs) >= REMEMBERED and run < runs[0]
 
 
-_STAMPS = (
-    "raftfleet_run_last_start_timestamp_seconds",
-    "raftfleet_drill_last_start_timestamp_seconds",
-)
-"""The metrics that determine which of two runs of a cluster or drill is newer."""
-
-
-def add_run(before: MetricValues, run: MetricValues, nodes: Iterable[str]) -> MetricValues:
+def add_run(
+    before: MetricValues, run: MetricValues, nodes: Iterable[str], arrival: Arrival = BY_DATE
+) -> MetricValues:
     """Return the accumulated metrics ``before`` with the metrics of one more run merged in.
 
     Counters and histograms are summed. Gauges take the run's values, unless ``before`` already
@@ -259,7 +260,7 @@ def add_run(before: MetricValues, run: MetricValues, nodes: Iterable[str]) -> Me
     newer = {
         series_scope
         for series_scope in scopes
-        if _stamp(run, series_scope) >= _stamp(before, series_scope)
+        if arrival.follows(run_time(run, series_scope), run_time(before, series_scope))
     }
     after = MetricValues()
     after.add(before)
@@ -271,7 +272,24 @@ def add_run(before: MetricValues, run: MetricValues, nodes: Iterable[str]) -> Me
                 del series[labels]
     after.add(MetricValues({name: _values_to_add(name, run, before, newer) for name in run.values}))
     after.add(MetricValues(histograms=run.histograms))
+    for series_scope in newer:
+        _set_position(after, series_scope, run_time(before, series_scope), arrival)
     return after
+
+
+def _set_position(
+    totals: MetricValues, series_scope: Labels, previous: RunTime, arrival: Arrival
+) -> None:
+    """Record that the latest run in ``totals`` follows the run ``previous``, whatever their dates."""
+    latest = run_time(totals, series_scope)
+    if (position := arrival.position(latest, previous)) != latest.position:
+        name = f"{_prefix(series_scope)}_position_seconds"
+        totals.values.setdefault(name, {})[series_scope] = position
+    # An earlier success must not appear to be more recent than this run.
+    for event in ("success", "completion") if previous.date > latest.date else ():
+        times = totals.values.get(f"{_prefix(series_scope)}_last_{event}_timestamp_seconds", {})
+        if times.get(series_scope, 0.0) >= previous.date:
+            times[series_scope] = latest.date
 
 
 def scope(metric: Metric, labels: Labels) -> Labels:
@@ -294,7 +312,8 @@ def _values_to_add(
     * A counter: all of the run's values.
     * A gauge with the time of a histogram's first observation: the run's value, unless ``before``
       already has that histogram or the gauge. A compact export has only the gauge.
-    * Any other timestamp gauge that is kept: the later of the times in ``run`` and ``before``.
+    * Any other timestamp gauge that is kept: the run's value if the run is the most recent.
+      Otherwise the later of the two times, unless the run's date contradicts that order.
     * Any other gauge: the run's values for the clusters and drills in ``newer``.
     """
     metric, series = METRICS[name], run.values[name]
@@ -308,12 +327,26 @@ def _values_to_add(
         return {labels: value for labels, value in series.items() if labels not in existing}
     if metric.kept and metric.name.endswith("_timestamp_seconds"):
         known = before.values.get(name, {})
-        return {labels: max(value, known.get(labels, value)) for labels, value in series.items()}
+        return {
+            labels: value if key in newer else max(value, known.get(labels, value))
+            for labels, value in series.items()
+            for key in [scope(metric, labels)]
+            if key in newer or run_time(run, key).date <= run_time(before, key).date
+        }
     return {labels: value for labels, value in series.items() if scope(metric, labels) in newer}
 
 
-def _stamp(metric_values: MetricValues, series_scope: Labels) -> float:
-    return max(metric_values.value(name, *series_scope) or 0.0 for name in _STAMPS)
+def run_time(metric_values: MetricValues, series_scope: Labels) -> RunTime:
+    """Return the date and the position of the latest run of a cluster or a drill."""
+    date, position = (
+        metric_values.value(f"{_prefix(series_scope)}_{name}_seconds", *series_scope) or 0.0
+        for name in ("last_start_timestamp", "position")
+    )
+    return RunTime(date, position or date)
+
+
+def _prefix(series_scope: Labels) -> str:
+    return "raftfleet_drill" if series_scope[1:] else "raftfleet_run"
 
 
 def _present(metric: Metric, labels: Labels, nodes: Iterable[str]) -> bool:

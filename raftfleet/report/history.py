@@ -10,7 +10,9 @@ from typing import TYPE_CHECKING, Any, Final, TextIO
 import msgspec
 from msgspec.structs import asdict
 
+from raftfleet.claims import Unknown
 from raftfleet.history import Status
+from raftfleet.history.regression_claims import regression_claims, regressions_text, series_claims
 from raftfleet.history.samples import factor_text, median_text
 
 from .text import aligned, one_line
@@ -18,6 +20,7 @@ from .text import aligned, one_line
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from raftfleet.claims import Claim
     from raftfleet.history import Change, History, Series
 
 __all__ = ["history_json", "history_lines", "write_csv"]
@@ -32,7 +35,8 @@ def history_lines(history: History) -> Iterator[str]:
     """Yield a table of the timings, their changes with the causes, and the number of runs."""
     if history.series:
         head = ("cluster", "drill", "measure", "runs", "median", "trend", "")
-        yield from (line.rstrip() for line in aligned([head, *map(_row, history.series)]))
+        rows = map(_row, history.series, series_claims(history))
+        yield from (line.rstrip() for line in aligned([head, *rows]))
         yield ""
     closed = [change for change in history.changes if change.status is not Status.OPEN]
     if len(closed) > _CLOSED_SHOWN:
@@ -47,11 +51,12 @@ def history_lines(history: History) -> Iterator[str]:
         yield ""
     verdicts = Counter(run.verdict for run in history.runs)
     counts = ", ".join(f"{count} {verdict}" for verdict, count in verdicts.most_common())
-    first, last = (_timestamp(history.runs[index].started)[:10] for index in (0, -1))
-    yield f"runs from {first} to {last}: {counts}. Open regressions: {len(history.regressions)}"
+    days = sorted(_timestamp(run.started)[:10] for run in history.runs)
+    runs = f"runs from {days[0]} to {days[-1]}: {counts}" if days else "no runs in this period"
+    yield f"{runs}. Open regressions: {regressions_text(history)}"
 
 
-def _row(series: Series) -> list[str]:
+def _row(series: Series, claim: Claim) -> list[str]:
     lasting = [change for change in series.changes[-1:] if change.status is not Status.RECOVERED]
     remarks = [
         change.summary + " (accepted)" * (change.status is Status.ACCEPTED)
@@ -63,7 +68,11 @@ def _row(series: Series) -> list[str]:
         median_text([point.sample for point in series.current]),
         _trend(series),
     )
-    return [*names, *figures, ", another ".join(remarks)]
+    return [
+        *names,
+        *figures,
+        claim.reason if isinstance(claim, Unknown) else ", another ".join(remarks),
+    ]
 
 
 def _trend(series: Series) -> str:
@@ -104,6 +113,7 @@ def history_json(history: History) -> bytes:
             for s in history.series
         ],
         "changes": [{**asdict(c), "ratio": c.ratio, "text": c.text} for c in history.changes],
+        "claims": regression_claims(history),
         "runs": [{**asdict(run), "samples": [*map(asdict, run.samples)]} for run in history.runs],
     }
     return msgspec.json.format(msgspec.json.encode(document))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import time
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -13,7 +14,7 @@ from raftfleet.metrics.history_samples import history_metrics
 from raftfleet.metrics.publication import Publication
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
     from pathlib import Path
 
     from raftfleet.journal.events import ClusterDescribed
@@ -40,9 +41,11 @@ class PastDrills:
         history: Path,
         schedules: Mapping[Labels, Sequence[Schedule]],
         loaded: float,
+        wall: Callable[[], float] = time.time,
     ) -> None:
         self._state, self._history = state, history
         self._schedules, self._loaded = schedules, loaded
+        self._wall = wall
         self._gauges = MetricValues()
         self._version: tuple[int, int, int] | None = None
         self._error = ""
@@ -52,10 +55,13 @@ class PastDrills:
         if described is not None:
             self._refresh_gauges(described)
         published = Publication(self._gauges).of(self._state.metric_values())
+        # A date from a clock that was ahead must not postpone the alert for an overdue drill.
+        now = self._wall()
+        self._loaded = min(self._loaded, now)
         for drill, schedules in self._schedules.items():
-            since = self._loaded
-            if published.value(PERIOD, *drill):  # it ran on schedule
-                since = published.value(LAST_START, *drill) or since
+            ran_on_schedule = published.value(PERIOD, *drill)
+            started = published.value(LAST_START, *drill)
+            since = started if ran_on_schedule and started and started <= now else self._loaded
             published.values[DUE][drill] = min(schedule.overdue_at(since) for schedule in schedules)
         return published
 

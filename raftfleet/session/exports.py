@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import logging
 import os
+import time
 from threading import Thread
 from typing import TYPE_CHECKING, TypeVar
 
 from raftfleet.debug_log import internal_error_text
 from raftfleet.errors import RaftfleetError, UsageError
 from raftfleet.journal.run_folder import INDEX, REPORT, write_file
+from raftfleet.journal.run_order import Arrival
 
 from .messages import say, warn
 
@@ -60,6 +62,7 @@ class Exports:
         self._live: Live | None = None
         self._starting: list[Thread] = []
         self._listener = None
+        self._just_ended = ""
         if options.metrics_port is not None:
             from raftfleet.metrics.http_server import MetricsServer  # noqa: PLC0415 - slow
 
@@ -101,17 +104,20 @@ class Exports:
         if self._listener is not None:
             self._listener.close()
 
-    def deliver(self, judgement: Judgement, journal: Journal, folder: Path) -> None:
+    def deliver(
+        self, judgement: Judgement, journal: Journal, folder: Path, *, just_ended: bool = False
+    ) -> None:
         """Add a finished run to the cluster's cumulative metrics, and export them.
 
         The metrics go to the run directory and to every configured destination. A failure only
-        causes a warning.
+        causes a warning. A run that has ``just_ended`` is the latest, whatever its date.
         """
         from raftfleet.metrics import run_metrics, write_textfile  # noqa: PLC0415 - slow
         from raftfleet.metrics.backfill import write_openmetrics  # noqa: PLC0415
 
         for thread in self._starting:
             thread.join()
+        self._just_ended = judgement.run if just_ended else ""
         metric_values: MetricValues | None = None
         if _has_cluster(journal):
             metric_values = _attempt(lambda: self.count(judgement, journal))
@@ -143,10 +149,22 @@ class Exports:
         A run that was already added is not counted again.
         """
         from raftfleet.metrics.run_samples import cluster_of  # noqa: PLC0415 - slow
+        from raftfleet.metrics.state import run_time  # noqa: PLC0415 - slow
 
-        return self.state(cluster_of(journal)).record_run(
-            judgement, journal, self._settings(judgement, journal)
-        )
+        cluster, arrival = cluster_of(journal), self._arrival(judgement)
+        state = self.state(cluster)
+        previous = run_time(state.metric_values(), (cluster,)).date
+        totals = state.record_run(judgement, journal, self._settings(judgement, journal), arrival)
+        if arrival.is_future(date := max(previous, journal.events[0].wall)):
+            warn(
+                f"a run on {cluster} is dated {time.strftime('%Y-%m-%d %H:%M', time.gmtime(date))} "
+                "UTC, which is in the future. Check the clocks of this machine and of the controller "
+                "of that run"
+            )
+        return totals
+
+    def _arrival(self, judgement: Judgement | None) -> Arrival:
+        return Arrival(time.time(), judgement is not None and judgement.run == self._just_ended)
 
     def _settings(self, judgement: Judgement, journal: Journal) -> Iterator[Sample]:
         from raftfleet.metrics.run_samples import setting_samples  # noqa: PLC0415 - slow
@@ -201,7 +219,11 @@ class Exports:
             )
         if gateway is not None:
             yield lambda: gateway.add_runs(
-                state, single_run(*run, self._settings(*run)) if run else None, warn, publication
+                state,
+                single_run(*run, self._settings(*run)) if run else None,
+                warn,
+                publication,
+                self._arrival(run[0] if run else None),
             )
 
     def annotations(self, judgement: Judgement, journal: Journal) -> Iterator[Callable[[], str]]:

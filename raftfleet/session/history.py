@@ -6,13 +6,16 @@ import logging
 from typing import TYPE_CHECKING
 
 from raftfleet.checks import judge
+from raftfleet.claims import Holds
 from raftfleet.debug_log import internal_error_text
 from raftfleet.history import HistoryError, history_path, read_history
 from raftfleet.history.extract import entries_of
+from raftfleet.history.regression_claims import series_claims
 from raftfleet.history.stored_runs import abandoned_runs, import_runs
 from raftfleet.history.writer import add_entries
 from raftfleet.journal.events import DrillStarted
-from raftfleet.journal.history_events import HistoryUnavailable, RegressionOpen
+from raftfleet.journal.history_events import HistoryUnavailable, RegressionOpen, TimingsCompared
+from raftfleet.journal.run_order import Arrival
 
 from .messages import warn
 
@@ -40,10 +43,10 @@ def add_to_history(judgement: Judgement, recorder: Recorder, folder: Path) -> Ju
         if abandoned := abandoned_runs(path, journal.events[-1].wall):
             import_runs(path, abandoned, warn)
         entries = entries_of(judgement, journal, folder)
-        add_entries(path, entries, [folder])
-        if regressions := list(_regressions(path, entries, journal)):
-            for regression in regressions:
-                recorder.record(regression)
+        add_entries(path, entries, [folder], Arrival(journal.events[-1].wall, just_ended=True))
+        if comparisons := list(_comparisons(path, entries, journal)):
+            for comparison in comparisons:
+                recorder.record(comparison)
             judgement = judge(journal := recorder.journal())
             if (updated := entries_of(judgement, journal, folder)) != entries:
                 add_entries(path, updated)
@@ -60,13 +63,24 @@ def add_to_history(judgement: Judgement, recorder: Recorder, folder: Path) -> Ju
     return judge(recorder.journal())
 
 
-def _regressions(
+def _comparisons(
     path: Path, entries: Sequence[Entry], journal: Journal
-) -> Iterator[RegressionOpen]:
-    """Yield the open regressions of each drill that has measured something, at its last execution."""
+) -> Iterator[RegressionOpen | TimingsCompared]:
+    """Yield the history's result for each drill that has measured something, at its last execution."""
     seqs = {(event.drill, event.wall): event.seq for event in journal.of(DrillStarted)}
     runs = {entry.run.drill: entry.run for entry in entries if entry.run.samples}
-    for change in read_history(path, of=entries[-1].identity, last=1).regressions if runs else ():
+    if not runs:
+        return
+    history = read_history(path, of=entries[-1].identity, last=1)
+    unchanged = {
+        (series.drill, series.measure, series.kind)
+        for series, claim in zip(history.series, series_claims(history), strict=True)
+        if isinstance(claim, Holds)
+    }
+    for drill, last in runs.items():
+        if all((drill, sample.measure, sample.kind) in unchanged for sample in last.samples):
+            yield TimingsCompared(drill_seq=seqs[drill, last.started], timings=len(last.samples))
+    for change in history.regressions:
         if run := runs.get(change.drill):
             yield RegressionOpen(
                 drill_seq=seqs[run.drill, run.started],

@@ -33,6 +33,7 @@ from raftfleet.errors import (
 from raftfleet.journal import Recorder, make_run_folder, set_latest
 from raftfleet.journal.events import DrillStarted, RunEnded, RunStarted
 from raftfleet.journal.old_formats import FORMAT
+from raftfleet.journal.run_folder import recorded_position
 from raftfleet.playbook import Engine, FactCache, Options, index_of_start_playbook, undefined
 from raftfleet.playbook.syntax.problems import raise_together
 from raftfleet.playbook.templating.other_functions import close_ansible_fallback
@@ -147,6 +148,7 @@ class Session:
             RunStarted(
                 run=self.run_name,
                 format=FORMAT,
+                position=recorded_position(self.folder) if self.folder else 0.0,
                 argv=without_secrets(sys.argv),
                 versions={"raftfleet": __version__} | {n: metadata.version(n) for n in _PACKAGES},
                 seed=int.from_bytes(os.urandom(4), "big"),
@@ -432,7 +434,9 @@ class Session:
     def export(self, judgement: Judgement, journal: Journal | None = None) -> None:
         """Export the run's metrics if the run is saved to disk. A failure only causes a warning."""
         if self.folder is not None:
-            self.exports.deliver(judgement, journal or self.recorder.journal(), self.folder)
+            self.exports.deliver(
+                judgement, journal or self.recorder.journal(), self.folder, just_ended=True
+            )
 
     # --- the cluster ---------------------------------------------------------------------------
 

@@ -16,6 +16,7 @@ from raftfleet.journal.history_events import (
     HistoryUnavailable,
     RegressionOpen,
     StateRecorded,
+    TimingsCompared,
 )
 
 if TYPE_CHECKING:
@@ -42,16 +43,20 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             )
 
 
+def _compared(window: DrillFacts) -> int:
+    journal, seq = window.run.journal, window.drill.seq
+    unchanged = sum(e.timings for e in journal.of(TimingsCompared) if e.drill_seq == seq)
+    return unchanged + sum(event.drill_seq == seq for event in journal.of(RegressionOpen))
+
+
 NO_REGRESSION = Check(
     REGRESSION_CHECK,
     _judge,
     hint="run `raftfleet history` for the trend",
     topic=Topic.PERFORMANCE,
     examines=Examines(
-        "comparison",
-        lambda window: sum(
-            e.drill_seq == window.drill.seq for e in window.run.journal.of(RegressionOpen)
-        ),
-        absent="the journal records no comparison with earlier runs",
+        "timing",
+        _compared,
+        absent="the history had too few comparable runs, or was not read",
     ),
 )

@@ -18,6 +18,7 @@ class RunStarted(Event, frozen=True, kw_only=True, tag="run.started"):
         inventory: The address of each inventory host.
         recording: The directory that `raftfleet import` read, or "" if raftfleet ran the drill.
         format: The version of the journal's format. `old_formats` translates earlier versions.
+        position: The position (see `run_order`) if an earlier run has a later date, or else 0.
     """
 
     run: str
@@ -27,6 +28,7 @@ class RunStarted(Event, frozen=True, kw_only=True, tag="run.started"):
     inventory: dict[str, str] = {}
     recording: str = ""
     format: int = 1
+    position: float = 0.0
 
 
 class RunError(Event, frozen=True, kw_only=True, tag="run.error"):

@@ -10,7 +10,9 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from raftfleet.checks.finding import count_of
+from raftfleet.claims import unknowns
 from raftfleet.history import MEASURES, Status
+from raftfleet.history.regression_claims import is_unmeasured, regression_claims, regressions_text
 from raftfleet.history.samples import factor_text, median_text
 from raftfleet.journal.run_folder import REPORT, write_file
 from raftfleet.record import Record
@@ -46,15 +48,20 @@ class _Plot(Record, frozen=True):
     limited: int
     exceeded: int
     undecided: int
+    unmeasured: int
+    """The runs with a limit that did not pass and have no point. Their duration may have had no end."""
 
     @classmethod
-    def of(cls, series: Series) -> _Plot:
+    def of(cls, series: Series, runs: Sequence[Run]) -> _Plot:
         limited = [(point, limit) for point in series.points if (limit := point.limit)]
         # A run that passed met its limits. They exclude the time in which it broke the quorum.
         failed = [(point.sample, limit) for point, limit in limited if point.run.verdict == "fail"]
         exceeded = sum(sample.lo > limit for sample, limit in failed)
         undecided = sum(sample.lo <= limit < sample.hi for sample, limit in failed)
-        return cls(series, len(limited), exceeded, undecided)
+        unmeasured = sum(
+            series.measure in run.limits and is_unmeasured(series, run) for run in runs
+        )
+        return cls(series, len(limited), exceeded, undecided, unmeasured)
 
     @property
     def order(self) -> tuple[bool, bool, bool, int]:
@@ -83,7 +90,8 @@ class _Plot(Record, frozen=True):
             return f"{name} exceeded in {self.exceeded} of {runs}"
         if self.undecided:
             return f"{name} possibly exceeded in {self.undecided} of {runs}"
-        return f"{name} met in {runs}"
+        unknown = f", unknown in {self.unmeasured} that did not pass" if self.unmeasured else ""
+        return f"{name} met in {runs}{unknown}"
 
 
 def report_of(run: Run) -> Path | None:
@@ -117,10 +125,12 @@ def history_page(
     restricted = bool(served and served.restricted)
     linked = () if restricted else history.runs
     links = {run.id: link(run, report) for run in linked if (report := report_of(run))}
-    plots = sorted(map(_Plot.of, history.series), key=lambda plot: plot.order)
     drills: dict[str, dict[str, list[Run]]] = {c.label: defaultdict(list) for c in history.clusters}
     for run in history.runs:
         drills[run.cluster][run.drill].append(run)
+    plots = [_Plot.of(series, drills[series.cluster][series.drill]) for series in history.series]
+    plots.sort(key=lambda plot: plot.order)
+    claims = regression_claims(history)
     return render(
         "history.html",
         "history.js",
@@ -130,6 +140,10 @@ def history_page(
         drills=drills,
         plots=list(enumerate(plots)),
         exceeded=sum(bool(plot.exceeded) for plot in plots),
+        has_limits=any(plot.limited for plot in plots),
+        compared=len(claims) > len(unknowns(claims)),
+        regressions_note=regressions_text(history) if unknowns(claims) else "",
+        latest_runs={run.cluster: run for run in history.runs},
         data=_plot_data(history, plots, links),
         links=links,
         served=served,
@@ -173,9 +187,8 @@ def _plot_data(
 
 
 def _period(history: History, since: float | None, until: float | None) -> str:
-    if history.runs:
-        since = history.runs[0].started if since is None else since
-    last = history.runs[-1].started if history.runs else None
+    dates = [run.started for run in history.runs]
+    since, last = min(dates, default=None) if since is None else since, max(dates, default=None)
     bounds = {"from": since, "to": last if until is None else until}
     text = " ".join(f"{word} {_utc(at)}" for word, at in bounds.items() if at is not None)
     return text and f"{text} UTC"
