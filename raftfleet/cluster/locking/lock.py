@@ -462,8 +462,8 @@ def _reserved_error(statuses: Mapping[str, LockStatus]) -> LockHeldError | None:
         if status.reservation:
             return LockHeldError(
                 f"another controller holds the cluster lock: {status.describe()}",
-                hint="wait until that raftfleet run has finished. If it has crashed, run `raftfleet heal` with its login and inventory. "
-                f"If there is no such run, {status.owner} or root can delete {status.reservation} on {host}",
+                hint=f"wait until that run has finished. If it has crashed, its lock expires within {TTL:.0f} s, and `heal` needs that run's login and inventory. "
+                f"If the lock stays although no run is active, {status.owner} or root can delete {status.reservation} on {host}",
             )
     return None
 
