@@ -182,7 +182,7 @@ facts:
     about: The node's databases and tables, and the size of the primary component.
     needs: *tables
     ask: {sql: {file: galera/objects.sql}}
-    value: Galera.objects(answer, readiness)
+    value: Galera.objects(answer, readiness, saved_counts)
 
 rules:
   unreplicated-tables:

@@ -5,20 +5,40 @@ from __future__ import annotations
 import enum
 from collections import Counter, defaultdict
 from fnmatch import fnmatchcase
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.journal.user_data import TOTAL, with_totals
+from raftfleet.claims import Evidence, Holds, Unknown, Violated
+from raftfleet.journal.user_data import TOTAL, plural, with_totals
 from raftfleet.record import Record
 
 from .data_activity import explained_drop, is_named_temporary, level, name_pattern
+from .data_counts import durable_counts, why_not_compared
+from .data_rotation import oldest_by_date, rotated_out
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
+    from raftfleet.claims import Claim
     from raftfleet.journal.user_data import Activity, DataObject, DataState
 
-__all__ = ["Circumstances", "DataChange", "Effect", "compare_data", "matches"]
+    from .data_counts import Counts
 
+__all__ = [
+    "HEALTH",
+    "OBJECTS",
+    "Circumstances",
+    "DataChange",
+    "Effect",
+    "compare_data",
+    "compare_with_claims",
+    "matches",
+]
+
+HEALTH: Final = "health checks"
+OBJECTS: Final = "your objects"
+_COUNTS: Final = "item counts"
+_NAMED: Final = 5
 _FEW: Final = 10
 """An application can delete fewer items than this at any time."""
 
@@ -35,11 +55,17 @@ class Effect(enum.StrEnum):
 
 
 class DataChange(Record, frozen=True):
-    """A difference between two states. ``node`` is set if it concerns a whole node."""
+    """A difference between two states.
+
+    Attributes:
+        node: The node, if the difference concerns a whole node.
+        unknown: The claim that is left open, if something was not compared.
+    """
 
     effect: Effect
     text: str
     node: str = ""
+    unknown: Unknown | None = None
 
 
 class Circumstances(Record, frozen=True, kw_only=True):
@@ -68,10 +94,23 @@ def compare_data(
     before: DataState, after: DataState, circumstances: Circumstances | None = None
 ) -> list[DataChange]:
     """Return the differences, with the most serious first. A problem in ``before`` is not one."""
-    comparison = _Comparison(before, after, circumstances or Circumstances())
-    changes = [*comparison.health(), *comparison.coverage(), *comparison.objects()]
+    return compare_with_claims(before, after, circumstances or Circumstances())[0]
+
+
+def compare_with_claims(
+    before: DataState, after: DataState, circumstances: Circumstances
+) -> tuple[list[DataChange], list[Claim]]:
+    """Return the differences, and the claims about the nodes' health and the user's objects."""
+    comparison = _Comparison(before, after, circumstances)
+    of_nodes, of_objects = [*comparison.health()], [*comparison.objects()]
+    changes = [*of_nodes, *comparison.coverage(), *of_objects]
+    claims: list[Claim] = [*dict.fromkeys(change.unknown for change in changes if change.unknown)]
+    for subject, differences in ((HEALTH, of_nodes), (OBJECTS, of_objects)):
+        damage = [c for c in differences if c.effect in {Effect.LOST, Effect.DEGRADED}]
+        claims += (Violated(subject, change.text) for change in damage[:1])
+    claims += comparison.remaining_claims({claim.subject for claim in claims})
     order = [*Effect]
-    return sorted(dict.fromkeys(changes), key=lambda change: order.index(change.effect))
+    return sorted(dict.fromkeys(changes), key=lambda change: order.index(change.effect)), claims
 
 
 def matches(name: str, pattern: str) -> bool:
@@ -102,12 +141,45 @@ class _Comparison:
             for activity in activities:
                 drop = explained_drop(activity, given.elapsed, before_faults=is_earlier)
                 self._explained[activity.key] = max(self._explained[activity.key], drop)
-        self._replaced = self._replaced_families()
+        self._rotated = rotated_out(self._old, self._new)
         self._dropped_below = Counter[tuple[str, str]]()
         for key, old in self._old.items():
-            if old.parent and old.durable:
-                drop = old.durable - (self._new[key].durable or 0 if key in self._new else 0)
+            is_rotated = key in self._rotated and key not in self._new
+            had = old.count if old.durable is None and is_rotated else old.durable
+            if old.parent and had:
+                drop = had - (self._new[key].durable or 0 if key in self._new else 0)
                 self._dropped_below[old.parent, old.unit] += max(drop, 0)
+        self._contents = {
+            key: change
+            for key, old in self._old.items()
+            if (
+                change := self._content(old, self._new[key])
+                if key in self._new
+                else self._missing(old)
+            )
+        }
+
+    def remaining_claims(self, decided: Collection[str]) -> Iterator[Claim]:
+        """Yield the claims for the subjects that have neither damage nor a gap."""
+        before, after = self._before, self._after
+        if HEALTH not in decided:
+            healthy = sum(
+                after.health.get(node) == "" for node in {*before.health, *before.unchecked}
+            )
+            yield _claim(HEALTH, Evidence(healthy, "health check"), "the product reports none")
+        if OBJECTS in decided:
+            return
+        pairs = [(old, self._new[key]) for key, old in self._old.items() if key in self._new]
+        reason = "none exists both before and afterwards" if self._old else "the cluster had none"
+        if not (before.listed_by and after.listed_by):
+            reason = "the product reports none"
+        yield _claim(OBJECTS, Evidence(len(pairs), "object"), reason)
+        counted = [pair for pair in pairs if _has_items(*pair)]
+        if pairs and not counted:
+            yield Unknown(_COUNTS, "none were reported", comparison=True)
+        elif compared := [old for old, new in counted if not why_not_compared(old, new)]:
+            noun = "estimated item count" if any(e.is_estimated for e in compared) else "item count"
+            yield Holds(_COUNTS, Evidence(len(compared), noun))
 
     def health(self) -> Iterator[DataChange]:
         before, after = self._before, self._after
@@ -120,7 +192,7 @@ class _Comparison:
                 text = (
                     f"{node} fails its health check, which it did not pass before either: {error}"
                 )
-                yield DataChange(Effect.NOT_COMPARED, text, node)
+                yield _gap(HEALTH, text, node=node)
             else:
                 yield DataChange(Effect.DEGRADED, f"{node} fails its health check: {error}", node)
 
@@ -129,33 +201,41 @@ class _Comparison:
         for node, reason in after.unchecked.items():
             if before.health.get(node) == "" and node not in self._given.absent:
                 text = f"the health of {node} can no longer be checked: {reason}"
-                yield DataChange(Effect.UNREADABLE, text, node)
+                yield _gap(HEALTH, text, node=node, effect=Effect.UNREADABLE)
             elif node not in self._given.absent:
-                yield DataChange(Effect.NOT_COMPARED, f"a health check could not be read: {reason}")
+                yield _gap(HEALTH, f"a health check could not be read: {reason}", reason)
         for reason in before.unlisted.values():
-            yield DataChange(Effect.NOT_COMPARED, f"objects could not be listed: {reason}")
+            yield _gap(OBJECTS, f"objects could not be listed: {reason}", reason)
         for node, reason in self._unlisted.items():
             if before.listed_by and (node in before.listed_by or node not in before.unlisted):
                 text = f"the objects on {node} can no longer be listed: {reason}"
-                yield DataChange(Effect.UNREADABLE, text, node)
+                yield _gap(OBJECTS, text, node=node, effect=Effect.UNREADABLE)
         for kind in sorted(self._totalled):
             text = f"there are too many objects of the kind `{kind}`, so only their totals were compared"
-            yield DataChange(Effect.NOT_COMPARED, text)
+            yield _gap(f"individual {plural(kind)}", text, "there are too many")
 
     def objects(self) -> Iterator[DataChange]:
         old_names, new_names = ({name for _, name in keys} for keys in (self._old, self._new))
         missing, added = old_names - new_names, new_names - old_names
+        gaps = defaultdict[tuple[str, str, str], list[str]](list)
         for key, old in self._old.items():
             if new := self._new.get(key):
-                if change := self._content(old, new):
-                    yield self._unless_expected(old, change)
+                if change := self._contents.get(key):
+                    change = self._unless_expected(old, self._unless_retired(old, change))
+                    yield change
+                if not (change and change.effect is Effect.LOST) and (gap := _uncompared(old, new)):
+                    gaps[old.kind, *gap].append(old.name)
                 if text := not old.temporary and self._degradation(old, new):
                     yield self._unless_expected(old, DataChange(Effect.DEGRADED, text))
             elif old.parent not in missing and self._would_be_listed(old):
-                yield self._unless_expected(old, self._missing(old))
+                yield self._unless_expected(old, self._unless_retired(old, self._contents[key]))
         for key, new in self._new.items():
             if key not in self._old and new.parent not in added and not self._before.unlisted:
                 yield DataChange(Effect.CHANGED, f"{new.label} is new")
+        for (kind, measure, reason), names in gaps.items():
+            subject = f"{measure} of {len(names):,} {plural(kind) if names[1:] else kind}"
+            listed = ", ".join(names[:_NAMED]) + (" and others" if names[_NAMED:] else "")
+            yield _gap(subject, f"{subject} ({listed}): {reason}", reason)
 
     def _would_be_listed(self, old: DataObject) -> bool:
         if not self._after.listed_by:
@@ -177,13 +257,29 @@ class _Comparison:
     def _missing(self, old: DataObject) -> DataChange:
         text = f"{old.label} is gone" + (f", with {_items(old)}" if old.count else "")
         is_explained = (
-            old.temporary
-            or is_named_temporary(old.name)
-            or level(old) <= self._explained[old.key]
-            or _family(old.key) in self._replaced
+            old.temporary or is_named_temporary(old.name) or level(old) <= self._explained[old.key]
         )
         return DataChange(Effect.CHANGED if is_explained else Effect.LOST, text)
 
+    def _unless_retired(self, old: DataObject, change: DataChange) -> DataChange:
+        """Excuse the loss of an object that the application empties or drops at the end of its life."""
+        # The numbered partitions of a topic do not succeed each other.
+        is_live_log = old.position is not None and old.key in self._new
+        if change.effect is not Effect.LOST or is_live_log:
+            return change
+        if old.key in self._rotated or _family(old.key) in self._replaced_families:
+            return DataChange(Effect.CHANGED, f"{change.text} (rotation)")
+        # A drill deletes nothing itself, but a procedure can have dropped the wrong object.
+        if not self._given.strict and old.key in self._oldest:
+            reason = "it was the oldest of a dated series, so retention can have deleted it"
+            return _gap(old.label, f"{change.text}: {reason}", reason)
+        return change
+
+    @cached_property
+    def _oldest(self) -> set[tuple[str, str]]:
+        return oldest_by_date(self._old.values())
+
+    @cached_property
     def _replaced_families(self) -> set[tuple[str, str]]:
         """Return the name patterns under which about as much was created as has disappeared."""
         created = {a.key: max(a.levels) for a in (*self._given.earlier, *self._given.later)}
@@ -193,8 +289,9 @@ class _Comparison:
         gone, fresh = defaultdict(list), defaultdict(list)
         for key in created.keys() - self._old.keys():
             fresh[_family(key)].append(created[key])
-        for key in self._old.keys() - self._new.keys():
-            gone[_family(key)].append(level(self._old[key]))
+        for key, change in self._contents.items():
+            if key not in self._new or change.effect is Effect.LOST:
+                gone[_family(key)].append(level(self._old[key]))
         return {
             family
             for family, levels in gone.items()
@@ -203,21 +300,19 @@ class _Comparison:
         }
 
     def _content(self, old: DataObject, new: DataObject) -> DataChange | None:
+        counts = durable_counts(old, new)
+        drop = counts.before - counts.after if counts else level(old) - level(new)
         is_explained = (
-            old.temporary
-            or is_named_temporary(old.name)
-            or 0 < level(old) - level(new) <= self._explained[old.key]
+            old.temporary or is_named_temporary(old.name) or 0 < drop <= self._explained[old.key]
         )
         loss = Effect.CHANGED if is_explained else Effect.LOST
         if old.identity and new.identity and old.identity != new.identity:
             return DataChange(loss, f"{old.label} was deleted and created again")
-        is_counted = old.epoch == new.epoch and None not in (old.count, new.count)
-        resized = f"{old.label} had {_items(old)}, and now has {new.count or 0:,}"
-        if old.epoch == new.epoch and self._has_shrunk(old, new):
-            if new.durable is not None and (old.count, new.count) != (old.durable, new.durable):
-                resized = f"{old.label} had {old.durable:,} {old.unit or 'items'} that do not expire, and now has {new.durable:,}"
-            return DataChange(loss, resized)
-        if old.size and new.size == 0 and (old.durable or new.position is None):
+        if counts and self._has_shrunk(old, counts):
+            return DataChange(loss, _durable_resized(old, new, counts))
+        # A restart can reset a size that comes from statistics, which other nodes then contradict.
+        is_empty = new.size == 0 and not (new.other_epochs and counts and counts.after)
+        if old.size and is_empty and (old.durable or new.position is None):
             had = f"had {_items(old)}, and " if old.count else ""
             return DataChange(
                 loss if old.durable else Effect.CHANGED, f"{old.label} {had}is now empty"
@@ -225,21 +320,25 @@ class _Comparison:
         if new.position is not None and new.position < (old.position or 0):
             text = f"{old.label} went back from position {old.position} to {new.position}"
             return DataChange(Effect.CHANGED if self._given.restored else loss, text)
-        return (
-            DataChange(Effect.CHANGED, resized) if is_counted and old.count != new.count else None
-        )
+        is_counted = old.epoch == new.epoch or not old.is_estimated
+        if is_counted and old.count is not None and new.count not in {None, old.count}:
+            text = f"{old.label} had {_items(old)}, and now has {_number(new, new.count or 0)}"
+            return DataChange(Effect.CHANGED, text)
+        if counts and drop and not counts.are_bounds:
+            return DataChange(Effect.CHANGED, _durable_resized(old, new, counts))
+        if old.size and new.size and new.size < old.size and why_not_compared(old, new):
+            text = f"{old.label} has shrunk from {old.size:,} to {new.size:,} bytes"
+            return DataChange(Effect.CHANGED, text)
+        return None
 
-    def _has_shrunk(self, old: DataObject, new: DataObject) -> bool:
+    def _has_shrunk(self, old: DataObject, counts: Counts) -> bool:
         """Return whether an object has lost a substantial part, beyond the losses of its children."""
-        remaining = new.count if new.durable is None and new.epoch else new.durable
-        if not old.durable or remaining is None:
-            return False
-        drop = old.durable - remaining - self._dropped_below[old.name, old.unit]
-        if self._given.strict and drop == old.durable:
+        drop = counts.before - counts.after - self._dropped_below[old.name, old.unit]
+        if self._given.strict and drop == counts.before > 0:
             return True
         is_static = self._given.strict and not (self._given.restored or self._explained[old.key])
         share = 0.75 if old.sampled else 0.25 if is_static else 0.5
-        return drop >= _FEW and drop > share * old.durable
+        return drop >= _FEW and drop > share * counts.before
 
     def _degradation(self, old: DataObject, new: DataObject) -> str:
         if new.problem and not old.problem:
@@ -266,6 +365,55 @@ def _family(key: tuple[str, str]) -> tuple[str, str]:
     return key[0], name_pattern(key[1])
 
 
-def _items(entry: DataObject) -> str:
-    count, unit = entry.count or entry.durable or 0, entry.unit or "items"
-    return f"{count:,} {unit.removesuffix('s') if count == 1 else unit}"
+def _gap(
+    subject: str,
+    text: str,
+    reason: str = "",
+    *,
+    node: str = "",
+    effect: Effect = Effect.NOT_COMPARED,
+) -> DataChange:
+    return DataChange(effect, text, node, Unknown(subject, reason or text, comparison=True))
+
+
+def _claim(subject: str, evidence: Evidence, otherwise: str) -> Claim:
+    return (
+        Holds(subject, evidence) if evidence.count else Unknown(subject, otherwise, comparison=True)
+    )
+
+
+def _has_items(old: DataObject, new: DataObject) -> bool:
+    return bool(old.unit or new.unit or old.durable) or old.count is not None
+
+
+def _uncompared(old: DataObject, new: DataObject) -> tuple[str, str] | None:
+    """Return a measure of a lasting object that could not be compared, and the reason."""
+    if old.temporary:
+        return None
+    if _has_items(old, new) and (reason := why_not_compared(old, new)):
+        return f"{(old.unit or new.unit or 'items').removesuffix('s')} counts", reason
+    if old.position is not None and new.position is None and not new.temporary:
+        return "positions", "none was reported afterwards"
+    if old.identity and not new.identity:
+        return "IDs", "none was reported afterwards"
+    return None
+
+
+def _durable_resized(old: DataObject, new: DataObject, counts: Counts) -> str:
+    had, has = _items(old, counts.before), _number(old, counts.after)
+    if old.count is None and counts.are_bounds:
+        had, has = f"at least {had.removeprefix('about ')}", _number(new, counts.after)
+    elif counts.are_bounds and counts.after and new.stored is None:
+        has = f"at most {has}"
+    elif not old.is_estimated and (old.count, new.count) != (counts.before, counts.after):
+        had += " that do not expire"
+    return f"{old.label} had {had}, and now has {has}"
+
+
+def _number(entry: DataObject, count: int) -> str:
+    return f"about {count:,}" if entry.is_estimated and count else f"{count:,}"
+
+
+def _items(entry: DataObject, count: int = 0) -> str:
+    count, unit = count or entry.count or entry.durable or 0, entry.unit or "items"
+    return f"{_number(entry, count)} {unit.removesuffix('s') if count == 1 else unit}"

@@ -91,19 +91,35 @@ def _one_of(copies: Mapping[int, DataObject]) -> DataObject:
     # Only an object's leader reports its replicas, and it also has the most recent data.
     best = max(entries, key=lambda e: (e.in_sync is not None, e.position or 0, e.count is not None))
     problem = next((entry.problem for entry in entries if entry.problem), "")
+    # A node that is not restarted keeps its statistics, so those of all nodes are recorded.
+    epochs = {name: count for entry in entries for name, count in entry.by_epoch.items()}
+    epochs.pop(best.epoch, None)
     return msgspec.structs.replace(
         best,
+        stored=max((entry.stored for entry in entries if entry.stored is not None), default=None),
+        other_epochs=epochs or None,
         holders=sum(bit for bit, entry in copies.items() if not entry.problem),
         problem=problem and _shortened(problem),
     )
 
 
 def _limited(objects: tuple[DataObject, ...]) -> tuple[DataObject, ...]:
+    """Fit the objects into `MAX_BYTES`. Their names matter more than their additional measures."""
+    if _fits(objects):
+        return objects
+    objects = tuple(
+        msgspec.structs.replace(entry, stored=None, item_size=None, other_epochs=None, exact=False)
+        for entry in objects
+    )
     for kind, _ in Counter(entry.kind for entry in objects if entry.kind != TOTAL).most_common():
-        if len(compacted(msgspec.json.encode(objects))) <= MAX_BYTES:
+        if _fits(objects):
             break
         objects = with_totals(objects, {kind})
     return objects
+
+
+def _fits(objects: tuple[DataObject, ...]) -> bool:
+    return len(compacted(msgspec.json.encode(objects))) <= MAX_BYTES
 
 
 def _reason(error: UnknownFactError) -> str:

@@ -15,7 +15,9 @@ __all__ = ["TOTAL", "Activity", "DataObject", "DataState", "compacted", "plural"
 
 TOTAL: Final = "total"
 """The kind of an entry that stands for all objects of the kind in its name."""
-_UNUSED_FIELDS: Final = re.compile(rb'(,null){0,2},false,"",false,""\]')
+_UNUSED_FIELDS: Final = re.compile(
+    rb'((,null){0,2},false,"",false,""|(?<=,"")),null,null,null,false\]'
+)
 
 
 class DataObject(msgspec.Struct, frozen=True, array_like=True, omit_defaults=True):
@@ -44,6 +46,23 @@ class DataObject(msgspec.Struct, frozen=True, array_like=True, omit_defaults=Tru
     problem: str = ""
     sampled: bool = False
     identity: str = ""
+    stored: int | None = None
+    item_size: int | None = None
+    other_epochs: dict[str, int] | None = None
+    exact: bool = False
+
+    @property
+    def is_estimated(self) -> bool:
+        """Whether its counts come from statistics."""
+        return self.sampled or (bool(self.epoch) and not self.exact)
+
+    @property
+    def by_epoch(self) -> dict[str, int]:
+        """The number of its durable items in each epoch in which they were counted."""
+        counts = dict(self.other_epochs or {})
+        if self.epoch and self.count is not None and self.durable is not None:
+            counts[self.epoch] = self.durable
+        return counts
 
     @property
     def key(self) -> tuple[str, str]:

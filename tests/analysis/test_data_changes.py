@@ -55,16 +55,17 @@ def damage(before, after, **given):
         (table(epoch="a"), table(0, epoch="a", durable=None), True, True),
         (table(epoch="a", size=8), table(0, epoch="b", size=8), False, False),
         (table(3, epoch="a", size=8), table(0, epoch="b", size=0), True, True),
+        (table(epoch="a", stored=100), table(0, epoch="b", stored=20), True, True),
+        (table(epoch="a", stored=20), table(0, epoch="b", stored=20), False, False),
+        (table(epoch="sample", count=None), table(20), True, True),
         (table(position=7), table(position=6), True, True),
         (table(temporary=True), table(0), False, False),
     ],
 )
 def test_the_content_of_an_object(before, after, in_drill, in_procedure) -> None:
     results = [damage(state(before), state(after), strict=strict) for strict in (False, True)]
-    assert [[text[:4] for text in r] for r in results] == [
-        ["lost"] * in_drill,
-        ["lost"] * in_procedure,
-    ]
+    losses = [sum(text.startswith("lost") for text in texts) for texts in results]
+    assert losses == [in_drill, in_procedure]
 
 
 def test_a_missing_object_is_lost_unless_it_is_temporary() -> None:
@@ -97,6 +98,55 @@ def test_generated_names_come_and_go() -> None:
     assert damage(exports(*range(8)), exports(9))
     assert damage(exports(1, rows=500), exports(9))
     assert damage(exports(1), state(table(5, "export_2", temporary=True)))
+
+
+def series(names, empty=""):
+    return state(*(table(name=n) for n in names.split()), *(table(0, n) for n in empty.split()))
+
+
+@pytest.mark.parametrize(
+    ("gone", "kept", "created", "losses"),
+    [
+        ("p8", "p9 p10", "p11", 0),
+        ("e_p20251230", "e_p20251231 e_default", "e_p20260101", 0),
+        ("e_y2025m11", "e_y2025m12", "e_y2026m01", 0),
+        ("log_nov_2025", "log_dec_2025", "log_jan_2026", 0),
+        ("t1_p1 t2_p1", "t1_p2 t2_p2", "t1_p3 t2_p3", 0),
+        ("p2", "p1 p3", "p4", 1),
+        ("p1 p2", "p3", "p4", 1),
+        ("p1", "p2 p3", "", 1),
+        ("p1", "p2 p3", "p0", 1),
+        ("p1", "p2 p3", "q4", 1),
+        ("p1", "", "p2", 1),
+        ("e_2026_01", "e_2025_12 e_2026_02", "e_2026_03", 1),
+        ("db0", "db1", "db2", 1),
+        ("shard_1", "shard_2", "shard_3", 1),
+        ("tenant_1.a", "tenant_2.a", "tenant_3.a", 1),
+        ("orders_eu", "orders_us", "orders_za", 1),
+    ],
+)
+def test_each_new_member_of_a_series_replaces_its_oldest(gone, kept, created, losses) -> None:
+    texts = damage(series(f"{gone} {kept}"), series(kept, created), strict=True)
+    assert [text[:4] for text in texts] == ["lost"] * losses
+
+
+def test_new_partitions_of_a_topic_do_not_excuse_its_emptied_partitions() -> None:
+    before = state(*(table(5, f"orders-{number}", position=5) for number in range(2)))
+    after = state(*(table(0, f"orders-{number}", position=0) for number in range(4)))
+    assert [text[:4] for text in damage(before, after)] == ["lost"] * 2
+
+
+def test_retention_without_a_successor_is_unknown_in_a_drill() -> None:
+    before, after = series("e_202511 e_202512 e_202601"), series("e_202512 e_202601")
+    assert damage(before, after)[0].startswith("not compared: the table e_202511 is gone")
+    assert damage(before, after, strict=True)[0].startswith("lost")
+    assert damage(before, series("e_202511 e_202601"))[0].startswith("lost")
+    assert damage(series("s1 s2 s3"), series("s2 s3"))[0].startswith("lost")
+
+
+def test_additional_measures_are_dropped_before_names(monkeypatch) -> None:
+    monkeypatch.setattr("raftfleet.audit.user_data.MAX_BYTES", 70)
+    assert state(table(stored=100, item_size=30)) == state(table())
 
 
 @pytest.mark.parametrize("pattern", ["shop.orders", "orders", "shop.*", "shop"])
@@ -178,8 +228,17 @@ def test_an_object_with_another_identity_has_lost_its_data() -> None:
 
 
 def test_the_journal_omits_only_the_unused_fields_of_objects() -> None:
-    name = 'a",false,"",false,""]'
-    unusual = ({}, {"position": 0}, {"replicas": 3}, {"identity": "x"}, {"temporary": True})
+    name = 'a",false,"",false,"",null,null,null,false]'
+    unusual = (
+        {},
+        {"position": 0},
+        {"replicas": 3},
+        {"identity": "x"},
+        {"temporary": True},
+        {"sampled": True},
+        {"stored": 0},
+        {"exact": True},
+    )
     objects = tuple(DataObject("table", name, **fields) for fields in unusual)
     line = codec.encode(StateRecorded(state={}, data=DataState(objects=objects)))
     assert b'null,"",""],' in line

@@ -90,7 +90,8 @@ class Contract:
                 state = summary["drills"][0]["state"]
                 print(drill, state)  # noqa: T201 - shown with `-s`
                 assert state["compared"] > 0
-                assert state["not_compared"] == []
+                # A failover can reset statistics, and the application's data expires.
+                assert [text for text in state["not_compared"] if " counts of " not in text] == []
 
     def drill_leader(self, cluster: ProductCluster, drill: str) -> dict[str, Any]:
         """Run a drill that has to pass, and to name the leaders that the product's client names."""

@@ -7,6 +7,7 @@ intended change, `python -m tests.products.replay [PRODUCT...]` prints and accep
 from __future__ import annotations
 
 import pkgutil
+import re
 import sys
 from base64 import b64decode
 from dataclasses import dataclass
@@ -34,6 +35,8 @@ if TYPE_CHECKING:
     from raftfleet.journal.audit import Audit, AuditFinding
 
 NOT_RECORDED = "its request is not in the recording"
+_UNUSED = re.compile(r", (stored|item_size|other_epochs|exact)=(None|False)")
+"""The measures that only some products report."""
 
 
 class _Player(recorder.Connection):
@@ -88,7 +91,9 @@ class Replay:
         if data.health:
             stored["health"] = data.health
         if data.objects:
-            stored["objects"] = {entry.label: repr(entry) for entry in data.objects}
+            stored["objects"] = {
+                entry.label: _UNUSED.sub("", repr(entry)) for entry in data.objects
+            }
         return stored | {"passed": dict.fromkeys(map(str, self.audit.passed), True)}
 
     @property

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.data_changes import Effect
+from raftfleet.analysis.data_changes import HEALTH, Effect
 from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 
 from .comparison import new_findings
-from .result import StateChanges, first_and_last, in_one_line
+from .result import WHOLE_STATE, StateChanges, first_and_last, in_one_line
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -97,6 +97,9 @@ CLUSTER_RESTORED = Check(
         "cluster state",
         lambda drill: len(first_and_last(drill) or ()),
         absent="the state was not read before and after",
+        parts=lambda drill: [
+            c for c in drill.result(StateChanges).claims if c.subject in {HEALTH, WHOLE_STATE}
+        ],
     ),
 )
 """`cluster-restored`: every node must be as healthy as before, and the user's objects as redundant.
@@ -116,7 +119,7 @@ USER_DATA_SURVIVES = Check(
         "object",
         lambda drill: sum(drill.result(StateChanges).compared),
         absent="no object of the user was compared",
-        parts=lambda drill: drill.result(StateChanges).claims,
+        parts=lambda drill: [c for c in drill.result(StateChanges).claims if c.subject != HEALTH],
     ),
 )
 """`user-data-survives`: no table, topic or other object of the user may be missing or emptied.

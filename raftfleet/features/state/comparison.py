@@ -7,17 +7,25 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from raftfleet.analysis.data_activity import name_pattern
-from raftfleet.analysis.data_changes import Circumstances, DataChange, Effect, compare_data
+from raftfleet.analysis.data_changes import (
+    HEALTH,
+    Circumstances,
+    DataChange,
+    Effect,
+    compare_with_claims,
+)
+from raftfleet.claims import Violated
 from raftfleet.journal.history_events import Moment
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from raftfleet.claims import Claim
     from raftfleet.journal.audit import AuditFinding
     from raftfleet.journal.history_events import StateRecorded
     from raftfleet.journal.run_kinds import RunKind
 
-__all__ = ["DAMAGE", "changes_between", "new_findings"]
+__all__ = ["DAMAGE", "changes_between", "compare_states", "new_findings"]
 
 DAMAGE: Final = (Effect.LOST, Effect.DEGRADED, Effect.UNREADABLE)
 """The effects after which no further node is touched."""
@@ -25,6 +33,13 @@ DAMAGE: Final = (Effect.LOST, Effect.DEGRADED, Effect.UNREADABLE)
 
 def changes_between(before: StateRecorded, after: StateRecorded, kind: RunKind) -> list[DataChange]:
     """Return how the nodes and the user's objects differ, beginning with the nodes that are down."""
+    return compare_states(before, after, kind)[0]
+
+
+def compare_states(
+    before: StateRecorded, after: StateRecorded, kind: RunKind
+) -> tuple[list[DataChange], list[Claim]]:
+    """Return the differences between two states, and the claims that they support."""
     circumstances = Circumstances(
         elapsed=after.t - before.t + max((a.seconds for a in before.activity), default=0),
         earlier=before.activity,
@@ -34,9 +49,11 @@ def changes_between(before: StateRecorded, after: StateRecorded, kind: RunKind) 
         strict=not kind.records_changes,
         restored=after.moment is Moment.RESTORED,
     )
-    changes = compare_data(before.data, after.data, circumstances)
+    changes, claims = compare_with_claims(before.data, after.data, circumstances)
     down = [DataChange(Effect.DEGRADED, f"{node} is not running", node) for node in after.down]
-    return [*down, *(change for change in changes if change.node not in after.down)]
+    if down:
+        claims = [Violated(HEALTH, down[0].text), *(c for c in claims if c.subject != HEALTH)]
+    return [*down, *(change for change in changes if change.node not in after.down)], claims
 
 
 def new_findings(before: StateRecorded, after: StateRecorded) -> Iterator[AuditFinding]:

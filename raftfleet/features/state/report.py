@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final, TypedDict
 
 from raftfleet.analysis.data_changes import Effect
 from raftfleet.checks import Verdict
-from raftfleet.checks.finding import count_of
+from raftfleet.claims import Holds
 from raftfleet.report.feature_report import FeatureReport
 from raftfleet.report.rows import ResultRow
 from raftfleet.report.text import one_line, shortened
@@ -73,14 +73,9 @@ class StateReport(FeatureReport):
                 ResultRow(label, one_line(text), Verdict.FAIL, urgent=True),
                 ResultRow("way back", way_back, Verdict.INCONCLUSIVE, urgent=True),
             ]
-        changed, unknown = result.texts(Effect.CHANGED), result.texts(*_UNKNOWN)
-        parts = [f"not compared: {in_one_line(unknown, 1)}"] if unknown else []
-        parts += [in_one_line(changed)] if changed else []
-        if parts:
-            colour = Verdict.INCONCLUSIVE if unknown else Verdict.PASS
-            rows.add([ResultRow("state", one_line("; ".join(parts)), colour, minor=not unknown)])
-        elif result.compared and not (lost or degraded):
-            text = f"as before ({count_of(max(result.compared), 'object')} of the user compared)"
+        if changed := result.texts(Effect.CHANGED):
+            rows.add([ResultRow("state", one_line(in_one_line(changed)), Verdict.PASS, minor=True)])
+        elif not (lost or degraded) and (text := _intact(result)):
             rows.add([ResultRow("state", text, minor=True, routine=True)])
 
     def cells(self, drill: DrillSummary) -> Mapping[str, str]:
@@ -115,6 +110,15 @@ class StateReport(FeatureReport):
         rows = [(effect, text) for effect in Effect for text in result.texts(effect)]
         more = len(rows[_IN_PAGE:])
         return render_section(__package__, rows=rows[:_IN_PAGE], more=more) if rows else ""
+
+
+def _intact(result: StateChanges) -> str:
+    """Describe the claims that hold. The state is "as before" only if all of them do."""
+    held = [claim for claim in result.claims if isinstance(claim, Holds)]
+    evidence = ", ".join({claim.subject: str(claim.evidence) for claim in held}.values())
+    if len(held) < len(result.claims):
+        return evidence and f"compared only in part ({evidence})"
+    return evidence and f"as before ({evidence} compared)"
 
 
 def _way_back(result: StateChanges) -> str:

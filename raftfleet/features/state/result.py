@@ -9,9 +9,11 @@ from msgspec.structs import replace
 from raftfleet.analysis.data_changes import DataChange, Effect
 from raftfleet.analysis.feature_results import FeatureResult
 from raftfleet.analysis.settings_state import causes
+from raftfleet.claims import Claim, Unknown
 from raftfleet.journal.history_events import Moment, StateRecorded
+from raftfleet.journal.user_data import DataState
 
-from .comparison import DAMAGE, changes_between, new_findings
+from .comparison import DAMAGE, changes_between, compare_states, new_findings
 from .events import RolesAudited
 
 if TYPE_CHECKING:
@@ -19,8 +21,9 @@ if TYPE_CHECKING:
 
     from raftfleet.analysis.drill import DrillFacts
 
-__all__ = ["StateChanges", "first_and_last", "in_one_line"]
+__all__ = ["WHOLE_STATE", "StateChanges", "first_and_last", "in_one_line"]
 
+WHOLE_STATE: Final = "cluster state"
 _IN_BRIEF: Final = 10
 
 
@@ -33,6 +36,7 @@ class StateChanges(FeatureResult, frozen=True):
         down: The nodes that were left down.
         compared: The number of objects, for each drill in which any state was compared.
         errors: The last error that each node in ``down`` logged.
+        outcomes: The claims of the comparison at the end.
     """
 
     changes: tuple[DataChange, ...] = ()
@@ -40,12 +44,16 @@ class StateChanges(FeatureResult, frozen=True):
     down: tuple[str, ...] = ()
     compared: tuple[int, ...] = ()
     errors: tuple[str, ...] = ()
+    outcomes: tuple[Claim, ...] = ()
 
     @classmethod
     def of(cls, drill: DrillFacts) -> Self:
         """Compare the states of one drill."""
         if not (states := first_and_last(drill)):
-            return cls()
+            if drill.of(StateRecorded):
+                return cls(outcomes=(_not_compared("it was not recorded at the end"),))
+            # The drill did not begin, or its release recorded no states.
+            return cls(outcomes=(replace(_not_compared("it was not recorded"), minor=True),))
         (before, after), kind = states, drill.drill.run_kind
         gates = [state for state in drill.of(StateRecorded) if state.moment is Moment.GATE]
         texts = [difference.text for difference in causes(before.state, after.state)]
@@ -53,16 +61,24 @@ class StateChanges(FeatureResult, frozen=True):
             f"the audit now reports {finding.rule} on {', '.join(finding.nodes)}"
             for finding in new_findings(before, after)
         ]
+        changes, claims = compare_states(before, after, kind)
+        if not before.compares:
+            claims = [_not_compared("`raft_compare_state` is false")]
+        elif before.data == after.data == DataState():
+            claims = [_not_compared("no health checks or objects were reported")]
         return cls(
-            (
-                *(DataChange(Effect.CHANGED, t) for t in texts),
-                *changes_between(before, after, kind),
-            ),
+            (*(DataChange(Effect.CHANGED, text) for text in texts), *changes),
             tuple(c for g in gates for c in changes_between(before, g, kind) if c.effect in DAMAGE),
             after.down,
             (len(before.data.objects),) if before.data.listed_by and after.data.listed_by else (),
             tuple(filter(None, (_last_error(drill, node, after.t) for node in after.down))),
+            tuple(claims),
         )
+
+    @property
+    def claims(self) -> Sequence[Claim]:
+        """The parts of the state that are intact, damaged or not compared."""
+        return self.outcomes
 
     def texts(self, *effects: Effect) -> list[str]:
         """Return the descriptions of the changes with these effects."""
@@ -78,6 +94,10 @@ class StateChanges(FeatureResult, frozen=True):
         """The damage that rules out further drills. A node that is down is restarted before them."""
         damage = self.texts(Effect.LOST) if self.down else self.texts(Effect.LOST, Effect.DEGRADED)
         return next(iter([*(change.text for change in self.stopped_by), *damage]), "")
+
+
+def _not_compared(reason: str) -> Unknown:
+    return Unknown(WHOLE_STATE, reason, comparison=True)
 
 
 def _last_error(drill: DrillFacts, node: str, until: float) -> str:

@@ -1,4 +1,4 @@
-"""Computes the fact `objects` of RabbitMQ from the results of `replicas.erl` and `messages.erl`."""
+"""Computes the fact `objects` of RabbitMQ from the results of `replicas.erl`, `messages.erl` and `idle_queues.erl`."""
 
 from __future__ import annotations
 
@@ -19,7 +19,9 @@ _EARLIEST_TIME: Final = 10**12
 """A lower number is not a Unix time in milliseconds."""
 
 
-def objects(replicas: Mapping[str, Any], messages: Mapping[str, Any]) -> list[dict[str, Any]]:
+def objects(
+    replicas: Mapping[str, Any], messages: Mapping[str, Any], idle_queues: Sequence[Any] | None
+) -> list[dict[str, Any]]:
     """Return the virtual hosts, the exchanges, and the queues and streams with a replica on the node."""
     vhosts = [{"kind": "virtual host", "name": name} for name in replicas["vhosts"]]
     exchanges = [
@@ -27,14 +29,22 @@ def objects(replicas: Mapping[str, Any], messages: Mapping[str, Any]) -> list[di
         for vhost, name in replicas["exchanges"]
         if name and not name.startswith(("amq.", _OF_DRILLS))
     ]
-    return [*vhosts, *exchanges, *_queues(replicas, messages)]
+    # The time of a quorum queue's last consumer is replicated, so this epoch survives restarts.
+    idle = {
+        (vhost, name): {f"idle since {last_active}": ready}
+        for vhost, name, ready, last_active in idle_queues or ()
+        if last_active >= _EARLIEST_TIME
+    }
+    return [*vhosts, *exchanges, *_queues(replicas, messages, idle)]
 
 
 def _entry(kind: str, vhost: str, name: str) -> dict[str, Any]:
     return {"kind": kind, "name": queue_name({"vhost": vhost, "name": name}), "parent": vhost}
 
 
-def _queues(replicas: Mapping[str, Any], messages: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
+def _queues(
+    replicas: Mapping[str, Any], messages: Mapping[str, Any], idle: Mapping[tuple[str, str], object]
+) -> Iterator[dict[str, Any]]:
     counts = {(vhost, name): count for vhost, name, count in messages["queues"]}
     streams = {(vhost, name): offsets for vhost, name, *offsets in replicas["streams"]}
     removals = {kind: _removals(kind, messages["removals"]) for kind in _TYPES}
@@ -50,6 +60,7 @@ def _queues(replicas: Mapping[str, Any], messages: Mapping[str, Any]) -> Iterato
             elif problem := _problem(kind, columns["processes"][row], replicas["ra_states"]):
                 yield entry | {"problem": problem}
             else:
+                entry["other_epochs"] = idle.get(key)
                 yield entry | _content(counts.get(key), removals[kind])
 
 
@@ -93,10 +104,10 @@ def _removals(kind: str, readings: Sequence[Mapping[str, Any]]) -> str:
 def _content(count: Mapping[str, int] | None, removals: str) -> dict[str, Any]:
     """Describe a queue's messages. They are durable until a consumer or an expiry ends the epoch."""
     if count is None:
-        return {}
+        return {"unit": "messages"}
     content = {"count": count["messages"], "unit": "messages", "position": count.get("index")}
     last_active = count.get("last_active", _EARLIEST_TIME)
     if count["consumers"] or not removals or last_active < _EARLIEST_TIME:
         return content
     epoch = zlib.crc32(f"{removals} {last_active}".encode())
-    return content | {"durable": count["ready"], "epoch": f"{epoch:x}"}
+    return content | {"durable": count["ready"], "epoch": f"{epoch:x}", "exact": True}

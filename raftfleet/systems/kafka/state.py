@@ -103,7 +103,8 @@ def _contents(
         durable = max(ends[name] - firsts[name], 0) if name in firsts else None
         content = {"count": count, "unit": "messages", "durable": durable, "epoch": str(day)}
         # A size of 0 would count as a loss on any later day, when retention can explain it.
-        yield name, content | {"position": ends[name], "size": sizes.get(name) or None}
+        size = sizes.get(name) or None
+        yield name, content | {"exact": True, "position": ends[name], "size": size}
 
 
 def _retained_since(topic: str, config: Mapping[str, ConfigEntry], day: int) -> int | None:

@@ -16,6 +16,7 @@ from raftfleet.features.state.settings import StateSettings
 from raftfleet.journal import fold
 from raftfleet.journal.audit import AuditFinding
 from raftfleet.journal.history_events import StateRecorded
+from raftfleet.journal.user_data import DataState
 from raftfleet.report.verdict_lines import result_rows, table_cells
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story
@@ -28,7 +29,7 @@ UNHEALTHY = state(table(), n1=("the table could not be loaded", []))
 class Drill:
     """Stands for the gate's control, recorder, reader and stop event. The last reading repeats."""
 
-    def __init__(self):
+    def __init__(self, **settings):
         self.story = Story().running().drill("terms-monotonic")
         self.readings, self.faults, self.record = [HEALTHY], frozenset(), self.story.record
         self.recorder = self.waits = self
@@ -38,7 +39,7 @@ class Drill:
             None
         )
         self.gate = participant.StateGate(
-            self, Declaration("", ()), self, StateSettings(timeout=5), self
+            self, Declaration("", ()), self, StateSettings(timeout=5, **settings), self
         )
 
     now = property(lambda self: self.story.now)
@@ -143,6 +144,31 @@ def test_a_node_that_is_left_down_fails_a_drill_without_other_checks(drill) -> N
     drill.story.stop("n3")
     assert (drill.end(), drill.violated) == (Verdict.FAIL, {"cluster-restored"})
     assert next(iter(drill.rows.items())) == ("left down", "n3 is not running")
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "compares", "unknown"),
+    [
+        (HEALTHY, HEALTHY, True, ""),
+        (state(table(epoch="a")), state(table(epoch="b")), True, "row counts of 1 table (the stat"),
+        (state(), state(), True, "your objects (the cluster had none)"),
+        (*[state({"kind": "mount", "name": "kv"})] * 2, True, "item counts (none were reported)"),
+        (DataState(), DataState(), True, "cluster state (no health checks or objects"),
+        (DataState(), DataState(), False, "cluster state (`raft_compare_state` is false)"),
+    ],
+)
+def test_the_state_is_as_before_only_if_all_of_it_was_compared(
+    monkeypatch, before, after, compares, unknown
+) -> None:
+    monkeypatch.setattr(participant, "injected", lambda control: control.faults)
+    drill = Drill(compares=compares)
+    drill.readings = [before]
+    with drill.gate.observing(list):
+        drill.gate.begin()
+        drill.readings = [after]
+        assert drill.end() is Verdict.PASS
+    assert unknown in drill.rows.get("unknown", "")
+    assert ("as before" in drill.rows.get("state", "")) == (not unknown)
 
 
 def audited(nodes="1", items=(), *, critical=True, absent=()):

@@ -146,3 +146,28 @@ def test_each_kind_of_damage_is_found(cluster: Cluster) -> None:
     assert "billing.single has lost its replica" in str(state["degraded"]), output.text
     assert "Primary has 3 of its 4" in str(state["degraded"]), output.text
     cluster.sql("n1", "DROP DATABASE billing")
+
+
+def test_deleted_rows_are_found_after_a_restart_of_every_node(cluster: Cluster) -> None:
+    cluster.sql("n1", "CREATE DATABASE billing")
+    for name in ("thinned", "rebuilt", "rotated"):
+        cluster.create_table(f"billing.{name}")
+    p1, p2, p3 = (f"PARTITION p{n} VALUES LESS THAN ({300 * n})" for n in (1, 2, 3))
+    analyze = "ANALYZE TABLE thinned, rebuilt, rotated"
+    partition = f"ALTER TABLE rotated PARTITION BY RANGE (id) ({p1}, {p2})"
+    cluster.sql("n1", f"USE billing; {partition}; {analyze}")
+    changes = (
+        "DELETE FROM thinned WHERE id > 100; OPTIMIZE TABLE rebuilt;"
+        f" ALTER TABLE rotated ADD PARTITION ({p3}); ALTER TABLE rotated DROP PARTITION p1; {analyze}"
+    )
+    ssh = [f"ssh -F ssh_config {address}" for address in cluster.hosts.addresses.values()]
+    steps = [f"echo '{changes}' | {ssh[0]} mariadb billing"]
+    steps += (f"{login} systemctl restart mariadb" for login in ssh)
+    options = ("-i", cluster.fleet.inventory, "--watch=1")
+    output = cluster.fleet.run(
+        "observe", *options, "--", "sh", "-ec", "; ".join(steps), timeout=300
+    )
+    state = cluster.fleet.summary()["drills"][0]["state"]
+    assert ["billing.thinned" in text for text in state["lost"]] == [True], output.text
+    assert "billing.rebuilt" in str(state["not_compared"]), output.text
+    cluster.sql("n1", "DROP DATABASE billing")

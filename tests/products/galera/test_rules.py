@@ -17,6 +17,7 @@ from raftfleet.systems.facts.galera import (
     sst_problems,
 )
 from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.analysis.test_data_changes import damage, state
 from tests.audit.given_facts import GivenNode
 from tests.audit.helpers import check_rule
 from tests.products.start_faults import values
@@ -244,9 +245,10 @@ def test_health(value: str) -> None:
     assert node(readiness=READY + value)["health"] == value.replace("=", " is ")
 
 
-def listed(*rows: list[Any]) -> Any:
+def listed(*rows: list[Any], saved: Any = ()) -> Any:
     output = "\n".join(map(json.dumps, (*rows, ["epoch", "A1"])))
-    return node(readiness=READY, objects=output)["objects"]
+    counts = "\n".join(json.dumps(["saved", "shop", *row]) for row in saved)
+    return node(readiness=READY, objects=output, in_drill=True, saved_counts=counts)["objects"]
 
 
 @pytest.mark.parametrize(
@@ -255,6 +257,7 @@ def listed(*rows: list[Any]) -> Any:
         (["InnoDB", 500, 16384, ""], {"durable": 500, "sampled": False, "size": None}),
         (["InnoDB", 0, 16384, ""], {"durable": 0, "size": 0, "epoch": "A1"}),
         (["InnoDB", 500, 1 << 20, ""], {"durable": 500, "sampled": True}),
+        (["Aria", 500, 16384, ""], {"durable": 500, "epoch": ""}),
         (["MEMORY", 500, 16384, ""], {"durable": None, "count": 500}),
         ([None, None, None, "doesn't exist in engine"], {"problem": "doesn't exist in engine"}),
         ([None, None, None, "Lock wait timeout exceeded"], {"problem": ""}),
@@ -263,6 +266,22 @@ def listed(*rows: list[Any]) -> Any:
 def test_the_status_of_a_table(status: list[Any], expected: dict[str, Any]) -> None:
     table, _ = listed(["table", "shop", "orders"], ["status", "shop", "orders", *status])
     assert table.items() >= expected.items()
+
+
+@pytest.mark.covers("saved_counts")
+def test_only_rotation_excuses_the_rows_of_a_dropped_partition() -> None:
+    def events(**partitions: int) -> Any:
+        status = ["status", "shop", "events", "InnoDB", sum(partitions.values()), 49152, ""]
+        saved = [(f"events#P#{name}", rows) for name, rows in partitions.items()]
+        return state(*listed(["table", "shop", "events"], status, saved=saved))
+
+    before = events(p1=100, p2=100, p3=100)
+    assert before.objects[-1].stored == 300
+    assert not damage(before, events(p2=100, p3=100, p4=0), strict=True)
+    assert not damage(before, events(merged=200, p3=100), strict=True)
+    assert damage(before, events(p1=100, p3=100, p4=0), strict=True) == [
+        "lost: the table shop.events had about 300 rows, and now has about 200"
+    ]
 
 
 def test_objects_omit_those_of_drills_and_include_a_table_without_a_status() -> None:
@@ -278,7 +297,7 @@ def test_objects_omit_those_of_drills_and_include_a_table_without_a_status() -> 
 @pytest.mark.parametrize("output", ["", '["epoch", "A1"]\nERROR 1969 (70100): interrupted'])
 def test_an_incomplete_list_of_objects_is_unknown(output: str) -> None:
     with pytest.raises(UnknownFactError, match="tables"):
-        node(readiness=READY, objects=output)["objects"]
+        node(readiness=READY, objects=output, in_drill=False)["objects"]
 
 
 @pytest.mark.covers("start_conflicts")

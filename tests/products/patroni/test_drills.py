@@ -145,5 +145,7 @@ def test_each_kind_of_damage_is_found_after_a_failover_and_beside_a_lock(cluster
         output = cluster.fleet.run("observe", *options, "--", *ssh)
     state = cluster.fleet.summary()["drills"][0]["state"]
     lost = {name for name in (*steps, "cdc") if f"{name} " in " ".join(state["lost"])}
-    assert (lost, state["not_compared"]) == ({*damage, "cdc"}, []), output.text
+    assert lost == {*damage, "cdc"}, output.text
+    # The promoted node has no counts for the other database's tables that were never analyzed.
+    assert all("billing" not in text and "no count" in text for text in state["not_compared"])
     cluster.sql(new, "DROP DATABASE billing")

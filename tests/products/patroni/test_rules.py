@@ -7,6 +7,8 @@ from typing import Any
 
 import pytest
 
+from raftfleet.analysis.data_changes import Circumstances, Effect, compare_data
+from raftfleet.audit.user_data import merged
 from raftfleet.playbook.templating import TemplatingError
 from raftfleet.systems.facts import patroni, start
 from raftfleet.systems.facts.unknown import UnknownFactError
@@ -473,13 +475,13 @@ def test_health(page: dict[str, str], output: str, error: str) -> None:
     assert error in given["health"] if error else given["health"] == ""
 
 
-def listing(*databases: str, slots: Any = (), **changes: Any) -> str:
+def listing(*databases: str, slots: Any = (), epoch: str = "1", **changes: Any) -> str:
     """Return the output of `objects.sh` for the database shop with one table."""
     table = {"schema": "public", "name": "orders", "relkind": "r", "is_unlogged": False}
     sizes = {"size": 40960, "relpages": 5, "reltuples": 1000}
     counters = {"live": 0, "inserted": 0, "deleted": 0, "modified": 0, "is_analyzed": False}
-    row = [*(table | sizes | counters | changes).values()]
-    catalog = {"database": "shop", "page_size": 8192, "epoch": "1", "relations": [row]}
+    row = [*(table | sizes | counters | {"width": 4} | changes).values()]
+    catalog = {"database": "shop", "page_size": 8192, "epoch": epoch, "relations": [row]}
     return "\n".join(map(json.dumps, (catalog, {"databases": databases, "slots": slots})))
 
 
@@ -506,6 +508,35 @@ def test_row_estimates(table: dict[str, Any], count: int | None, durable: int | 
     _, entry = node(objects=listing("shop", **table))["objects"]
     assert entry["name"] == "shop.orders"
     assert (entry.get("count"), entry.get("durable")) == (count, durable)
+
+
+UNANALYZED = {"reltuples": -1, "relpages": 0, "width": None}
+LARGE = {"size": 819200, "relpages": 100}
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "is_lost"),
+    [
+        pytest.param({}, {}, False, id="unchanged"),
+        pytest.param({}, UNANALYZED | {"size": 8192}, True, id="stale-dump"),
+        pytest.param(LARGE | {"width": 750}, UNANALYZED | {"size": 163840}, True, id="wide-rows"),
+        pytest.param({}, {"size": 8192, "relpages": 1, "reltuples": 200}, True, id="with-index"),
+        pytest.param({}, {"reltuples": 200}, True, id="deleted-and-analyzed"),
+        pytest.param(LARGE, {}, False, id="vacuum-full"),
+        pytest.param(LARGE, UNANALYZED, False, id="complete-dump-without-bloat"),
+        pytest.param({}, {"relpages": 1, "reltuples": 200}, False, id="analyzed-while-loading"),
+        pytest.param({"reltuples": 0, "live": 900}, {"reltuples": 0}, False, id="refilled"),
+        pytest.param({}, UNANALYZED | {"live": 3, "inserted": 3}, False, id="upgraded-and-busy"),
+        pytest.param({"is_unlogged": True}, {"is_unlogged": True, "size": 0}, False, id="unlogged"),
+    ],
+)
+def test_rows_across_a_failover(before: Any, after: Any, is_lost: bool) -> None:
+    old, new = (
+        merged({"n1": ("", patroni.objects(listing("shop", epoch=epoch, **table)))})
+        for epoch, table in (("1", before), ("2", after))
+    )
+    change = compare_data(old, new, Circumstances(strict=True))[0]
+    assert change.effect is (Effect.LOST if is_lost else Effect.NOT_COMPARED)
 
 
 def test_objects_omit_those_of_drills_and_of_table_copies() -> None:

@@ -193,3 +193,21 @@ def test_the_state_shows_each_kind_of_damage(cluster: Cluster) -> None:
     eventually(is_reported, 10)
     cluster.evaluate("n3", "ra:restart_server(quorum_queues, {'%2F_stopped', node()})")
     cluster.delete(*queues)
+
+
+def test_a_purge_is_found_across_a_restart(cluster: Cluster) -> None:
+    queues = {"kept": QUORUM, "timed": QUORUM | {"x-message-ttl": 600_000}}
+    cluster.declare(queues)
+    for name in queues:
+        cluster.publish(name, *[b"x"] * 20)
+    with cluster.destroying_user_data() as damage:
+        purges = (damage.command.replace(damage.name, name) for name in (damage.name, "timed"))
+        command = "; ".join((*purges, "systemctl restart rabbitmq-server"))
+        # The queues were declared on n2, which therefore leads them.
+        ssh = ("ssh", "-F", "ssh_config", cluster.hosts.addresses["n2"], command)
+        options = ("-i", cluster.fleet.inventory, "--watch=1", *cluster.DRILL_OPTIONS)
+        output = cluster.fleet.run("observe", *options, "--", *ssh, timeout=300)
+    state = cluster.fleet.summary()["drills"][0]["state"]
+    assert [damage.name in text for text in state["lost"]] == [True], output.text
+    assert ["(timed)" in text for text in state["not_compared"]] == [True], output.text
+    cluster.delete(*queues)

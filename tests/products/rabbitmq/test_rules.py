@@ -9,6 +9,7 @@ import pytest
 from raftfleet.audit import evaluate
 from raftfleet.systems.facts import rabbitmq, rabbitmq_state
 from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.analysis import test_data_changes as compared
 from tests.audit.given_facts import GivenNode, finding_on
 from tests.audit.helpers import check_rule, cluster_facts, rules_of
 
@@ -134,6 +135,7 @@ def queue_entry(
     expired: tuple[int, int] = (0, 0),
     delivered: int = 0,
     starts: int = 1,
+    idle_since: int = 0,
     **count: int,
 ) -> dict[str, Any]:
     """Return the object for a queue. ``expired`` is that counter before and after the counting."""
@@ -152,6 +154,7 @@ def queue_entry(
     (entry,) = rabbitmq_state.objects(
         replicas | {"ra_states": {"p": state}, "queues": [columns]},
         {"queues": [["shop", "orders", count]], "removals": removals},
+        [["shop", "orders", count["ready"], idle_since]],
     )
     return entry
 
@@ -175,6 +178,15 @@ def test_messages_are_compared_unless_something_else_can_have_removed_them(
     before, after = queue_entry(kind), queue_entry(kind, **change)
     assert (before["name"], before["durable"]) == ("shop/orders", 9)
     assert (before["epoch"] == after.get("epoch")) == is_compared
+
+
+@pytest.mark.covers("idle_queues")
+@pytest.mark.parametrize(("consumed_after", "effect"), [(0, "lost"), (5, "not compared")])
+def test_an_idle_queue_is_compared_across_a_restart(consumed_after: int, effect: str) -> None:
+    before = queue_entry(idle_since=10**12)
+    after = queue_entry(idle_since=10**12 + consumed_after, starts=2, messages=0, ready=0)
+    (text,) = compared.damage(compared.state(before), compared.state(after), strict=True)
+    assert text.startswith(effect)
 
 
 def test_a_release_without_the_time_of_the_last_consumer_has_no_durable_messages() -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
@@ -11,7 +11,7 @@ import msgspec
 from raftfleet.systems.facts.unknown import UnknownFactError
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
 _HEALTHY: Final = {
     "wsrep_on": "ON",
@@ -26,6 +26,8 @@ _IGNORED: Final = re.compile(r"raftfleet(_endpoint_.*)?|#mysql50#.*")
 _SCHEMA_CHANGE: Final = re.compile(r"_.+_(new|old|gho|ghc|del)")
 """The working tables of pt-online-schema-change and gh-ost."""
 _BUSY: Final = re.compile(r"Lock wait timeout|Deadlock found|interrupted|doesn't exist$")
+_COUNTING_ENGINES: Final = ("Aria", "MyISAM")
+"""The engines that store exact row counts."""
 _PAGE_BYTES: Final = 16384
 _SAMPLE_BYTES: Final = 20 * _PAGE_BYTES
 """By default, InnoDB extrapolates the row count of a larger table from 20 pages."""
@@ -40,8 +42,11 @@ def health(readiness: Mapping[str, str]) -> str:
     )
 
 
-def objects(output: str, readiness: Mapping[str, str]) -> list[dict[str, Any]]:
+def objects(
+    output: str, readiness: Mapping[str, str], saved_counts: str | None
+) -> list[dict[str, Any]]:
     """Return the primary component, and the databases and tables in the output of `objects.sql`."""
+    output += f"\n{saved_counts or ''}"
     if error := re.search(r"(?m)^ERROR.*", output):
         raise UnknownFactError(f"cannot list the tables: {error[0]}")
     rows = defaultdict[str, list[list[Any]]](list)
@@ -49,22 +54,25 @@ def objects(output: str, readiness: Mapping[str, str]) -> list[dict[str, Any]]:
         rows[kind].append(columns)
     if not rows["epoch"]:
         raise UnknownFactError("the list of tables is incomplete")
+    epoch = rows["epoch"][0][0]
     statuses = {
-        (database, table): _status(*columns) | {"epoch": rows["epoch"][0][0]}
+        (database, table): {"epoch": epoch} | _status(*columns)
         for database, table, *columns in rows["status"]
     }
+    saved = defaultdict[tuple[str, str], Counter[str]](Counter)
+    for database, name, count in rows["saved"]:
+        table, _, partition = name.replace("#p#", "#P#").partition("#P#")
+        saved[database, table][partition.partition("#")[0]] += count
     entries: list[dict[str, Any]] = [
         {"kind": "database", "name": name}
         for (name,) in rows["database"]
         if not _IGNORED.fullmatch(name)
     ]
-    entries += (
-        {"kind": "table", "name": f"{database}.{table}", "parent": database}
-        | {"temporary": bool(_SCHEMA_CHANGE.fullmatch(table))}
-        | statuses.get((database, table), {})
-        for database, table in rows["table"]
-        if not _IGNORED.fullmatch(table)
-    )
+    for database, table in rows["table"]:
+        if not _IGNORED.fullmatch(table):
+            entries += _table(
+                database, table, statuses.get((database, table), {}), saved[database, table]
+            )
     # Only its size shows that an arbitrator has left.
     if readiness["wsrep_cluster_status"] == "Primary":
         members = int(readiness["wsrep_cluster_size"])
@@ -72,17 +80,42 @@ def objects(output: str, readiness: Mapping[str, str]) -> list[dict[str, Any]]:
     return entries
 
 
+def _table(
+    database: str, table: str, status: dict[str, Any], saved: Counter[str]
+) -> Iterator[dict[str, Any]]:
+    """Yield a table and its partitions. ``saved`` has the row count of each partition, or of ""."""
+    name = f"{database}.{table}"
+    yield status | {
+        "kind": "table",
+        "name": name,
+        "parent": database,
+        "temporary": bool(_SCHEMA_CHANGE.fullmatch(table)),
+        "stored": saved.total() if saved else None,
+    }
+    # A reorganization removes partitions and keeps their rows, so only the table can show a loss.
+    common = {
+        "kind": "partition",
+        "parent": name,
+        "unit": "rows",
+        "temporary": True,
+        "sampled": True,
+    }
+    for partition, count in saved.items():
+        if partition:
+            yield common | {"name": f"{name}/{partition}", "count": count}
+
+
 def _status(engine: str | None, rows: int | None, size: int | None, error: str) -> dict[str, Any]:
     if engine is None:
-        return {"problem": "" if _BUSY.search(error) else error}
+        return {"problem": "" if _BUSY.search(error) else error, "unit": "rows"}
     return {
         "count": rows,
         "unit": "rows",
         # A restart empties a MEMORY table, and the row counts of other engines can be placeholders.
-        "durable": rows if engine in {"InnoDB", "Aria", "MyISAM"} else None,
+        "durable": rows if engine in {"InnoDB", *_COUNTING_ENGINES} else None,
         "size": _size(rows, size) if engine == "InnoDB" else size or None,
         "sampled": engine == "InnoDB" and (size or 0) > _SAMPLE_BYTES,
-    }
+    } | ({"epoch": ""} if engine in _COUNTING_ENGINES else {})
 
 
 def _size(rows: int | None, size: int | None) -> int | None:

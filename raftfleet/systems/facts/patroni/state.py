@@ -19,19 +19,20 @@ _COPY_SLOT: Final = re.compile(r"pg_\d+_sync_.*")
 """The slot with which a subscription copies one table. PostgreSQL drops it afterwards."""
 _MANAGED_SCHEMAS: Final = ("_timescaledb_internal", "repack")
 """The schemas in which an extension truncates and drops tables by itself."""
-_SEGMENT_BYTES: Final = 1 << 30
+_ROW_OVERHEAD: Final = 28
+"""The bytes of a row's header and line pointer."""
 _QUEUE_TURNOVER: Final = 5
 """A table counts as a queue if its deleted rows exceed its current rows by this factor."""
 
 
 class _Relation(msgspec.Struct, array_like=True):
-    """A row of `pg_class`, which is replicated, and the node's own counters from `live` on."""
+    """A row of `pg_class`, which is replicated, the node's own counters, and the average row width."""
 
     schema: str
     name: str
     relkind: str
     is_unlogged: bool
-    first_segment: int | None
+    size: int | None
     relpages: int
     reltuples: int
     live: int
@@ -39,6 +40,7 @@ class _Relation(msgspec.Struct, array_like=True):
     deleted: int
     modified_since_analyze: int
     is_analyzed: bool
+    width: int | None
 
 
 class _Line(msgspec.Struct):
@@ -103,16 +105,34 @@ def _entry(relation: _Relation, catalog: _Line) -> dict[str, Any]:
     }
     if relation.relkind not in {"r", "m"}:
         return entry
-    size, rows = relation.first_segment, _rows(relation)
-    if size == _SEGMENT_BYTES:
-        size = max(size, relation.relpages * catalog.page_size)
+    size, rows = relation.size, _rows(relation)
     entry |= {"size": size, "count": rows, "unit": "rows"}
     if rows is not None:
         entry["epoch"] = f"{zlib.crc32(catalog.epoch.encode()) >> 8:x}"
     # A crash empties an unlogged table, and a refresh can empty a materialized view.
     if relation.relkind == "r" and not relation.is_unlogged and not entry["temporary"]:
         entry["durable"] = _durable(relation, rows, catalog.page_size)
+        entry["stored"] = _stored_rows(relation, catalog.page_size)
+        if size and rows:
+            entry["item_size"] = _row_size(relation, size // rows)
     return entry
+
+
+def _stored_rows(table: _Relation, page_size: int) -> int | None:
+    """Return `reltuples`, extrapolated to the pages that were added since, as the planner does.
+
+    VACUUM, ANALYZE and CREATE INDEX update it, so it is current after VACUUM FULL and most restores.
+    """
+    if table.size is None or table.reltuples < 0 or not table.relpages:
+        return None
+    return table.reltuples * max(table.size // page_size, table.relpages) // table.relpages
+
+
+def _row_size(table: _Relation, with_bloat: int) -> int:
+    """Return a low estimate of the bytes that a row needs after a rewrite has removed all bloat."""
+    if table.width is not None:
+        return min(_ROW_OVERHEAD + table.width, with_bloat)
+    return _ROW_OVERHEAD
 
 
 def _rows(table: _Relation) -> int | None:
@@ -121,7 +141,7 @@ def _rows(table: _Relation) -> int | None:
     After a crash or a promotion, `live` restarts at 0 or at the value from the node's last term as
     primary. So it can be below `reltuples` only by the deletions that the node has counted.
     """
-    if table.first_segment == 0:
+    if table.size == 0:
         return 0
     if table.reltuples < 0 and not (table.inserted or table.deleted):
         return None
@@ -135,7 +155,7 @@ def _rows(table: _Relation) -> int | None:
 def _durable(table: _Relation, rows: int | None, page_size: int) -> int | None:
     """Return a low estimate of the rows that the application keeps, or None if there is none."""
     if rows is None:  # a single page can consist of deleted rows that autovacuum never removes
-        return 1 if (table.first_segment or 0) > page_size else None
+        return 1 if (table.size or 0) > page_size else None
     if table.deleted > _QUEUE_TURNOVER * rows > 0:
         return None
     # `live` counts rows twice if they were inserted just before an ANALYZE.

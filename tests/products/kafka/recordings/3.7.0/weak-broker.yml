@@ -1,4 +1,5 @@
 kafka:
+  quorum-in-one-zone: unchecked
   settings-differ:
     warning: 10.77.40.11, 10.77.40.12, 10.77.40.13
     evidence:

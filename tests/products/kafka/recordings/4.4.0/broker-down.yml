@@ -1,14 +1,25 @@
 kafka:
   quorum-in-one-zone: unchecked
   absent-voter: unchecked
+  peer-unreachable: unchecked
+  cannot-rejoin: unchecked
+  data-lost-at-stop: unchecked
+  start-would-fail: unchecked
+  start-at-risk: unchecked
+  start-at-risk-after-reboot: unchecked
+  start-conflicts-with-state: unchecked
+  binary-replaced: unchecked
   pending-changes: unchecked
   certificate-expiry: unchecked
   settings-differ: unchecked
   versions-differ: unchecked
+  open-files: unchecked
   known-defects: unchecked
+  topic-in-one-zone: unchecked
   fragile-topic-defaults: unchecked
   broker-without-rack: unchecked
   controlled-shutdown-disabled: unchecked
+  min-insync-replicas: unchecked
   node-down:
     critical: 10.77.211.11
     evidence:

@@ -1,4 +1,5 @@
 kafka:
+  quorum-in-one-zone: unchecked
   settings-differ:
     warning: 10.77.211.11, 10.77.211.12, 10.77.211.13
     evidence:

@@ -1,9 +1,17 @@
 patroni:
+  peer-unreachable: unchecked
+  cannot-rejoin: unchecked
+  data-lost-at-stop: unchecked
   data-lost-at-reboot: unchecked
   file-lost-at-reboot: unchecked
   data-not-mounted-at-boot: unchecked
   data-mount-not-awaited: unchecked
   data-in-container: unchecked
+  start-would-fail: unchecked
+  start-at-risk: unchecked
+  start-at-risk-after-reboot: unchecked
+  start-conflicts-with-state: unchecked
+  binary-replaced: unchecked
   data-not-writable: unchecked
   missing-file: unchecked
   invalid-configuration: unchecked
@@ -11,13 +19,14 @@ patroni:
   certificate-expiry: unchecked
   settings-differ: unchecked
   versions-differ: unchecked
+  open-files: unchecked
   disk-inodes: unchecked
   disk-space:
-    warning: 10.77.114.12
+    warning: 10.77.1.13
     evidence:
-    - /var/lib has 59.25 MB free of 973.42 MB
+    - /var/lib has 59.28 MB free of 973.42 MB
   known-defects:
-    warning: 10.77.114.12, 10.77.114.13
+    warning: 10.77.1.12, 10.77.1.13
     evidence:
     - 'patroni#2689 affects 3.0.2 with PostgreSQL 15.18: a deposed leader can reacquire the lock, which loses the writes of the new leader (upgrade
       Patroni)'
@@ -39,7 +48,7 @@ patroni:
   missing-library: unchecked
   cannot-rewind: unchecked
   peer-login-fails:
-    warning: 10.77.114.12, 10.77.114.13
+    warning: 10.77.1.12, 10.77.1.13
     evidence:
     - 'the replication login to n1 fails: Connection refused'
     - 'the rewind login to n1 fails: Connection refused'
@@ -49,12 +58,12 @@ patroni:
   postgresql-unit-enabled: unchecked
   inactive-slot: unchecked
   node-down:
-    warning: 10.77.114.11
+    warning: 10.77.1.11
     evidence:
     - the node's process is not running
     blocks_restarts: true
   no-watchdog:
-    warning: 10.77.114.11, 10.77.114.12, 10.77.114.13
+    warning: 10.77.1.11, 10.77.1.12, 10.77.1.13
     evidence:
     - watchdog.mode is off
     fix_restarts: true

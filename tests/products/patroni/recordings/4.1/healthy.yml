@@ -1,6 +1,6 @@
 patroni:
   no-watchdog:
-    warning: 10.77.156.11, 10.77.156.12, 10.77.156.13
+    warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
     evidence:
     - watchdog.mode is off
     fix_restarts: true

@@ -1,50 +1,50 @@
 patroni:
   failover-paused:
-    critical: 10.77.156.11, 10.77.156.12, 10.77.156.13
+    critical: 10.77.15.11, 10.77.15.12, 10.77.15.13
     evidence:
     - the cluster is paused
     blocks_restarts: true
   no-failover-candidate:
-    critical: 10.77.156.12, 10.77.156.13
+    critical: 10.77.15.12, 10.77.15.13
     evidence:
-    - '10.77.156.12 cannot be promoted: tagged nofailover'
-    - 10.77.156.13 is 2.01 MB behind, more than maximum_lag_on_failover
+    - '10.77.15.12 cannot be promoted: tagged nofailover'
+    - 10.77.15.13 is 2.01 MB behind, more than maximum_lag_on_failover
     blocks_restarts: true
   start-conflicts-with-state:
-    warning: 10.77.156.13
+    warning: 10.77.15.13
     evidence:
     - the kind of the DCS is not set, but etcd3 in the leader's configuration
     blocks_restarts: true
   invalid-configuration:
-    warning: 10.77.156.11, 10.77.156.13
+    warning: 10.77.15.11, 10.77.15.13
     evidence:
-    - '10.77.156.11: /var/lib/postgresql/orders/postgresql.auto.conf line 3: work_mem: setting could not be applied'
-    - '10.77.156.13: Patroni''s configuration does not set a DCS'
+    - '10.77.15.11: /var/lib/postgresql/orders/postgresql.auto.conf line 3: work_mem: setting could not be applied'
+    - '10.77.15.13: Patroni''s configuration does not set a DCS'
     refuses: restart
     blocks_restarts: true
   settings-differ:
-    warning: 10.77.156.11, 10.77.156.12, 10.77.156.13
+    warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
     evidence:
-    - archive_command is a command with the checksum b5be on 10.77.156.11, 10.77.156.13; a command with the checksum 4cf7 on 10.77.156.12
+    - archive_command is a command with the checksum b5be on 10.77.15.11, 10.77.15.13; a command with the checksum 4cf7 on 10.77.15.12
   replica-not-streaming:
-    warning: 10.77.156.12, 10.77.156.13
+    warning: 10.77.15.12, 10.77.15.13
     evidence:
     - its WAL receiver is not connected
     blocks_restarts: true
   no-watchdog:
-    warning: 10.77.156.11, 10.77.156.12, 10.77.156.13
+    warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
     evidence:
     - watchdog.mode is off
     fix_restarts: true
   primary-does-not-archive:
-    warning: 10.77.156.11
+    warning: 10.77.15.11
     evidence:
-    - 'the primary does not archive WAL, unlike 10.77.156.12: its archive_mode is off, or its archive_command does nothing'
+    - 'the primary does not archive WAL, unlike 10.77.15.12: its archive_mode is off, or its archive_command does nothing'
   peer-login-fails:
-    warning: 10.77.156.11, 10.77.156.12, 10.77.156.13
+    warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
     evidence:
-    - '10.77.156.11, 10.77.156.13: the replication login to n2 fails: role "replicator" is not permitted to log in'
-    - '10.77.156.12, 10.77.156.13: the replication login to n1 fails: role "replicator" is not permitted to log in'
-    - '10.77.156.11, 10.77.156.12: the replication login to n3 fails: role "replicator" is not permitted to log in'
+    - '10.77.15.11, 10.77.15.13: the replication login to n2 fails: role "replicator" is not permitted to log in'
+    - '10.77.15.12, 10.77.15.13: the replication login to n1 fails: role "replicator" is not permitted to log in'
+    - '10.77.15.11, 10.77.15.12: the replication login to n3 fails: role "replicator" is not permitted to log in'
     - also replication on n2, replication on n3, replication on n1
     blocks_restarts: true

@@ -1,9 +1,17 @@
 patroni:
+  peer-unreachable: unchecked
+  cannot-rejoin: unchecked
+  data-lost-at-stop: unchecked
   data-lost-at-reboot: unchecked
   file-lost-at-reboot: unchecked
   data-not-mounted-at-boot: unchecked
   data-mount-not-awaited: unchecked
   data-in-container: unchecked
+  start-would-fail: unchecked
+  start-at-risk: unchecked
+  start-at-risk-after-reboot: unchecked
+  start-conflicts-with-state: unchecked
+  binary-replaced: unchecked
   data-not-writable: unchecked
   missing-file: unchecked
   invalid-configuration: unchecked
@@ -11,9 +19,10 @@ patroni:
   certificate-expiry: unchecked
   settings-differ: unchecked
   versions-differ: unchecked
+  open-files: unchecked
   disk-inodes: unchecked
   disk-space:
-    warning: 10.77.156.13
+    warning: 10.77.15.13
     evidence:
     - /var/lib has 59.59 MB free of 973.42 MB
   known-defects: unchecked
@@ -30,7 +39,7 @@ patroni:
   missing-library: unchecked
   cannot-rewind: unchecked
   peer-login-fails:
-    warning: 10.77.156.11, 10.77.156.13
+    warning: 10.77.15.11, 10.77.15.13
     evidence:
     - 'the replication login to n2 fails: Connection refused'
     - 'the rewind login to n2 fails: Connection refused'
@@ -40,12 +49,12 @@ patroni:
   postgresql-unit-enabled: unchecked
   inactive-slot: unchecked
   node-down:
-    warning: 10.77.156.12
+    warning: 10.77.15.12
     evidence:
     - the node's process is not running
     blocks_restarts: true
   no-watchdog:
-    warning: 10.77.156.11, 10.77.156.12, 10.77.156.13
+    warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
     evidence:
     - watchdog.mode is off
     fix_restarts: true
