@@ -121,6 +121,8 @@ class Failover(Record, frozen=True):
     """Whether missed status polls made ``elected`` less precise, or may have hidden an election."""
     dynamic: bool = False
     """Whether the Raft group is one of many that can be created and deleted, such as a queue."""
+    leaderless: float = 0.0
+    """If the old leader returned before an election was due, the seconds seen without a leader."""
 
     @property
     def group_label(self) -> str:
@@ -551,7 +553,8 @@ class _Tracker:
         if away <= longest or hidden:
             # An isolated leader learns of a successor only later, so its term proves nothing.
             unobserved = hidden and (term > pending.term or departure.isolated)
-            return replace(self._record(pending, Outcome.NOT_EXERCISED), unobserved=unobserved)
+            failover = self._record(pending, Outcome.NOT_EXERCISED)
+            return replace(failover, unobserved=unobserved, leaderless=0.0 if hidden else away)
         elected = Interval(away, float("inf"))
         return replace(
             self._record(pending, Outcome.CENSORED), elected=elected, predicted=predicted

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from raftfleet.claims import Claim
     from raftfleet.journal.values import Interval
 
+    from .limits import Measurement
     from .outages import Outage
     from .write_paths import WritePath
 
@@ -55,6 +56,11 @@ class FeatureResult(Record, frozen=True):
         """Return the advice that explains a violation of a check in this drill, or ""."""
         del check
         return ""
+
+    def measurements(self, drill: Any) -> Iterable[Measurement]:
+        """Return the values to which the user's limits apply, given the drill's `DrillFacts`."""
+        del drill
+        return ()
 
     @property
     def claims(self) -> Sequence[Claim]:

@@ -13,6 +13,8 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
+from .limits import meets
+
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
@@ -37,9 +39,7 @@ class Percentile(Record, frozen=True):
 
     def within(self, limit: float) -> bool | None:
         """Return whether the true percentile is at most ``limit``, or None if that is undecided."""
-        if self.between.hi <= limit:
-            return True
-        return False if self.between.lo > limit else None
+        return meets(self.between, limit)
 
 
 def percentile(durations: Sequence[Interval], percent: float) -> Percentile:

@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+import math
+from typing import TYPE_CHECKING
+
+from raftfleet.analysis.limits import LOST_WRITES, Measurement, loss_measurements
+from raftfleet.claims import Evidence
+from raftfleet.journal.events import RestoreAwaited
+from raftfleet.journal.values import Interval
 
 if TYPE_CHECKING:
+    from raftfleet.analysis.drill import DrillFacts
     from raftfleet.journal.events import DrillStarted
 
-__all__ = ["LOST_WRITES", "exceeded_loss_limit", "has_loss_limit"]
-
-LOST_WRITES: Final = "data_loss_writes"
-"""The key of `max_data_loss` among a drill's limits, if it is a number of writes."""
+__all__ = ["LOST_WRITES", "exceeded_loss_limit", "has_loss_limit", "measured_loss"]
 
 
 def has_loss_limit(drill: DrillStarted) -> bool:
@@ -29,3 +33,18 @@ def exceeded_loss_limit(drill: DrillStarted, writes: int, seconds: float) -> str
     if (limit := drill.budget.get("data_loss")) is not None and (limit == 0 or seconds > limit):
         return drill.limit_source("data_loss", limit)
     return ""
+
+
+def measured_loss(window: DrillFacts) -> tuple[Measurement, ...]:
+    """Return the loss of direct writes, or nothing if the drill did not have to read them back."""
+    stores = window.stores_checked
+    forbidden = max(stores.lost.values(), default=0)
+    lost = max(forbidden + stores.lost_as_configured, sum(loss.count for loss in stores.failovers))
+    is_verified = stores.looked_for and not stores.not_read
+    # The source of a restore does not have to survive.
+    is_optional = window.drill.leaves == "down" or window.of(RestoreAwaited)
+    if not window.writes_via or (is_optional and not (is_verified or lost)):
+        return ()
+    span = max((loss.span for loss in stores.failovers), default=0.0)
+    seconds = Interval(span, span if is_verified and not forbidden else math.inf)
+    return loss_measurements("writes-survive", seconds, lost, Evidence(stores.looked_for, "write"))

@@ -14,6 +14,7 @@ import math
 from typing import TYPE_CHECKING
 
 from raftfleet.analysis.exits import Exit, ExitClass
+from raftfleet.analysis.limits import meets
 from raftfleet.analysis.spans import longest_of
 from raftfleet.journal.values import Interval
 
@@ -95,7 +96,7 @@ def _check_limit(window: DrillFacts, exit_: Exit) -> Iterator[Finding]:
     """Yield a finding if an exit took, or may have taken, longer than the user's limit."""
     limit, source = window.drill.budget["exit"], window.drill.stated["exit"]
     took = exit_.shutdown_time
-    if took is None or took.hi <= limit:
+    if took is None or (is_met := meets(took, limit)):
         return
     if exit_.kind is ExitClass.NONE:
         text = f"{exit_.node} was still running {took.lo:.1f} s after SIG{exit_.signal}"
@@ -103,7 +104,7 @@ def _check_limit(window: DrillFacts, exit_: Exit) -> Iterator[Finding]:
     else:
         text = f"{exit_.node} took {took.lo:.3f}-{took.hi:.3f} s to exit"
         hint = "run the drill again, or set a limit outside the measured range"
-    if took.lo > limit:
+    if is_met is False:
         severity, text, hint = Severity.VIOLATION, f"{text}, over the limit ({source})", ""
     else:
         severity, text = Severity.GAP, f"{text}, so it may have exceeded the limit ({source})"

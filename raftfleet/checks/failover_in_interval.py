@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from raftfleet.analysis.cpu_waits import describe_cpu_wait
 from raftfleet.analysis.failovers import Failover, Outcome
+from raftfleet.analysis.limits import meets
 from raftfleet.analysis.spans import longest_of
 from raftfleet.journal.values import Interval, describe_group
 
@@ -91,14 +92,15 @@ def _waited(window: DrillFacts, failover: Failover, late: float) -> str:
 def _check_limit(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
     """Yield a finding if a failover took, or may have taken, longer than the user's limit."""
     limit, source = window.drill.budget["failover"], window.drill.stated["failover"]
-    took, group = failover.elected, failover.group
-    if took is None or failover.outcome not in {Outcome.ELECTED, Outcome.CENSORED}:
+    took, group = _duration(window, failover), failover.group
+    if took is None:
         return
     severity, hint = Severity.GAP if failover.unseen else Severity.VIOLATION, ""
     share = _excluded_time(window, failover)
-    if took.lo - share.hi > limit:
+    is_met = meets(Interval(took.lo - share.hi, took.hi - share.lo), limit)
+    if is_met is False:
         who = f"{failover.new_leader} was elected {took.lo:.2f}-{took.hi:.2f} s"
-        if failover.outcome is Outcome.CENSORED:
+        if failover.outcome is not Outcome.ELECTED:
             who = f"no leader was elected within {took.lo:.2f} s"
         after = f"after the {failover.counts_from} of {failover.victim}"
         hint = "compare the limit with the expected range: a faster failover may need a shorter election timeout"
@@ -108,7 +110,7 @@ def _check_limit(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
     elif failover.outcome is Outcome.CENSORED:
         text = f"no leader was elected in the {took.lo:.2f} s that were observed, which is less than the limit ({source})"
         severity = Severity.GAP
-    elif took.hi - share.lo > limit:
+    elif is_met is None:
         text = (
             f"{failover.new_leader} was elected {took.lo:.2f}-{took.hi:.2f} s after the "
             f"{failover.counts_from} of {failover.victim}, which may or may not be within the "
@@ -125,6 +127,18 @@ def _check_limit(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
     )
 
 
+def _duration(window: DrillFacts, failover: Failover) -> Interval | None:
+    """Return the duration to which `max_failover` applies, or None if it does not apply.
+
+    The old leader's return does not excuse a Raft group that had exceeded the limit by then.
+    """
+    if failover.outcome in {Outcome.ELECTED, Outcome.CENSORED}:
+        return failover.elected
+    over = failover.leaderless - window.drill.budget.get("failover", math.inf)
+    is_late = over > 0 and over > _excluded_time(window, failover).hi
+    return Interval(failover.leaderless, math.inf) if is_late else None
+
+
 def _excluded_time(window: DrillFacts, failover: Failover) -> Interval:
     end = window.end if failover.t is None else failover.t
     return window.excluded_from_limits(failover.counted_from.hi, end)
@@ -137,11 +151,11 @@ def slowest_failover(window: DrillFacts) -> Interval | None:
     """
     took = [
         Interval(
-            0.0 if failover.unseen or window.holes else max(0.0, failover.elected.lo - share.hi),
-            max(0.0, failover.elected.hi - share.lo),
+            0.0 if failover.unseen or window.holes else max(0.0, elected.lo - share.hi),
+            max(0.0, elected.hi - share.lo),
         )
         for failover in window.leadership_changes.failovers
-        if failover.elected is not None and failover.outcome in {Outcome.ELECTED, Outcome.CENSORED}
+        if (elected := _duration(window, failover))
         for share in [_excluded_time(window, failover)]
     ]
     failovers = window.leadership_changes.failovers

@@ -24,8 +24,11 @@ import math
 from typing import TYPE_CHECKING
 
 from raftfleet.analysis.failovers import Outcome
+from raftfleet.analysis.limits import Measurement
+from raftfleet.analysis.outage_meter import counted_at_least, counted_at_most
 from raftfleet.analysis.outages import shortest_always_detectable, writing
-from raftfleet.analysis.spans import overlapping, within, without
+from raftfleet.analysis.spans import overlapping, within
+from raftfleet.claims import Evidence
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval, reaction_of
 
@@ -40,13 +43,12 @@ if TYPE_CHECKING:
     from raftfleet.analysis.outages import Outage
     from raftfleet.journal.values import Timing
 
-__all__ = ["PROGRESS", "longest_outage", "outage_budget"]
+__all__ = ["PROGRESS", "longest_outage", "measured_outage", "outage_budget"]
 
 _NAME = "progress"
 _HINT_OFTEN = (
     "raise `write_rate`, and raise `write_budget` so that the writers can sustain that rate"
 )
-_INSTANT = 0.001
 _SLOTS = 4
 _MOST_ROUNDS = 3
 _JUST_BEFORE = 1.0
@@ -193,15 +195,14 @@ def _counted(window: DrillFacts, outage: Outage) -> Interval:
         failsafe.silent and failsafe.fault.lo < outage.end and outage.start < failsafe.fault.hi
         for failsafe in window.failsafe_outages
     )
-    lo = 0.0
-    for start, end in outage.confirmed:
-        at_most = window.without_quorum(start, end) if excusable else excluded(start, end).hi
-        lo = max(lo, end - start - at_most)
-    # During an observation gap, the quorum may have returned earlier than the journal shows.
-    observed = without([(outage.start, outage.end)], outage.gaps)
-    hi = outage.seconds + outage.hidden - sum(excluded(*span).lo for span in observed)
-    left_without_quorum = not outage.gaps and excluded(outage.end - _INSTANT, outage.end).lo > 0
-    return Interval(lo, max(0.0, hi) if outage.ended or left_without_quorum else math.inf)
+    excused = (
+        (lambda lo, hi: Interval(0.0, window.without_quorum(lo, hi))) if excusable else excluded
+    )
+    open_at = None if outage.ended else outage.end
+    most = counted_at_most(
+        [(outage.start, outage.end)], excluded, gaps=outage.gaps, open_at=open_at
+    )
+    return Interval(counted_at_least(outage.confirmed, excused), most + outage.hidden)
 
 
 def _demotions(window: DrillFacts) -> Iterator[Finding]:
@@ -274,6 +275,14 @@ def longest_outage(window: DrillFacts) -> Interval | None:
             low = low if _no_quorum_seen(window, outage) else max(low, counted.lo)
             high = max(high, counted.hi)
     return Interval(low, high)
+
+
+def measured_outage(window: DrillFacts) -> Iterator[Measurement]:
+    """Yield the longest outage of the direct writes, unless messages take their place."""
+    if not window.has_only_messages:
+        writes = Evidence(len(window.of(ev.WriteEnded)), "write")
+        missing = next((finding.message for finding in _missing_writes(window)), "")
+        yield Measurement("outage", _NAME, longest_outage(window), writes, missing=missing)
 
 
 def _no_quorum_seen(window: DrillFacts, outage: Outage) -> list[str]:

@@ -68,13 +68,9 @@ class SeriesRun(Record, frozen=True):
         client endpoints and the application's topics, and the stalls of producers and consumers.
         """
         drills = self.judgement.drills
-        of_clients = (
-            {"outage": client.counted, "total outage": client.outage}.get(what)
-            for drill in drills
-            for client in drill.features.clients
-        )
-        keys = (what, f"topic {what}")
-        return longest_of([*(d.longest.get(key) for d in drills for key in keys), *of_clients])
+        key = "worst outage" if what == "outage" else what
+        clients = (c for drill in drills for c in drill.features.clients if what == "total outage")
+        return longest_of([*(d.longest.get(key) for d in drills), *(c.outage for c in clients)])
 
     def in_brief(self) -> SeriesRun:
         """Return a smaller copy of this run's results, so that a long series fits in memory.

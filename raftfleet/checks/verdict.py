@@ -46,6 +46,7 @@ from .exits_graceful import slowest_exit
 from .explained_by_faults import explained_by_faults
 from .failover_in_interval import slowest_failover
 from .finding import Finding, Severity
+from .limits import LimitResult, judge_limits, limit_findings, worst_outage
 from .log_hints import log_hints
 from .parallel import can_fork, in_parallel
 from .progress import longest_outage
@@ -144,6 +145,7 @@ class DrillJudgement(OfOneDrill, frozen=True):
     The values under ``failover`` and ``outage`` exclude the time in which injected faults left no
     quorum, and are compared with limits. The values under ``total failover`` and ``total outage``
     include that time. The value under ``latency`` is the p99 that `max_latency` is compared with.
+    ``worst outage`` is the longest counted outage of the direct writes and of every other client.
     """
     operations: tuple[Operation, ...] = ()
     damaged: bool = False
@@ -162,6 +164,8 @@ class DrillJudgement(OfOneDrill, frozen=True):
     """The checks whose violations fail the drill."""
     claims: tuple[Claim, ...] = ()
     """Whether each check, limit and comparison holds, is violated or is unknown."""
+    limits: tuple[LimitResult, ...] = ()
+    """The outcome of each of the user's limits. ``claims`` includes their claims."""
 
     @property
     def ended_by_probe(self) -> bool:
@@ -290,6 +294,8 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         for finding in merge_similar(window.after, findings)
     )
     findings = tuple(_with_probable_cause(window, finding) for finding in findings)
+    limits = tuple(judge_limits(window, findings))
+    findings += tuple(limit_findings(limits, findings))
     violated = Verdict.of(findings) is Verdict.FAIL
     refusal = () if violated else tuple(why_not_started(window))
     findings = refusal or findings  # everything else that is missing follows from the refusal
@@ -314,6 +320,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
             "failover": slowest_failover(window),
             "exit": slowest_exit(window),
             "outage": longest_outage(window),
+            "worst outage": worst_outage(window),
             "total failover": longest_of(
                 failover.elected
                 for failover in window.leadership_changes.failovers
@@ -330,12 +337,14 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         damaged=bool(window.holes),
         roles=faulted_roles(window),
         write_rate=write_rate(window, window.outages),
+        limits=limits,
         lost_contact=window.observation_gaps.lost_contact,
         enforced=enforced_checks(window),
         claims=(
             *check_claims(window, checked, coverage),
             *unread_data(window),
             *window.features.claims,
+            *(limit.claim for limit in limits),
         ),
     )
 

@@ -202,7 +202,7 @@ def _suites(journal: Journal, judgement: Judgement) -> list[Suite]:
             parts = items.pop((event.task, event.host), [])
             suite.cases.append(_task_case(event, tasks.get(event.task), parts))
         elif isinstance(event, ev.DrillStarted) and event.t in drills:
-            suite.cases.append(_drill_case(drills[event.t], event))
+            suite.cases.append(_drill_case(drills[event.t]))
             checks.append(_checks_suite(drills[event.t], event))
         elif isinstance(event, ev.RunError):
             wrong.cases.append(_error_case(event))
@@ -241,10 +241,10 @@ def _task_case(
     return Case(name, where, result.seconds, kind, message, text, result.status)
 
 
-def _drill_case(drill: DrillJudgement, started: ev.DrillStarted) -> Case:
+def _drill_case(drill: DrillJudgement) -> Case:
     name, seconds = f"verdict: {drill.drill}", drill.end - drill.start
     if drill.verdict not in NOT_PASSED:
-        words = format_verdict(summarize_drill(drill, started))
+        words = format_verdict(summarize_drill(drill))
         text = "" if words == str(drill.verdict).upper() else words
         return Case(name, "raftfleet.drill", seconds, text=text)
     return _judged_case(name, seconds, drill.verdict, cause_first(drill.findings))

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
     from .verdict_summary import Limit
 
-__all__ = ["ResultRow", "Rows", "with_limit"]
+__all__ = ["ResultRow", "Rows", "limit_phrase", "with_limit"]
 
 _ROUNDING = 0.05
 
@@ -57,6 +57,12 @@ class Rows(list[ResultRow]):
         self[index] = self[index]._replace(text=text, verdict=verdict)
 
 
+def limit_phrase(seconds: float, *, met: bool | None) -> str:
+    """Return a phrase such as "your limit of 5 s is met". ``met`` is None if that is unknown."""
+    how = {True: "is met", False: "is EXCEEDED", None: "could not be checked"}[met]
+    return f"your limit of {seconds:g} s {how}"
+
+
 def with_limit(text: str, verdict: Verdict, limit: Limit | None) -> tuple[str, Verdict]:
     """Return a result line's text and verdict, updated with whether the user's time limit was met.
 
@@ -64,12 +70,12 @@ def with_limit(text: str, verdict: Verdict, limit: Limit | None) -> tuple[str, V
     """
     if limit is None:
         return text, verdict
-    how = {
-        Verdict.PASS: "is met",
-        Verdict.FAIL: "is EXCEEDED",
-        Verdict.INCONCLUSIVE: "could not be checked",
-    }
-    text += f"; your limit of {limit.seconds:g} s {how[limit.verdict]}"
+    if not limit.applied:
+        return f"{text}; your limit of {limit.seconds:g} s was not tested", verdict
+    met = {Verdict.PASS: True, Verdict.FAIL: False}.get(limit.verdict)
+    text += f"; {limit_phrase(limit.seconds, met=met)}"
+    if limit.client:
+        return f"{text} for {limit.client}", Verdict.worst([verdict, limit.verdict])
     if limit.total and limit.counted and limit.counted.hi < limit.total.hi - _ROUNDING:
         text += f" (only {duration_range(limit.counted)} counts: the drill had broken the quorum for the rest)"
     return text, Verdict.worst([verdict, limit.verdict])

@@ -20,6 +20,7 @@ from .rows import ResultRow, Rows, with_limit
 from .scope_text import scope_text
 from .text import duration_range, one_line, precise_range, seconds
 from .unknown_claims import unknown_rows
+from .verdict_limits import limit_rows
 from .verdict_load import describe_write_rate
 
 if TYPE_CHECKING:
@@ -99,6 +100,7 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
     )
     for report in feature_reports():
         report.rows(whole, answers)
+    answers += limit_rows(whole.limits)
     if summary.failed_fast:
         answers.insert(0, ResultRow("stopped", one_line(summary.failed_fast), Verdict.INCONCLUSIVE))
     scope = ResultRow("measured", scope_text(whole.features.scope))

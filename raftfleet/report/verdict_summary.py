@@ -14,11 +14,10 @@ from raftfleet.analysis.outages import longest_bounds
 from raftfleet.analysis.spans import longest_of
 from raftfleet.checks import ExitClass, Finding, Outcome, Severity, Verdict, cause_first
 from raftfleet.checks.released_attributes import OfSeveralDrills
-from raftfleet.claims import Unknown, unknowns
+from raftfleet.claims import Holds, Unknown, Violated, unknowns
 from raftfleet.journal.events import (
     ClusterDescribed,
     DrillEnded,
-    DrillStarted,
     RunEnded,
     RunStarted,
 )
@@ -36,6 +35,7 @@ if TYPE_CHECKING:
     from raftfleet.analysis.operations import Operation
     from raftfleet.analysis.write_rate import WriteRate
     from raftfleet.checks import DrillJudgement, Exit, Failover, Judgement, Outage
+    from raftfleet.checks.limits import LimitResult
     from raftfleet.checks.recommendations import Recommendation
     from raftfleet.claims import Claim
     from raftfleet.journal import Journal
@@ -66,6 +66,10 @@ class Limit(Record, frozen=True):
     """The longest duration, excluding time in which the drill itself had broken the quorum."""
     total: Interval | None = None
     """The longest duration, including time in which the drill itself had broken the quorum."""
+    applied: bool = True
+    """False if the drill did not test the limit. ``verdict`` is then inconclusive."""
+    client: str = ""
+    """The client that did not meet the limit, such as "endpoint app", unless the nodes did not."""
 
 
 class DrillSummary(OfSeveralDrills, frozen=True):
@@ -115,6 +119,8 @@ class DrillSummary(OfSeveralDrills, frozen=True):
     target: str
     """The nodes into which the drill injected faults, as short text such as "leader n2"."""
     exit_limit: Limit | None
+    limits: tuple[LimitResult, ...]
+    """The outcome of each limit in each drill."""
     unknown: tuple[Unknown, ...]
     """The claims that the verdict lists as not tested or not compared."""
     claims: tuple[Claim, ...]
@@ -179,10 +185,8 @@ class VerdictSummary(Record, frozen=True):
 
 def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
     """Return a run's key results, such as its verdict, slowest failover and lost writes."""
-    began = journal.of(DrillStarted)
     drills = tuple(
-        summarize_drill(drill, declared, describe_targets(drill, journal))
-        for drill, declared in zip(judgement.drills, began, strict=True)
+        summarize_drill(drill, describe_targets(drill, journal)) for drill in judgement.drills
     )
     run, ended = journal.of(RunStarted), journal.of(RunEnded)
     return replace(
@@ -212,7 +216,7 @@ def summarize_judgement(
 ) -> VerdictSummary:
     """Return the key results of drills whose journals are not at hand, such as those of a series.
 
-    The result has no command line, target nodes or user's limits.
+    The result has no command line or target nodes.
     """
     return _summary(judgement, tuple(map(summarize_drill, judgement.drills)), clusters)
 
@@ -241,9 +245,7 @@ def product_of_run(journal: Journal) -> str:
     return clusters[-1].product if clusters else ""
 
 
-def summarize_drill(
-    drill: DrillJudgement, declared: DrillStarted | None = None, target: str = ""
-) -> DrillSummary:
+def summarize_drill(drill: DrillJudgement, target: str = "") -> DrillSummary:
     """Return a drill's key results, such as its verdict, slowest failover and lost writes."""
     failovers = tuple(
         failover
@@ -263,13 +265,14 @@ def summarize_drill(
         not_replaced=tuple(
             failover for failover in drill.failovers if failover.outcome not in _MEASURED
         ),
-        failover_limit=_limit(drill, declared, "failover", "failover-in-interval"),
+        failover_limit=_limit(drill, "failover"),
         outage=_longest(outage for outage in drill.outages if not outage.via),
         shortest_outage=drill.shortest_outage,
         outage_of_one=_longest(outage for outage in drill.outages if outage.via),
-        outage_limit=_outage_limit(drill, declared),
+        outage_limit=_limit(drill, "outage"),
+        limits=drill.limits,
         features=drill.features,
-        latency_limit=_limit(drill, declared, "latency", "latency"),
+        latency_limit=_limit(drill, "latency"),
         acknowledged=drill.evidence["acknowledged_writes"]
         + (drill.write_rate.generated if drill.write_rate else 0),
         lost=drill.stores.lost,
@@ -277,7 +280,7 @@ def summarize_drill(
         oldest_lost=max((failover.oldest for failover in drill.stores.failovers), default=0.0),
         unread=tuple(drill.stores.not_read),
         exits=drill.exits,
-        exit_limit=_limit(drill, declared, "exit", "exits-graceful"),
+        exit_limit=_limit(drill, "exit"),
         unclean=tuple(exit_ for exit_ in drill.exits if not is_clean(exit_)),
         look_at=_by_severity(
             cause_first(drill.findings if drill.completed else _without_consequences(drill))
@@ -330,6 +333,7 @@ def _combined(
         shortest_outage=max((drill.shortest_outage for drill in drills), default=0.0),
         outage_of_one=_longest(drill.outage_of_one for drill in drills),
         outage_limit=_worst_limit(drill.outage_limit for drill in drills),
+        limits=tuple(limit for drill in drills for limit in drill.limits),
         features=judgement.features,
         latency_limit=_worst_limit(drill.latency_limit for drill in drills),
         acknowledged=sum(drill.acknowledged for drill in drills),
@@ -371,30 +375,21 @@ def _longest(outages: Iterable[Outage | None]) -> Outage | None:
     )
 
 
-def _limit(
-    drill: DrillJudgement, declared: DrillStarted | None, name: str, check: str
-) -> Limit | None:
-    """Return the user's time limit with the result of checking it, or None if no limit is set.
-
-    ``name`` is a key of `limits:`, such as "exit". ``check`` names the check that tests this limit.
-    """
-    if declared is None or name not in declared.stated:
+def _limit(drill: DrillJudgement, key: str) -> Limit | None:
+    """Return the result of a time limit, such as "exit", or None if that limit is not set."""
+    limit = next((limit for limit in drill.limits if limit.key == key), None)
+    if limit is None:
         return None
-    about = [finding for finding in drill.findings if finding.stated and finding.check == check]
-    seconds, counted, verdict = declared.budget[name], drill.longest.get(name), Verdict.of(about)
-    if verdict is Verdict.PASS and (drill.damaged or (counted and counted.hi > seconds)):
-        verdict = Verdict.INCONCLUSIVE
-    return Limit(seconds, verdict, counted, drill.longest.get(f"total {name}"))
-
-
-def _outage_limit(drill: DrillJudgement, declared: DrillStarted | None) -> Limit | None:
-    """Return the user's outage limit with the result of checking it, or None if no limit is set."""
-    limit = _limit(drill, declared, "outage", "progress")
-    if limit is None or not drill.features.scope.messaging.only_messages:
-        return limit
-    if limit.counted is None:
-        return replace(limit, verdict=Verdict.INCONCLUSIVE)
-    return replace(limit, verdict=Verdict.FAIL) if limit.counted.lo > limit.seconds else limit
+    is_met = isinstance(limit.claim, Holds)
+    otherwise = Verdict.FAIL if isinstance(limit.claim, Violated) else Verdict.INCONCLUSIVE
+    return Limit(
+        seconds=limit.amount,
+        verdict=Verdict.PASS if is_met else otherwise,
+        counted=drill.longest.get(key),
+        total=drill.longest.get(f"total {key}"),
+        applied=limit.decisive is not None,
+        client=limit.decisive.client if limit.decisive and not is_met else "",
+    )
 
 
 def _worst_limit(limits: Iterable[Limit | None]) -> Limit | None:
@@ -406,10 +401,10 @@ def _worst_limit(limits: Iterable[Limit | None]) -> Limit | None:
     given = [limit for limit in limits if limit]
     if not given:
         return None
+    given = [limit for limit in given if limit.applied] or given
     worst = Verdict.worst(limit.verdict for limit in given)
-    return Limit(
-        seconds=min(limit.seconds for limit in given if limit.verdict is worst),
-        verdict=worst,
+    return replace(
+        min((limit for limit in given if limit.verdict is worst), key=lambda limit: limit.seconds),
         counted=longest_of(limit.counted for limit in given),
         total=longest_of(limit.total for limit in given),
     )

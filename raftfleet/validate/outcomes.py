@@ -96,6 +96,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
         state: The versions and settings of the cluster, which `--baseline` also compares.
         refused: Whether the drill did not start, because the audit predicted lasting damage.
         roles: The roles of the nodes into which faults were injected, such as "leader".
+        undecided_limits: The limits that applied but could not be checked, such as "outage".
     """
 
     outcome: Outcome
@@ -126,6 +127,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     state: State = {}
     refused: bool = False
     roles: tuple[str, ...] = ()
+    undecided_limits: tuple[str, ...] = ()
 
     @property
     def violated(self) -> set[str]:

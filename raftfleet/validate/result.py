@@ -50,7 +50,7 @@ _PERMANENT: Final = frozenset(
     {Cause.ADAPTER_INCOMPLETE, Cause.AFTER_START_IMPOSSIBLE, Cause.FAULT_SKIPPED, Cause.INHERENT}
 )
 """The causes with which a second attempt would be aborted too."""
-_IN_TABLE: Final = frozenset({"failover", "expected", "exits", "recovery"})
+_IN_TABLE: Final = frozenset({"failover", "expected", "exits", "recovery", "limits"})
 """The result lines that are not minor, but for which a validation's table has a column."""
 
 
@@ -131,10 +131,8 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         failover=_worst([_bounds(drill.longest.get("failover")) for drill in drills]),
         handover=summary.only_handovers,
         expected_failover=max(filter(math.isfinite, expected), default=None),
-        outage=_worst(
-            [_bounds(d.longest.get(key)) for d in drills for key in ("outage", "topic outage")]
-            + [_bounds(client.counted) for client in clients]
-        ),
+        outage=_worst([_bounds(drill.longest.get("worst outage")) for drill in drills]),
+        undecided_limits=tuple(limit.key for limit in summary.limits if limit.is_undecided),
         exit=_worst([_bounds(drill.longest.get("exit")) for drill in drills]),
         exits={
             node: bounds
@@ -349,6 +347,9 @@ def _objective(
     # A drill without a failover or an outage has met those limits. A kill does not test an exit.
     testing = [d for d in drills if name != "exit" or (d.final and d.final.exit)]
     untested = _not_faulted((role for role in roles if role in SERVING), testing)
+    undecided = [d.drill for d in drills if d.final and name in d.final.undecided_limits]
+    if undecided and not missed and _severity(worst)[0] <= limit:
+        worst, drill_name = (0.0, None), undecided[0]
     is_met = _severity(worst)[0] <= limit and not untested
     status = "missed" if missed else "met" if is_met else "unknown"
     return Objective(

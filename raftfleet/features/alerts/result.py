@@ -8,7 +8,9 @@ from typing import TYPE_CHECKING, Self
 
 from raftfleet.analysis.fault_periods import fault_periods
 from raftfleet.analysis.feature_results import FeatureResult
+from raftfleet.analysis.limits import Measurement, meets
 from raftfleet.analysis.spans import longest_of
+from raftfleet.claims import Evidence
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
@@ -36,9 +38,9 @@ class Outcome(enum.StrEnum):
     @classmethod
     def of(cls, seconds: Interval, deadline: float) -> Outcome:
         """Compare a measured time with its deadline."""
-        if seconds.hi <= deadline:
+        if is_met := meets(seconds, deadline):
             return cls.IN_TIME
-        if seconds.lo < deadline:
+        if is_met is None:
             return cls.UNKNOWN
         return cls.LATE if math.isfinite(seconds.hi) else cls.NEVER
 
@@ -89,6 +91,22 @@ class Alerts(FeatureResult, frozen=True):
     def of(cls, drill: Window) -> Self:
         """Measure the alerts of one drill."""
         return cls(tuple(_results(drill)))
+
+    def measurements(self, drill: Window) -> Iterator[Measurement]:
+        """Yield the times until each alert fired and resolved."""
+        del drill
+        for key, slowest in self.longest.items():
+            yield Measurement(key, "alerts", slowest, Evidence(len(self.alerts), "alert"))
+        for alert in self.alerts:
+            for setting, seconds, deadline in (
+                ("deadline", alert.time_to_detection, alert.deadline),
+                ("resolve_deadline", alert.time_to_resolve, alert.resolve_deadline),
+            ):
+                if seconds:
+                    key = f"the {setting} of alert {alert.name}"
+                    yield Measurement(
+                        key, "alerts", seconds, Evidence(1, "alert"), own_limit=deadline
+                    )
 
     @property
     def longest(self) -> Mapping[str, Interval | None]:

@@ -3,24 +3,24 @@
 from __future__ import annotations
 
 import math
-from bisect import bisect_left
-from itertools import pairwise
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from raftfleet.analysis.fault_periods import fault_periods
-from raftfleet.analysis.observed_absences import HOST_LOSS
-from raftfleet.analysis.spans import TimeSpan, joined, longest_of, total, within, without
-from raftfleet.journal.events import ClusterGeneration, FaultAcrossClusters
+from msgspec.structs import asdict
+
+from raftfleet.analysis.client_hosts import hosts_down
+from raftfleet.analysis.outage_meter import Attempt, ClientOutage, OutageMeter
+from raftfleet.analysis.spans import TimeSpan, joined, longest_of, total, within
+from raftfleet.journal.events import ClusterGeneration
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
 from . import events as ev
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping
 
     from raftfleet.analysis.allowed_losses import AllowedLosses
-    from raftfleet.analysis.observation_gaps import ObservationGaps
+    from raftfleet.analysis.drill import DrillFacts
     from raftfleet.analysis.takeovers import Takeover
     from raftfleet.analysis.window import Window
     from raftfleet.journal.events import Event
@@ -48,29 +48,15 @@ _SHORTEST: Final = 0.3
 """A shorter gap between acknowledged writes counts as an outage only if a write failed in it."""
 _LATE: Final = 0.1
 """A write that begins this many seconds behind schedule shows that the controller was stalled."""
-_HOST_FAULTS: Final = ("power-off", "partition", "blackhole", "reboot")
-"""The prefixes of the fault kinds that take a host down. A reset is recorded as a power-off."""
 
 
-class EndpointOutage(Record, frozen=True):
+class EndpointOutage(ClientOutage, frozen=True):
     """A period in which one writer had no write acknowledged through a client endpoint.
 
-    Attributes:
-        connection: The writer: "pooled" (long-lived connections) or "new" (one per operation).
-        start: The time of the last acknowledgement before the outage.
-        end: The time of the next acknowledgement, or of the writer's stop if ``ended`` is false.
-        bounds: The range in which the outage's duration lies.
-        counted: The same range, without the time in which the drill's faults left no quorum.
-        error: The last error during the outage, or "" if the writes were only slow.
+    ``connection`` is the writer: "pooled" (long-lived connections) or "new" (one per operation).
     """
 
     connection: str
-    start: float
-    end: float
-    ended: bool
-    bounds: Interval
-    counted: Interval
-    error: str
 
 
 class FailedRecovery(Record, frozen=True):
@@ -188,53 +174,19 @@ def via_host_down(window: Window, endpoint: str) -> list[TimeSpan]:
     evidence about the endpoint.
     """
     hosts = {e.via for e in window.of(ev.EndpointDescribed) if e.endpoint == endpoint and e.via}
-    if not hosts:
-        return []
-    nodes = window.cluster.nodes if window.cluster else ()
-    machines = {node.machine for node in nodes if node.name in hosts and node.machine}
-    hosts |= {node.name for node in nodes if node.machine in machines}
-    periods = [
-        (fault.intended, min(fault.hi, window.end))
-        for fault in window.faults
-        if fault.kind.startswith(_HOST_FAULTS) and not fault.failed and hosts & {*fault.targets}
-    ]
-    periods += [
-        (absence.lo, min(absence.hi, window.end))
-        for absence in window.observed_absences
-        if absence.kind == HOST_LOSS and absence.node in hosts
-    ]
-    for loss in window.of(FaultAcrossClusters):
-        if any(hosts.intersection(names) for names in loss.nodes.values()):
-            ends = (period.end for period in fault_periods(window) if period.end > loss.t)
-            periods.append((loss.t, next(ends, window.end)))
-    return joined(periods)
+    return hosts_down(window, hosts)
 
 
-def endpoint_results(
-    window: Window,
-    gaps: ObservationGaps,
-    allowed: AllowedLosses,
-    excluded: Callable[[float, float], Interval],
-) -> Iterator[EndpointResult]:
-    """Yield the measurements of each client endpoint that a drill used.
-
-    ``excluded`` returns how many seconds between two times do not count against the user's limits.
-    """
-    for described in window.of(ev.EndpointDescribed):
-        yield _Endpoint(window, described, gaps.unsent(), excluded).result(allowed)
+def endpoint_results(drill: DrillFacts) -> Iterator[EndpointResult]:
+    """Yield the measurements of each client endpoint that a drill used."""
+    for described in drill.of(ev.EndpointDescribed):
+        yield _Endpoint(drill, described).result(drill.allowed_losses)
 
 
 class _Endpoint:
     """The journal events of one client endpoint in one drill."""
 
-    def __init__(
-        self,
-        window: Window,
-        described: ev.EndpointDescribed,
-        unsent: Iterable[TimeSpan],
-        excluded: Callable[[float, float], Interval],
-    ) -> None:
-        self._excluded = excluded
+    def __init__(self, window: DrillFacts, described: ev.EndpointDescribed) -> None:
         self._window = window
         self._described = described
         self._writes = self._of(ev.EndpointWrite)
@@ -255,6 +207,7 @@ class _Endpoint:
             for event in self._of(ev.EndpointTunnelFailed)
         ]
         self._via_down = via_host_down(window, described.endpoint)
+        unsent = window.observation_gaps.unsent()
         self._unobserved = joined([*late, *no_tunnel, *unsent, *self._via_down])
 
     def _of(self, kind: type[E], connection: str = "") -> list[E]:
@@ -273,6 +226,9 @@ class _Endpoint:
             )
         gaps = {connection: list(self._gaps(connection)) for connection in self._connections}
         every_gap = [gap for connection in gaps.values() for gap in connection]
+        counted = longest_of(gap.counted for gap in every_gap)
+        if counted and not all(gaps.values()):  # the other writer was not measured
+            counted = Interval(counted.lo, math.inf)
         waits = self._of(ev.EndpointAwaited)
         failed = tuple(filter(None, map(self._failed_recovery, waits)))
         recovered = True if any(not wait.without for wait in waits) else None
@@ -296,7 +252,7 @@ class _Endpoint:
                 for connection in gaps
                 if (bounds := longest_of(gap.bounds for gap in gaps[connection]))
             },
-            counted=longest_of(gap.counted for gap in every_gap),
+            counted=counted,
             recovered=recovered,
             failed_recoveries=failed,
             lost=lost if read_back and not read_back.reason else None,
@@ -307,68 +263,14 @@ class _Endpoint:
         )
 
     def _gaps(self, connection: str) -> Iterator[EndpointOutage]:
-        """Yield each interval between two acknowledged writes through the endpoint, even if short.
-
-        ``connection`` selects the test client: "pooled" or "new". If writes followed the last
-        acknowledgement, they form a final interval that did not end.
-        """
-        writes = sorted(self._of(ev.EndpointWrite, connection), key=lambda write: write.sent)
-        acknowledged = sorted(write.t for write in writes if write.outcome == "ok")
-        if not acknowledged:
-            return
-        starts = [event.t for event in self._of(ev.EndpointWriterStarted, connection)]
-        stops = [event.t for event in self._of(ev.EndpointWriterStopped, connection)]
-        pauses = list(zip(stops, starts[1:], strict=False))
-        sent = [write.sent for write in writes]
-
-        def sent_between(start: float, end: float) -> list[ev.EndpointWrite]:
-            return writes[bisect_left(sent, start) : bisect_left(sent, end)]
-
-        for start, end in pairwise(acknowledged):
-            yield self._gap(connection, (start, end), sent_between(start, end), pauses, ended=True)
-        if last := sent_between(acknowledged[-1], math.inf):
-            span = acknowledged[-1], max(write.t for write in last)
-            yield self._gap(connection, span, last, pauses, ended=False)
-
-    def _gap(
-        self,
-        connection: str,
-        span: TimeSpan,
-        writes: Sequence[ev.EndpointWrite],
-        pauses: Sequence[TimeSpan],
-        *,
-        ended: bool,
-    ) -> EndpointOutage:
-        """Measure the outage in ``span``, a period in which an endpoint acknowledged no write.
-
-        ``writes`` were sent during that period. ``pauses`` are the periods in which the test client
-        was stopped. ``ended`` is false if no write was ever acknowledged again.
-        """
-        start, end = span
-        failed = [write for write in writes if write.outcome != "ok" and write.t <= end]
-        # The outage is certain only while writes were failing or waiting, and were sent on time.
-        tried = [(writes[0].sent, min(end, max(write.t for write in writes)))] if writes else []
-        certain = without(tried, within([*self._unobserved, *pauses], start, end))
-        possible = [span] if failed else without([span], pauses)
-        # A few failures just before the writer stopped do not show a lasting outage.
-        endless = not ended and len(writes) >= IN_A_ROW
-        # Observation gaps can hide a short recovery, so only the longest observed part counts. If
-        # the endpoint never worked again, all observed parts belong to the same outage.
-        combine = sum if endless else max
-        bounds = counted = Interval(
-            combine([0.0, *(hi - lo for lo, hi in certain)]),
-            math.inf if endless else total(possible),
-        )
-        if bounds.hi > _SHORTEST:
-            excluded = self._excluded
-            no_quorum = endless and excluded(end - _LATE, end).lo > 0
-            at_most = total(possible) if no_quorum else bounds.hi
-            counted = Interval(
-                combine([0.0, *(max(0.0, hi - lo - excluded(lo, hi).hi) for lo, hi in certain)]),
-                max(0.0, at_most - sum(excluded(*part).lo for part in possible)),
-            )
-        error = failed[-1].reason if failed else ""
-        return EndpointOutage(connection, start, end, ended, bounds, counted, error)
+        """Yield each period, even if short, in which one writer had no write acknowledged."""
+        first, *restarts = self._of(ev.EndpointWriterStarted, connection)
+        stops = self._of(ev.EndpointWriterStopped, connection)
+        paused = [(stop.t, start.t) for stop, start in zip(stops, restarts, strict=False)]
+        meter = OutageMeter(self._window, first.period, unobserved=self._unobserved, paused=paused)
+        writes = self._of(ev.EndpointWrite, connection)
+        for gap in meter.outages(Attempt(w.sent, w.t, w.outcome == "ok", w.reason) for w in writes):
+            yield EndpointOutage(**asdict(gap), connection=connection)
 
     def _failed_recovery(self, wait: ev.EndpointAwaited) -> FailedRecovery | None:
         # A wait that ended early did not give the operations in flight time to end.

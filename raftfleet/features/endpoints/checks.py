@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.analysis.limits import meets
 from raftfleet.analysis.outages import longest_bounds
 from raftfleet.checks.data_loss_limit import exceeded_loss_limit, has_loss_limit
 from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
@@ -129,10 +130,10 @@ def _outage(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
     limit, counted = window.drill.budget.get("outage"), endpoint.counted
     if counted is None or endpoint.outage is None:
         return
-    if limit is not None and counted.hi > limit:
+    if limit is not None and not (is_met := meets(counted, limit)):
         source = window.drill.limit_source("outage", limit)
         worst = max(endpoint.outages, key=lambda outage: outage.counted.lo, default=None)
-        if worst and counted.lo > limit and not window.holes:
+        if worst and is_met is False:
             text = (
                 f"acknowledged no write on {CONNECTION_WORDS[worst.connection]} for at least "
                 f"{counted.lo:.1f} s ({source})"

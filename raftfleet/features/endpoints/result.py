@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Self
 from msgspec.structs import replace
 
 from raftfleet.analysis.feature_results import WorkloadResult
+from raftfleet.analysis.limits import Measurement, loss_measurements
 from raftfleet.analysis.scope import Scope
 from raftfleet.analysis.spans import longest_of
 from raftfleet.analysis.write_paths import (
@@ -17,6 +18,7 @@ from raftfleet.analysis.write_paths import (
     skipped_samples,
     unobserved_periods,
 )
+from raftfleet.claims import Evidence
 
 from . import events as ev
 from .analysis import EndpointResult, endpoint_results, via_host_down
@@ -38,8 +40,17 @@ class Endpoints(WorkloadResult, frozen=True):
     @classmethod
     def of(cls, drill: DrillFacts) -> Self:
         """Measure the endpoints of one drill."""
-        gaps, allowed = drill.observation_gaps, drill.allowed_losses
-        return cls(tuple(endpoint_results(drill, gaps, allowed, drill.excluded_from_limits)))
+        return cls(tuple(endpoint_results(drill)))
+
+    def measurements(self, drill: DrillFacts) -> Iterator[Measurement]:
+        """Yield the outage and the data loss of each endpoint."""
+        for endpoint in self.endpoints:
+            writes, label = Evidence(endpoint.acknowledged, "write"), endpoint.label
+            yield Measurement("outage", "endpoints", endpoint.counted, writes, label)
+            if endpoint.lost is not None or drill.drill.leaves != "down":
+                yield from loss_measurements(
+                    "endpoints", endpoint.data_loss, endpoint.total_lost, writes, label
+                )
 
     @classmethod
     def combined(cls, results: Sequence[Self]) -> Self:

@@ -1,16 +1,17 @@
 """Runs a workload against the API servers of a Kubernetes control plane, like `kubectl apply`.
 
 The hosts send the requests as root, so the certificate in `kubernetes_config` never leaves them.
-Each host queries its local API server. The hosts also take turns querying `kubernetes_server`, the
+Each host queries its local API server. Each host also queries `kubernetes_server`, the
 shared endpoint (usually a load balancer) that ordinary clients use.
 """
 
 from __future__ import annotations
 
 import json
+import math
 import threading
 from contextlib import contextmanager, suppress
-from itertools import count, cycle
+from itertools import count
 from typing import TYPE_CHECKING, Final
 from urllib.parse import urlsplit
 
@@ -20,16 +21,21 @@ from raftfleet.errors import RaftfleetError
 from raftfleet.journal.events import ChangeApplied
 from raftfleet.record import Record
 from raftfleet.systems.protocol import AccessError
+from raftfleet.workload.participants import Participant
+
+from .result import PERIOD
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Sequence
 
     from raftfleet.cluster.control import Control
     from raftfleet.systems.protocol import Node
 
-__all__ = ["using_api_servers"]
+__all__ = ["ApiClients"]
 
-_EVERY: Final = 0.5
+_RECOVERY: Final = 60.0
+"""The least seconds for which a drill waits for the control plane after its faults."""
+_REQUESTS_PER_LIMIT: Final = 4
 _WITHIN: Final = 15.0
 """Seconds after which a change counts as not applied."""
 _PORT: Final = 6443
@@ -52,38 +58,10 @@ class _Server(Record, frozen=True):
     host: str
     hosts: tuple[str, ...]
 
-
-@contextmanager
-def using_api_servers(control: Control) -> Iterator[None]:
-    """Keep updating a ConfigMap through each Kubernetes API server during the `with` block.
-
-    The result of every update is recorded. Nothing happens unless `kubernetes_config` is set.
-    """
-    configs = {
-        node.name: str(path)
-        for node in control.nodes
-        if (path := node.variables.get("kubernetes_config"))
-    }
-    if not configs:
-        yield
-        return
-    clients = _Clients(control, configs)
-    ended = threading.Event()
-    threads = [
-        threading.Thread(
-            target=clients.apply_until, args=(server, ended), name=f"apply: {server.name}"
-        )
-        for server in _servers([node for node in control.nodes if node.name in configs])
-    ]
-    for thread in threads:
-        thread.start()
-    try:
-        yield
-    finally:
-        ended.set()
-        for thread in threads:
-            thread.join()
-        clients.close()
+    @property
+    def config_map(self) -> str:
+        """The name of the ConfigMap that is updated through this server."""
+        return f"raftfleet-{self.name.replace(':', '-').lower()}"
 
 
 def _servers(nodes: Sequence[Node]) -> Iterator[_Server]:
@@ -100,35 +78,83 @@ def _servers(nodes: Sequence[Node]) -> Iterator[_Server]:
         yield _Server(address.netloc, at, address.hostname, tuple(node.name for node in nodes))
 
 
-class _Clients:
-    """Sends requests to the API servers through one helper process per host."""
+class ApiClients(Participant):
+    """Keeps updating a ConfigMap through each API server, if `kubernetes_config` is set.
 
-    def __init__(self, control: Control, configs: Mapping[str, str]) -> None:
+    The requests go through one helper process per host. ``limit`` is the drill's `max_outage`.
+    """
+
+    def __init__(self, control: Control, limit: float | None = None) -> None:
+        nodes = [node for node in control.nodes if node.variables.get("kubernetes_config")]
         self._control = control
-        self._configs = configs
+        self._configs = {node.name: str(node.variables["kubernetes_config"]) for node in nodes}
+        self._servers = list(_servers(nodes)) if nodes else []
+        self._period = min(PERIOD, (limit or math.inf) / _REQUESTS_PER_LIMIT)
+        self._timeout = max(_RECOVERY, (limit or 0.0) + _WITHIN)
         self._lock = threading.Lock()
         self._helpers: dict[str, HelperSession] = {}
+        self._last_success: dict[str, float] = {}
 
-    def apply_until(self, server: _Server, ended: threading.Event) -> None:
-        """Keep updating a test ConfigMap through one API server, and record each result.
+    @contextmanager
+    def observing(self, undo: Callable[[], object]) -> Iterator[str]:
+        """Send updates and record their results during the `with` block. Then delete the ConfigMaps."""
+        del undo
+        ended = threading.Event()
+        # With one client per host, the loss of a host does not interrupt the measurement.
+        threads = [
+            threading.Thread(
+                target=self._apply_until, args=(server, host, ended), name=f"apply: {server.name}"
+            )
+            for server in self._servers
+            for host in server.hosts
+        ]
+        for thread in threads:
+            thread.start()
+        try:
+            yield ""
+        finally:
+            ended.set()
+            for thread in threads:
+                thread.join()
+            for helper in self._helpers.values():
+                helper.close()
 
-        When ``ended`` is set, the updates stop and the ConfigMap is deleted.
-        """
-        name = f"raftfleet-{server.name.replace(':', '-').lower()}"
-        path = f"{_OBJECTS}/{name}"
-        for turn, host in zip(count(), cycle(server.hosts)):
+    def await_recovery(self, without: str = "") -> str:
+        """Wait after the last fault until the shared address works again, or any server without one."""
+        shared = [server.name for server in self._servers if server.name not in self._configs]
+        names = [name for name in shared or self._configs if name in self._last_success]
+        if names and not without and self._control.writes.has_quorum():
+            since = self._control.now
+
+            def unmet(_state: object) -> str | None:
+                works = any(self._last_success[name] >= since for name in names)
+                return None if works else f"no update succeeded through {', '.join(names)}"
+
+            self._control.waits.until(unmet, "`kubectl apply` to work again", self._timeout)
+        return ""
+
+    def _apply_until(self, server: _Server, host: str, ended: threading.Event) -> None:
+        path = f"{_OBJECTS}/{server.config_map}"
+        config_map = {
+            "apiVersion": "v1",
+            "kind": "ConfigMap",
+            "metadata": {"name": server.config_map},
+        }
+        for turn in count():
             began = self._control.now
-            config_map = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}}
-            body = json.dumps({**config_map, "data": {"turn": str(turn)}})
+            # An update that changes nothing would not be written to etcd.
+            body = json.dumps({**config_map, "data": {"turn": f"{host} {turn}"}})
             with suppress(AccessError, RaftfleetError):  # the host failed, not the API server
                 reason = self._ask(server, host, "PATCH", f"{path}?{_OPTIONS}", body)
                 applied = ChangeApplied(server=server.name, host=host, sent=began, reason=reason)
+                if not reason:
+                    self._last_success[server.name] = began
                 self._control.recorder.record(applied)
-            if ended.wait(max(0.0, began + _EVERY - self._control.now)):
+            if ended.wait(max(0.0, began + self._period - self._control.now)):
                 break
-        for host in server.hosts:
+        for sender in dict.fromkeys((host, *server.hosts)):
             with suppress(AccessError, RaftfleetError):
-                if not self._ask(server, host, "DELETE", path, ""):
+                if not self._ask(server, sender, "DELETE", path, ""):
                     break
 
     def _ask(self, server: _Server, host: str, method: str, path: str, body: str) -> str:
@@ -163,8 +189,3 @@ class _Clients:
             if known is None or known.over:
                 known = self._helpers[host] = HelperSession(self._control.transport(host), "root")
             return known
-
-    def close(self) -> None:
-        """End the helper processes that send the Kubernetes API requests from the hosts."""
-        for helper in self._helpers.values():
-            helper.close()

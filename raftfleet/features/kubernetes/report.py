@@ -8,7 +8,9 @@ from raftfleet.checks import Verdict
 from raftfleet.report.feature_report import FeatureReport
 from raftfleet.report.json_values import json_interval, json_number
 from raftfleet.report.rows import ResultRow
+from raftfleet.report.text import duration_range
 
+from .checks import API_SERVERS
 from .result import ApiServers
 
 if TYPE_CHECKING:
@@ -50,19 +52,20 @@ class KubernetesReport(FeatureReport):
 
     def rows(self, drill: DrillSummary, rows: Rows) -> None:
         """Add the line `kubectl`."""
-        rows.add(_rows(drill.features[ApiServers].servers), before=("load", "lost"))
+        verdict = Verdict.of(f for f in drill.look_at if f.check == API_SERVERS.name)
+        rows.add(_rows(drill.features[ApiServers].servers, verdict), before=("load", "lost"))
 
     def json(self, drill: DrillJudgement) -> _Keys:
         """Return the key `kubectl`."""
         return {"kubectl": list(map(_json, drill.features[ApiServers].servers))}
 
 
-def _rows(servers: Sequence[AppliedChanges]) -> Iterator[ResultRow]:
+def _rows(servers: Sequence[AppliedChanges], checked: Verdict) -> Iterator[ResultRow]:
     """Yield a result line on how long `kubectl apply` failed on each Kubernetes API server."""
     if not servers:
         return
     failed = [
-        f"{'' if server.recovered else '> '}{server.failed.lo:.1f}-{server.failed.hi:.1f} s through {server.server}"
+        f"{duration_range(server.failed)} through {server.server}"
         for server in servers
         if server.failed
     ]
@@ -70,7 +73,7 @@ def _rows(servers: Sequence[AppliedChanges]) -> Iterator[ResultRow]:
     slowest = max((server.slowest for server in servers if server.slowest is not None), default=0.0)
     text += f"; the slowest took {slowest:.1f} s" if slowest >= 1 else ""
     verdict = Verdict.PASS if all(server.recovered for server in servers) else Verdict.INCONCLUSIVE
-    yield ResultRow("kubectl", text, verdict)
+    yield ResultRow("kubectl", text, Verdict.worst([verdict, checked]))
 
 
 def _json(changes: AppliedChanges) -> Kubectl:

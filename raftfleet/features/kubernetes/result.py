@@ -1,24 +1,30 @@
-"""Measure how long `kubectl apply` failed through each Kubernetes API server.
-
-A failure period is measured between the times at which the successful requests before and after it
-were sent.
-"""
+"""Measure how long `kubectl apply` failed through each Kubernetes API server."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Self
+import math
+from typing import TYPE_CHECKING, Final, Self
 
+from raftfleet.analysis.client_hosts import hosts_down
 from raftfleet.analysis.feature_results import FeatureResult
+from raftfleet.analysis.limits import Measurement
+from raftfleet.analysis.outage_meter import Attempt, OutageMeter
+from raftfleet.analysis.spans import longest_of, within
+from raftfleet.analysis.write_paths import unobserved_periods
+from raftfleet.claims import Evidence
 from raftfleet.journal import events as ev
-from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.analysis.window import Window
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.journal.values import Interval
 
-__all__ = ["ApiServers", "AppliedChanges"]
+__all__ = ["PERIOD", "ApiServers", "AppliedChanges"]
+
+PERIOD: Final = 0.5
+"""The most seconds between the starts of two requests of one client."""
 
 
 class AppliedChanges(Record, frozen=True):
@@ -28,9 +34,12 @@ class AppliedChanges(Record, frozen=True):
         of_all: The server is the cluster-wide address that clients use, instead of one node's API
             server.
         failed: The duration of the longest period in which every request failed, if there was one.
-        recovered: That period ended before the drill did.
+        recovered: A request succeeded after the last failure.
         reason: The first error of that period.
         slowest: The latency of the slowest successful request, or None if none succeeded.
+        counted: The longest time without a success, without the time in which the drill's faults
+            left no quorum. None if no request succeeded.
+        ongoing: The counted seconds of the failure that had not ended when the drill did, or 0.
     """
 
     server: str
@@ -39,17 +48,40 @@ class AppliedChanges(Record, frozen=True):
     recovered: bool
     reason: str
     slowest: float | None
+    requests: int
+    counted: Interval | None
+    ongoing: float
 
 
 class ApiServers(FeatureResult, frozen=True):
-    """The results of `kubectl apply` through each Kubernetes API server."""
+    """The results of `kubectl apply` through each Kubernetes API server.
+
+    ``limited`` holds the result to which `max_outage` applies. It is that of the cluster-wide
+    address or, without one, that of the API servers of all nodes together.
+    """
 
     servers: tuple[AppliedChanges, ...] = ()
+    limited: tuple[AppliedChanges, ...] = ()
 
     @classmethod
-    def of(cls, drill: Window) -> Self:
-        """Measure the API servers in one drill."""
-        return cls(tuple(_applied_changes(drill)))
+    def of(cls, drill: DrillFacts) -> Self:
+        """Measure the API servers in one drill, beginning with the cluster-wide address."""
+        requests, nodes = drill.of(ev.ChangeApplied), drill.after.nodes
+        names = {request.server for request in requests}
+        servers = tuple(
+            _measured(drill, name, [request for request in requests if request.server == name])
+            for name in sorted(names, key=lambda name: (name in nodes, name))
+        )
+        if names and names == nodes.keys():
+            return cls(servers, (_measured(drill, "every API server", requests),))
+        return cls(servers, tuple(server for server in servers if server.of_all))
+
+    def measurements(self, drill: DrillFacts) -> Iterator[Measurement]:
+        """Yield the outage of the control plane."""
+        del drill
+        for changes in self.limited:
+            requests = Evidence(changes.requests, "request")
+            yield Measurement("outage", "api-servers", changes.counted, requests, "kubectl")
 
     @classmethod
     def combined(cls, results: Sequence[Self]) -> Self:
@@ -59,48 +91,42 @@ class ApiServers(FeatureResult, frozen=True):
             known = worst.get(changes.server)
             if known is None or _seconds_failed(changes) > _seconds_failed(known):
                 worst[changes.server] = changes
-        return cls(tuple(worst.values()))
+        return cls(tuple(worst.values()), tuple(c for result in results for c in result.limited))
 
 
 def _seconds_failed(changes: AppliedChanges) -> float:
     return changes.failed.hi if changes.failed else 0.0
 
 
-def _applied_changes(window: Window) -> Iterator[AppliedChanges]:
-    """Yield the failure duration and latency of `kubectl apply` for each Kubernetes API server.
-
-    The result for the cluster's shared API address comes before those for individual nodes.
-    """
-    servers: dict[str, list[ev.ChangeApplied]] = {}
-    for event in window.of(ev.ChangeApplied):
-        servers.setdefault(event.server, []).append(event)
-    nodes = window.after.nodes
-    for server in sorted(servers, key=lambda name: (name in nodes, name)):
-        sent = sorted(servers[server], key=lambda event: event.sent)
-        spells = list(_failure_periods(sent, window.end))
-        failed, recovered, reason = max(spells, default=(None, True, ""), key=_length)
-        took = [event.t - event.sent for event in sent if not event.reason]
-        of_all, slowest = server not in nodes, max(took, default=None)
-        yield AppliedChanges(server, of_all, failed, recovered, reason, slowest)
-
-
-def _failure_periods(
-    sent: Sequence[ev.ChangeApplied], end: float
-) -> Iterator[tuple[Interval, bool, str]]:
-    """Yield (duration, whether it ended, first error) for each streak of failed requests."""
-    good, failures = sent[0].sent, []
-    for event in sent:
-        if event.reason:
-            failures.append(event)
-            continue
-        if failures:
-            certain = failures[-1].sent - failures[0].sent
-            yield Interval(certain, event.sent - good), True, failures[0].reason
-        good, failures = event.sent, []
-    if failures:
-        certain = failures[-1].sent - failures[0].sent
-        yield Interval(certain, max(certain, end - good)), False, failures[0].reason
-
-
-def _length(spell: tuple[Interval | None, bool, str]) -> float:
-    return spell[0].hi if spell[0] else 0.0
+def _measured(
+    drill: DrillFacts, server: str, requests: Sequence[ev.ChangeApplied]
+) -> AppliedChanges:
+    of_all = server not in drill.after.nodes
+    down = {host: hosts_down(drill, {host}) for host in {each.host for each in requests}}
+    attempts = [
+        Attempt(each.sent, each.t, not each.reason, each.reason)
+        for each in requests
+        # A host that the drill has cut off can be unable to reach a working load balancer.
+        if each.host == each.server
+        or not (each.reason and within(down[each.host], each.sent, each.t))
+    ]
+    slowest = max((each.t - each.sent for each in attempts if each.ok), default=None)
+    starts = [
+        *(fault.start for fault in drill.fault_periods),
+        *(a.sent for a in attempts if not a.ok),
+    ]
+    meter = OutageMeter(drill, PERIOD, unobserved=unobserved_periods(drill, drill.observation_gaps))
+    outages = list(meter.outages(attempts, since=min(starts, default=math.inf), until=drill.end))
+    failures = [outage for outage in outages if outage.errors]
+    longest = max(failures, key=lambda outage: outage.bounds.hi, default=None)
+    return AppliedChanges(
+        server=server,
+        of_all=of_all,
+        failed=longest_of(outage.bounds for outage in failures),
+        recovered=all(outage.ended for outage in failures),
+        reason=longest.errors[0] if longest else "",
+        slowest=slowest,
+        requests=len(requests),
+        counted=None if slowest is None else longest_of(outage.counted for outage in outages),
+        ongoing=sum(outage.counted.lo for outage in failures if math.isinf(outage.counted.hi)),
+    )

@@ -5,9 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.session.feature_run import FeatureRun
-from raftfleet.workload.participants import Background, Participant
 
-from .api_servers import using_api_servers
+from .api_servers import ApiClients
 
 if TYPE_CHECKING:
     from raftfleet.cluster import Control
@@ -19,7 +18,6 @@ __all__ = ["KubernetesRun"]
 class KubernetesRun(FeatureRun):
     """Adds clients of the API servers to every drill."""
 
-    def join(self, control: Control, drill: Declaration) -> Participant:
+    def join(self, control: Control, drill: Declaration) -> ApiClients:
         """Return the clients of the API servers."""
-        del drill
-        return Background(using_api_servers(control))
+        return ApiClients(control, drill.budget.get("outage"))

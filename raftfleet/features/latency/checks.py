@@ -12,12 +12,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.limits import meets
 from raftfleet.analysis.write_paths import MESSAGES, path_name
 from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.checks.missing_evidence import HINT_GAP
 
 from .analysis import P99_NEEDS
-from .result import measurements_of
+from .result import lacks_writes, measurements_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -38,19 +39,17 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         return
     source = window.drill.limit_source("latency", limit)
     measurements = sorted(window.derived(measurements_of), key=lambda measured: -measured.p99.lo)
-    began = window.fault_periods[0].start if window.fault_periods else window.start
-    wrote = any(s.ended > began for path in window.write_paths for s in path.samples)
-    if not measurements and not wrote:  # writes that are all exempt meet the limit
+    if lacks_writes(window):
         text = f"the latency limit cannot be checked ({source}), because no write was measured"
         yield Finding(_NAME, Severity.GAP, text, stated=True, hint=_HINT_WRITE)
     reported: set[str] = set()  # only the worst phase of each endpoint, and of direct writes
     for path, phase, fault, start, writes, p99 in measurements:
-        if p99.hi <= limit or path.endpoint in reported:
+        if (is_met := meets(p99, limit)) or path.endpoint in reported:
             continue
         reported.add(path.endpoint)
         which = f"writes through {path_name(path)}" if path.endpoint else "direct writes"
         which = path_name(path) if path.connection == MESSAGES else which
-        if p99.lo > limit:
+        if is_met is False:
             severity, hint = Severity.VIOLATION, ""
             statistic = "p99" if writes >= P99_NEEDS else "maximum"
             text = (

@@ -5,8 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple, Self
 
 from raftfleet.analysis.feature_results import FeatureResult
+from raftfleet.analysis.limits import Measurement
 from raftfleet.analysis.spans import longest_of
 from raftfleet.analysis.write_paths import partition_by_overlap
+from raftfleet.claims import Evidence
 from raftfleet.journal.values import Interval
 
 from .analysis import Latencies, PathLatency, path_latency, split_by_phase
@@ -18,7 +20,7 @@ if TYPE_CHECKING:
     from raftfleet.analysis.spans import TimeSpan
     from raftfleet.analysis.write_paths import WritePath
 
-__all__ = ["WriteLatency", "measurements_of"]
+__all__ = ["WriteLatency", "lacks_writes", "measurements_of"]
 
 
 class WriteLatency(FeatureResult, frozen=True):
@@ -47,6 +49,12 @@ class WriteLatency(FeatureResult, frozen=True):
         paths = tuple(path for result in results for path in result.paths)
         return cls(paths, longest_of(result.counted for result in results))
 
+    def measurements(self, drill: DrillFacts) -> Iterator[Measurement]:
+        """Yield the highest p99, unless every write is exempt from the limit."""
+        if "latency" in drill.drill.budget and (self.counted or lacks_writes(drill)):
+            writes = sum(measured.writes for measured in drill.derived(measurements_of))
+            yield Measurement("latency", "latency", self.counted, Evidence(writes, "write"))
+
     @property
     def longest(self) -> dict[str, Interval | None]:
         """The p99 that is compared with `max_latency`."""
@@ -70,6 +78,13 @@ class _Measured(NamedTuple):
 def measurements_of(drill: DrillFacts) -> list[_Measured]:
     """Return the p99 of each path in each phase, without the writes that are exempt from the limit."""
     return list(_measurements(drill))
+
+
+def lacks_writes(drill: DrillFacts) -> bool:
+    """Return whether no write was measured after the first fault, not even an exempt one."""
+    began = drill.fault_periods[0].start if drill.fault_periods else drill.start
+    wrote = any(sample.ended > began for path in drill.write_paths for sample in path.samples)
+    return not (wrote or drill.derived(measurements_of))
 
 
 def _measurements(window: DrillFacts) -> Iterator[_Measured]:

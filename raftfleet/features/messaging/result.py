@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING, Self
 from msgspec.structs import replace
 
 from raftfleet.analysis.feature_results import Loss, Substitute, WorkloadResult
+from raftfleet.analysis.limits import Measurement, loss_measurements
 from raftfleet.analysis.scope import MessagingScope, Scope
 from raftfleet.analysis.spans import longest_of
-from raftfleet.claims import Unknown
+from raftfleet.claims import Evidence, Unknown
 
 from .analysis.history import History
 from .analysis.stalls import as_outages
@@ -47,6 +48,16 @@ class Messaging(WorkloadResult, frozen=True):
             tuple(drill.of(DeliverySampled)),
             (Scope(messaging=drill.derived(_scope), warnings=tuple(_given_up(drill))),),
         )
+
+    def measurements(self, drill: DrillFacts) -> Iterator[Measurement]:
+        """Yield the longest stall and the data loss of each workload."""
+        for result in self.workloads:
+            messages, label = Evidence(result.acknowledged, "message"), result.label
+            yield Measurement("outage", "message-flow", result.counted, messages, label)
+            if result.is_verified or result.lost or drill.drill.leaves != "down":
+                yield from loss_measurements(
+                    "messages-delivered", result.data_loss, result.lost, messages, label
+                )
 
     def in_brief(self) -> Self:
         """Return the result without the individual partitions and stalls."""

@@ -1,14 +1,18 @@
 """`probes`: no health probe of `raft_probes` fails for longer than its limit.
 
-The check applies to every drill, whether or not the drill lists it under `expects:`.
+The check applies to every drill, whether or not the drill lists it under `expects:`. Time in which
+the drill broke the quorum does not count. The drill is inconclusive if a probe can have exceeded its
+limit, for example while it could not run.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.limits import meets
 from raftfleet.checks.evidence import why_not_started
 from raftfleet.checks.finding import Check, Examines, Finding, Severity
+from raftfleet.checks.missing_evidence import HINT_GAP
 
 from .result import Probes
 
@@ -22,6 +26,9 @@ if TYPE_CHECKING:
 __all__ = ["PROBES"]
 
 _NAME = "probes"
+_HINT_REACH = (
+    "keep the probe's host or Prometheus reachable during the faults, and run the drill again"
+)
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
@@ -29,17 +36,22 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     if probes and why_not_started(window):  # the drill cannot have caused a failure
         return
     for probe in probes:
-        yield from _findings(probe)
+        yield from _findings(probe, completed=not window.cut)
 
 
-def _findings(probe: ProbeResult) -> Iterator[Finding]:
-    if trip := probe.tripped:
-        what = "could not run" if trip.unknown else "failed"
-        text = f"health probe {probe.name} {what} for longer than its limit of {probe.limit:g} s: {trip.reason}"
-        severity = Severity.GAP if trip.unknown else Severity.VIOLATION
-        hint = "make the probe's host or Prometheus reachable, and run the drill again"
-        yield Finding(_NAME, severity, text, t=trip.t, stated=True, hint=hint * trip.unknown)
+def _findings(probe: ProbeResult, *, completed: bool) -> Iterator[Finding]:
+    if probe.tripped or probe.met is False:
+        yield _over_limit(probe)
         return
+    if probe.met is None and completed:
+        text = f"it is unknown whether health probe {probe.name} met its limit of {probe.limit:g} s"
+        text += f": {probe.why_unknown or probe.error or 'it has no result'}"
+        hint = (
+            _HINT_REACH
+            if probe.why_unknown
+            else "shorten the probe's `interval`, and run the drill again"
+        )
+        yield Finding(_NAME, Severity.GAP, text, stated=True, hint=hint)
     if probe.longest:
         lo, hi = probe.longest.lo, probe.longest.hi
         lasted = f"for {lo:.1f}-{hi:.1f} s" if probe.recovered else "when the drill ended"
@@ -50,6 +62,23 @@ def _findings(probe: ProbeResult) -> Iterator[Finding]:
     if probe.why_unknown:
         text = f"health probe {probe.name} could not run for {probe.unknown:.1f} s: {probe.why_unknown}"
         yield Finding(_NAME, Severity.NOTE, text, stated=True)
+
+
+def _over_limit(probe: ProbeResult) -> Finding:
+    trip, what, remark, hint = probe.tripped, "failed", "", ""
+    if probe.met is None and trip and trip.unknown:
+        what, hint = "could not run", _HINT_REACH
+    elif probe.met is None and meets(probe.longest, probe.limit) is False:
+        remark = ", including time in which the drill left no quorum"
+        hint = "raise the probe's `limit` for this drill, or omit the probes with `-e raft_probes=`"
+    elif probe.met is None:
+        remark, hint = ", but an observation gap can hide a recovery", HINT_GAP
+    text = (
+        f"health probe {probe.name} {what} for longer than its limit of {probe.limit:g} s{remark}"
+    )
+    text += f": {trip.reason if trip else probe.error}"
+    severity = Severity.GAP if probe.met is None else Severity.VIOLATION
+    return Finding(_NAME, severity, text, t=trip.t if trip else None, stated=True, hint=hint)
 
 
 PROBES = Check(

@@ -28,7 +28,8 @@ def _samples(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
             yield Sample("raftfleet_health_probe_failed_max_seconds", series, failed.hi)
         yield Sample("raftfleet_health_probe_unknown_seconds", series, probe.unknown)
         yield Sample("raftfleet_health_probe_limit_seconds", series, probe.limit)
-        yield Sample("raftfleet_health_probe_limit_exceeded", series, probe.tripped is not None)
+        if probe.tripped or probe.met is not None:
+            yield Sample("raftfleet_health_probe_limit_exceeded", series, not probe.met)
 
 
 METRICS = FeatureMetrics(
@@ -68,7 +69,8 @@ METRICS = FeatureMetrics(
             "raftfleet_health_probe_limit_exceeded",
             Kind.GAUGE,
             _PROBE,
-            help="1 if a health probe exceeded its limit in the drill's latest run, else 0.",
+            help="1 if a health probe exceeded its limit in the drill's latest run, and 0 if it "
+            "met the limit. Absent if that is unknown.",
         ),
     ),
 )

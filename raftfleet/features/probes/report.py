@@ -116,21 +116,15 @@ def _json(probe: ProbeResult) -> Probe:
         "failed": json_interval(probe.failed),
         "longest": json_interval(probe.longest),
         "recovered": probe.recovered,
-        "exceeded_limit": probe.tripped is not None,
+        "exceeded_limit": probe.tripped is not None or probe.met is False,
         "unknown_seconds": json_number(probe.unknown),
         "error": probe.error or probe.why_unknown or None,
     }
 
 
 def probe_verdict(probe: ProbeResult) -> Verdict:
-    """Return the verdict of one health probe: FAIL if it failed for longer than its limit.
-
-    The verdict is INCONCLUSIVE if the probe was unable to run for that long, or never succeeded.
-    Otherwise it is PASS.
-    """
-    if probe.tripped:
-        return Verdict.INCONCLUSIVE if probe.tripped.unknown else Verdict.FAIL
-    return Verdict.PASS if probe.succeeded else Verdict.INCONCLUSIVE
+    """Return whether a health probe met its limit, as a verdict."""
+    return {True: Verdict.PASS, False: Verdict.FAIL, None: Verdict.INCONCLUSIVE}[probe.met]
 
 
 def describe_probe(probe: ProbeResult) -> str:

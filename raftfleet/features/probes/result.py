@@ -7,7 +7,10 @@ from itertools import dropwhile, groupby
 from typing import TYPE_CHECKING, Self
 
 from raftfleet.analysis.feature_results import FeatureResult
+from raftfleet.analysis.limits import Measurement, meets
+from raftfleet.analysis.outage_meter import Attempt, OutageMeter
 from raftfleet.analysis.spans import longest_of
+from raftfleet.claims import Evidence
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
@@ -16,9 +19,11 @@ from .events import ProbeEnded, ProbeStarted, ProbeTripped
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.analysis.window import Window
+    from raftfleet.analysis.drill import DrillFacts
 
 __all__ = ["ProbeResult", "Probes"]
+
+_OK = {"ok": True, "failed": False}
 
 
 class ProbeResult(Record, frozen=True):
@@ -30,6 +35,8 @@ class ProbeResult(Record, frozen=True):
         failed: The total time in which the probe failed, or None if it never failed. The upper
             bound is infinite if the probe did not succeed again.
         longest: The longest uninterrupted failure, or None.
+        counted: The longest time without a success that counts against ``limit``. Its upper bound
+            includes the time in which the probe could not run. None if the probe never succeeded.
         unknown: The seconds in which the probe could not run.
         error: The reason for the last failed attempt.
         why_unknown: The reason for the last attempt that could not run.
@@ -46,6 +53,14 @@ class ProbeResult(Record, frozen=True):
     error: str
     why_unknown: str
     tripped: ProbeTripped | None
+    counted: Interval | None
+
+    @property
+    def met(self) -> bool | None:
+        """Whether the probe met its limit, or None if that is unknown."""
+        is_met = meets(self.counted, self.limit)
+        # A probe also ends a drill that has broken the quorum, before the recovery can be measured.
+        return None if is_met and self.tripped else is_met
 
     @property
     def recovered(self) -> bool:
@@ -59,9 +74,19 @@ class Probes(FeatureResult, frozen=True):
     probes: tuple[ProbeResult, ...] = ()
 
     @classmethod
-    def of(cls, drill: Window) -> Self:
+    def of(cls, drill: DrillFacts) -> Self:
         """Measure the health probes of one drill."""
         return cls(tuple(_results(drill)))
+
+    def measurements(self, drill: DrillFacts) -> Iterator[Measurement]:
+        """Yield the longest failure of each probe."""
+        del drill
+        for probe in self.probes:
+            key, attempts = (
+                f"the limit of probe {probe.name}",
+                Evidence(probe.succeeded, "successful attempt"),
+            )
+            yield Measurement(key, "probes", probe.counted, attempts, own_limit=probe.limit)
 
     @property
     def halted(self) -> str:
@@ -71,49 +96,39 @@ class Probes(FeatureResult, frozen=True):
         return f"the health probe {first.probe} exceeded its limit" if first else ""
 
 
-def _results(window: Window) -> Iterator[ProbeResult]:
+def _results(window: DrillFacts) -> Iterator[ProbeResult]:
     """Yield the measurements of each health probe of a drill."""
     trips = {trip.probe: trip for trip in window.of(ProbeTripped)}
     for probe in window.of(ProbeStarted):
         recorded = [attempt for attempt in window.of(ProbeEnded) if attempt.probe == probe.probe]
         # The drill begins with the first success, so earlier failures are not its effect.
         attempts = list(dropwhile(lambda attempt: attempt.outcome != "ok", recorded)) or recorded
-        failures = list(_failures(attempts))
-        total = Interval(sum(f.lo for f in failures), sum(f.hi for f in failures))
+        succeeded = sum(attempt.outcome == "ok" for attempt in attempts)
+        periods = OutageMeter(window, probe.interval, polls=True).outages(
+            (Attempt(each.sent, each.t, _OK.get(each.outcome), each.reason) for each in attempts),
+            since=attempts[0].sent if attempts and not succeeded else math.inf,
+        )
+        outages = [period for period in periods if period.errors or period.has_gaps]
+        failures = [outage for outage in outages if outage.errors]
+        total = Interval(sum(f.confirmed for f in failures), sum(f.bounds.hi for f in failures))
+        counted = longest_of(outage.counted for outage in outages) or Interval(0.0, 0.0)
         reasons = {attempt.outcome: attempt.reason for attempt in attempts}
         yield ProbeResult(
             name=probe.probe,
             kind=probe.kind,
             limit=probe.limit,
-            succeeded=sum(attempt.outcome == "ok" for attempt in attempts),
+            succeeded=succeeded,
             failed=total if failures else None,
-            longest=longest_of(failures),
-            unknown=_seconds(attempts, "unknown"),
+            longest=longest_of(failure.bounds for failure in failures),
+            counted=counted if succeeded else None,
+            unknown=_unknown_seconds(attempts),
             error=reasons.get("failed", ""),
             why_unknown=reasons.get("unknown", ""),
             tripped=trips.get(probe.probe),
         )
 
 
-def _failures(attempts: Sequence[ProbeEnded]) -> Iterator[Interval]:
-    """Yield the duration of each failure of a probe, from its attempts in order.
-
-    A failure lasted at least as long as its failed attempts, and at most from the preceding success
-    to the next success.
-    """
-    successes = [index for index, attempt in enumerate(attempts) if attempt.outcome == "ok"]
-    for before, after in zip([-1, *successes], [*successes, len(attempts)], strict=True):
-        between = attempts[before + 1 : after]
-        if any(attempt.outcome == "failed" for attempt in between):
-            bounded = before >= 0 and after < len(attempts)
-            at_most = attempts[after].t - attempts[before].sent if bounded else math.inf
-            yield Interval(_seconds(between, "failed"), at_most)
-
-
-def _seconds(attempts: Sequence[ProbeEnded], outcome: str) -> float:
-    """Return for how many seconds in total a health probe had this outcome, such as "failed".
-
-    Each streak of such attempts counts from the start of its first to the end of its last.
-    """
-    streaks = [list(same) for key, same in groupby(attempts, lambda a: a.outcome) if key == outcome]
+def _unknown_seconds(attempts: Sequence[ProbeEnded]) -> float:
+    """Return for how many seconds in total a health probe could not run."""
+    streaks = [list(same) for key, same in groupby(attempts, lambda a: a.outcome) if key not in _OK]
     return sum(streak[-1].t - streak[0].sent for streak in streaks)

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.analysis.limits import meets
 from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.checks.missing_evidence import HINT_RERUN
 
@@ -65,11 +66,11 @@ def _node(awaited: ReturnAwaited, outcome: NodeReturn) -> Iterator[Finding]:
 
 def _limit(window: DrillFacts, incident: Incident) -> Iterator[Finding]:
     limit, took = window.drill.budget.get("time_to_redundancy"), incident.redundant
-    if limit is None or took.hi <= limit:
+    if limit is None or (is_met := meets(took, limit)):
         return
     source = window.drill.limit_source("time_to_redundancy", limit)
     text = f"full redundancy took at least {took.lo:.1f} s after the {incident.name} ({source})"
-    if took.lo > limit:
+    if is_met is False:
         hint = "shorten the supervisor's restart delay or the boot, or raise the limit"
         yield Finding(_NAME, Severity.VIOLATION, text, t=incident.awaited.t, stated=True, hint=hint)
     else:

@@ -6,8 +6,10 @@ import math
 from typing import TYPE_CHECKING, Self
 
 from raftfleet.analysis.feature_results import FeatureResult
+from raftfleet.analysis.limits import Measurement
 from raftfleet.analysis.rejoins import ready_at
 from raftfleet.analysis.spans import longest_of
+from raftfleet.claims import Evidence
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval, NodeReturn
 from raftfleet.record import Record
@@ -58,6 +60,14 @@ class Recovery(FeatureResult, frozen=True):
         """Derive the result from the events of one drill."""
         incidents = tuple(_incident(drill, event) for event in drill.of(ev.ReturnAwaited))
         return cls(incidents, tuple(_assistance(drill)))
+
+    def measurements(self, drill: DrillFacts) -> Iterator[Measurement]:
+        """Yield the longest time until full redundancy."""
+        del drill
+        for key, took in self.longest.items():
+            yield Measurement(
+                key, "returns-unassisted", took, Evidence(len(self.incidents), "incident")
+            )
 
     @property
     def longest(self) -> dict[str, Interval | None]:

@@ -11,6 +11,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.analysis.limits import meets
 from raftfleet.checks.data_loss_limit import LOST_WRITES
 from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic, count_of
 from raftfleet.journal.dynamic_groups import some_of
@@ -55,9 +56,9 @@ def _recovery(drill: DrillFacts, restore: Restore) -> Iterator[Finding]:
             "read its nodes' logs on their hosts. If it needs more time, raise `--recovery-timeout`"
         )
         yield Finding(_NAME, Severity.VIOLATION, text, t=awaited.t, hint=hint, has_cause=True)
-    elif limit is not None and took.hi > limit:
+    elif limit is not None and not (is_met := meets(took, limit)):
         text = f"the restore took {took.lo:.1f}-{took.hi:.1f} s ({drill.drill.stated['recovery_time']})"
-        severity = Severity.VIOLATION if took.lo > limit else Severity.GAP
+        severity = Severity.VIOLATION if is_met is False else Severity.GAP
         hint = "speed up the restore, or raise the limit"
         yield Finding(_NAME, severity, text, t=awaited.t, hint=hint, has_cause=True)
 
@@ -70,7 +71,7 @@ def _data(drill: DrillFacts, where: str, data: RestoredData) -> Iterator[Finding
             f" from before its newest write: {some_of(data.holes, 3)}"
         )
         yield Finding(_NAME, Severity.VIOLATION, text, has_cause=True)
-    if limit is not None and data.age.lo > limit:
+    if limit is not None and meets(data.age, limit) is False:
         text = f"{where} is missing the last {data.age.lo:.1f} s of writes ({drill.drill.stated['data_loss']})"
         yield Finding(_NAME, Severity.VIOLATION, text, hint=_HINT_LOSS, has_cause=True)
     elif (lost := data.missing - data.after_incident) > drill.drill.budget.get(

@@ -6,13 +6,15 @@ import math
 from typing import TYPE_CHECKING, Self
 
 from raftfleet.analysis.feature_results import FeatureResult
+from raftfleet.analysis.limits import Measurement, loss_measurements
+from raftfleet.claims import Evidence
 from raftfleet.journal import events as ev
 from raftfleet.journal.events.procedures import INCIDENT_MARK
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from raftfleet.analysis.drill import DrillFacts
 
@@ -72,6 +74,23 @@ class Restores(FeatureResult, frozen=True):
     def of(cls, drill: DrillFacts) -> Self:
         """Derive the result from the events of one observation."""
         return cls(tuple(_restore(drill, awaited) for awaited in drill.of(ev.RestoreAwaited)))
+
+    def measurements(self, drill: DrillFacts) -> Iterator[Measurement]:
+        """Yield the recovery time (RTO), and the recovery point (RPO) of each restored node."""
+        del drill
+        for restore in self.measured:
+            yield Measurement(
+                "recovery_time", "restores", restore.recovery_time, Evidence(1, "restore")
+            )
+            for data in restore.nodes:
+                age = Interval(data.age.lo, math.inf) if data.holes else data.age
+                lost, writes = (
+                    data.missing - data.after_incident,
+                    Evidence(data.acknowledged, "write"),
+                )
+                yield from loss_measurements("restores", age, lost, writes)
+            if restore.unread or not restore.nodes:
+                yield from loss_measurements("restores", None, 0, Evidence(0, "write"))
 
 
 def _restore(drill: DrillFacts, awaited: ev.RestoreAwaited) -> Restore:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.analysis.limits import meets
 from raftfleet.analysis.outages import SHORTEST_SEEN
 from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.checks.missing_evidence import HINT_GAP
@@ -51,9 +52,10 @@ def _judge(drill: DrillFacts) -> Iterator[Finding]:
     source = "" if limit is None else drill.drill.limit_source("outage", limit)
 
     def severity_of(outage: TopicOutage) -> Severity | None:
-        if limit is not None and outage.counted.lo > limit:
+        is_met = limit is None or meets(outage.counted, limit)
+        if is_met is False:
             return Severity.VIOLATION
-        if limit is not None and outage.counted.hi > limit and not drill.cut:
+        if is_met is None and not drill.cut:
             return Severity.GAP
         allowed = SHORTEST_SEEN if outage.reason == TOO_FEW_REPLICAS else budget
         is_notable = outage.counted.lo > allowed and not drill.drill.allow_quorum_loss

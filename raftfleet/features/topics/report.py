@@ -69,10 +69,6 @@ class TopicsReport(FeatureReport):
         )
         verdict = Verdict.worst([Verdict.of(findings), doubt])
         rows.add([ResultRow("topics", one_line(text), verdict)], before=("load", "lost"))
-        if Verdict.of(findings) is not Verdict.PASS:
-            row = next(row for row in rows if row.about == "outage")
-            text = row.text.replace(" is met", " is met by the drill's own writes")
-            rows.replace("outage", text, row.verdict)
 
     def json(self, drill: DrillJudgement) -> _Keys:
         """Return the key `topics`."""

@@ -10,10 +10,12 @@ from typing import TYPE_CHECKING, Final, Self
 from msgspec.structs import replace
 
 from raftfleet.analysis.feature_results import FeatureResult
+from raftfleet.analysis.limits import Measurement
+from raftfleet.analysis.outage_meter import counted_at_least, counted_at_most
 from raftfleet.analysis.outages import SHORTEST_SEEN, outage_cause
 from raftfleet.analysis.roles import DATA_LEADER
 from raftfleet.analysis.spans import joined, longest_of, within, without
-from raftfleet.claims import Unknown
+from raftfleet.claims import Evidence, Unknown
 from raftfleet.journal.cluster_state import SETTLES
 from raftfleet.journal.dynamic_groups import needed_to_write, newest_status, some_of
 from raftfleet.journal.values import Interval, majority
@@ -24,7 +26,7 @@ from .events import DataLeaderSelected, TopicsListed, TopicsMoved
 from .names import is_of_application, is_of_drill
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from raftfleet.analysis.drill import DrillFacts
     from raftfleet.analysis.spans import TimeSpan
@@ -34,7 +36,6 @@ __all__ = ["TOO_FEW_REPLICAS", "TopicOutage", "Topics", "merged"]
 TOO_FEW_REPLICAS: Final = "too few replicas"
 _NO_LEADER: Final = "no leader"
 _NOT_IN_SYNC: Final = "no leader, or too few in-sync replicas"
-_INSTANT: Final = 0.001
 
 
 class TopicOutage(Record, frozen=True):
@@ -103,11 +104,19 @@ class Topics(FeatureResult, frozen=True):
         """Return the result with one outage for each reason."""
         return replace(self, outages=tuple(merged(self.outages)), observed=())
 
-    @property
-    def longest(self) -> Mapping[str, Interval | None]:
-        """The longest outage that counts against `max_outage`, as ``topic outage``."""
-        counted = longest_of(outage.counted for outage in self.outages)
-        return {"topic outage": counted} if counted else {}
+    def measurements(self, drill: DrillFacts) -> Iterator[Measurement]:
+        """Yield the longest outage of any topic or queue."""
+        del drill
+        names = {*self.observed, *(name for outage in self.outages for name in outage.names)}
+        if names or self.problems:
+            yield Measurement(
+                "outage",
+                "topics-available",
+                longest_of(outage.counted for outage in self.outages) or Interval(0.0, 0.0),
+                Evidence(len(names), "topic"),
+                client="your topics and queues",
+                missing="the topics and queues could not be listed" if self.problems else "",
+            )
 
 
 def merged(outages: Iterable[TopicOutage]) -> list[TopicOutage]:
@@ -206,10 +215,13 @@ class _Measurement:
             reason = _NOT_IN_SYNC if topic.assigned else _NO_LEADER
         is_unended = any(b >= drill.end and b - a > SHORTEST_SEEN for a, b in certain)
         lasted = Interval(_longest(certain), math.inf if is_unended else _longest(possible))
-        least = max([0.0, *(b - a - self._excluded(a, b).hi for a, b in certain)])
-        most = max([least, *(b - a - self._excluded(a, b).lo for a, b in possible)])
-        if is_unended and not self._excluded(drill.end - _INSTANT, drill.end).lo:
-            most = math.inf
+        least, open_at = (
+            counted_at_least(certain, self._excluded),
+            drill.end if is_unended else None,
+        )
+        most = max(
+            least, *(counted_at_most([span], self._excluded, open_at=open_at) for span in possible)
+        )
         if drill.holes:  # the end of the outage can be among the missing events
             least = 0.0
         counted = Interval(least, most)

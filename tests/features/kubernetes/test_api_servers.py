@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from cryptography import x509
 
-from raftfleet.features.kubernetes.api_servers import using_api_servers
+from raftfleet.features.kubernetes.api_servers import ApiClients
 from raftfleet.journal.events import ChangeApplied
 from raftfleet.testing.system import toy_node
 from raftfleet.transport import LocalOptions, make_transport
@@ -62,7 +62,7 @@ def test_a_change_is_applied_with_the_certificate_of_the_host_and_removed(
     with server(context, heard) as port:
         config = kubeconfig(bench.folder, inside=inside)
         given = {"kubernetes_config": str(config), "kubernetes_port": str(port)}
-        with using_api_servers(control(bench, **given)):
+        with ApiClients(control(bench, **given)).observing(list):
             until(lambda: events_of(bench.recorder, ChangeApplied), "a change")
     first = events_of(bench.recorder, ChangeApplied)[0]
     assert (first.server, first.reason) == ("n1", "")
@@ -74,12 +74,28 @@ def test_a_server_that_is_down_is_recorded_with_the_reason(bench: Bench) -> None
     certificate(bench.folder, x509.DNSName("kubernetes"))
     config = kubeconfig(bench.folder, inside=True)
     given = {"kubernetes_config": str(config), "kubernetes_port": "1"}
-    with using_api_servers(control(bench, **given)):
+    with ApiClients(control(bench, **given)).observing(list):
         until(lambda: events_of(bench.recorder, ChangeApplied), "a change")
     assert events_of(bench.recorder, ChangeApplied)[0].reason == "connection refused"
 
 
 def test_nothing_is_queried_without_api_servers(bench: Bench) -> None:
     before = threading.active_count()
-    with using_api_servers(control(bench)):
+    with ApiClients(control(bench)).observing(list):
         assert threading.active_count() == before
+
+
+def test_the_recovery_needs_a_success_after_the_faults(bench: Bench) -> None:
+    with server(certificate(bench.folder, x509.DNSName("kubernetes")), []) as port:
+        config = kubeconfig(bench.folder, inside=True)
+        cluster = control(bench, kubernetes_config=str(config), kubernetes_port=str(port))
+        clients = ApiClients(cluster, limit=100)
+        with clients.observing(list):
+            until(lambda: events_of(bench.recorder, ChangeApplied), "a change")
+    waits = []
+    cluster.writes = SimpleNamespace(has_quorum=lambda: True)
+    cluster.waits = SimpleNamespace(until=lambda unmet, _, most: waits.append((unmet(None), most)))
+    clients.await_recovery()
+    cluster.now = 1.0
+    clients.await_recovery()
+    assert waits == [(None, 115), ("no update succeeded through n1", 115)]

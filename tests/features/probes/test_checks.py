@@ -24,12 +24,12 @@ if TYPE_CHECKING:
 OUTCOMES = {".": ("ok", ""), "x": ("failed", "HTTP 503"), "?": ("unknown", "the host is down")}
 
 
-def journal(attempts: str, *, fault: bool = True, aborted: str = "") -> Journal:
+def journal(attempts: str, *, fault: bool = True, aborted: str = "", limit: float = 3) -> Journal:
     """Return a drill with one attempt per second. A final `!` stands for an exceeded limit."""
     tripped = attempts.endswith("!")
     evidence = {"failovers": 1} if tripped else {}
     story = Story().running().drill("terms-monotonic", evidence=evidence)
-    story.record(ProbeStarted(probe="shop", kind="http", text="", limit=3, interval=1))
+    story.record(ProbeStarted(probe="shop", kind="http", text="", limit=limit, interval=1))
     if fault:
         story.fault("pause", "n3")
     for outcome, reason in map(OUTCOMES.get, attempts.rstrip("!")):
@@ -55,19 +55,31 @@ def row(told: Journal) -> str:
     ("attempts", "failed", "text"),
     [
         ("x...", None, "shop never failed"),
-        (".xx.", (1.1, 3.1), "shop failed for 1.1-3.1 s (limit 3 s)"),
-        (".xx.x.", (1.2, 5.2), "shop failed for 1.2-5.2 s (longest 1.1-3.1 s, limit 3 s)"),
-        (".x??x.", (0.2, 5.1), "shop failed for 0.2-5.1 s (limit 3 s) and could not run for 1.1 s"),
+        (".xx.", (1.1, 3.1), "shop failed for 1.1-3.1 s (limit 7 s)"),
+        (".xx.x.", (1.2, 5.2), "shop failed for 1.2-5.2 s (longest 1.1-3.1 s, limit 7 s)"),
+        (
+            ".x??x.",
+            (0.2, 5.1),
+            "shop failed for 0.2-5.1 s (longest 0.1-5.1 s, limit 7 s) and could not run for 1.1 s",
+        ),
         (".?????.", None, "shop could not run for 4.1 s"),
-        (".xx", (1.1, math.inf), "shop failed for > 1.1 s (limit 3 s) and did not recover"),
+        (".xx", (1.1, math.inf), "shop failed for > 1.1 s (limit 7 s) and did not recover"),
     ],
 )
 def test_a_failure_within_the_limit_is_measured(attempts: str, failed: object, text: str) -> None:
-    told = journal(attempts)
+    told = journal(attempts, limit=7)
     (drill,) = judge(told).drills
     (probe,) = drill.probes
     assert (probe.failed and (probe.failed.lo, probe.failed.hi)) == pytest.approx(failed, abs=1e-3)
-    assert (drill.verdict, row(told)) == (Verdict.PASS, text)
+    assert row(told) == text
+    assert drill.verdict is (Verdict.PASS if attempts.endswith(".") else Verdict.INCONCLUSIVE)
+
+
+@pytest.mark.parametrize("attempts", [".xx.", ".?????.", ".xx?xxx!", ""])
+def test_a_probe_that_can_have_exceeded_its_limit_is_inconclusive(attempts: str) -> None:
+    (drill,) = judge(journal(attempts)).drills
+    assert drill.verdict is Verdict.INCONCLUSIVE
+    assert [finding.check for finding in drill.of(Severity.GAP)] == ["probes"]
 
 
 def test_a_probe_beyond_its_limit_is_the_only_finding_and_is_in_every_output() -> None:

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.analysis.limits import meets
 from raftfleet.features.endpoints.checks import CONNECTION_WORDS
+from raftfleet.report.rows import limit_phrase
 from raftfleet.report.text import duration_range, one_line
 
 if TYPE_CHECKING:
@@ -24,10 +26,7 @@ def endpoint_text(endpoint: EndpointResult, limit: float | None = None) -> str:
     parts = ["did NOT recover"] if endpoint.recovered is False else []
     parts.append(_outage(endpoint))
     if limit is not None and endpoint.counted:
-        how = "is met" if endpoint.counted.hi <= limit else "could not be checked"
-        parts.append(
-            f"your limit of {limit:g} s {'is EXCEEDED' if endpoint.counted.lo > limit else how}"
-        )
+        parts.append(limit_phrase(limit, met=meets(endpoint.counted, limit)))
     parts.append(_lost(endpoint))
     if endpoint.recovered is False and endpoint.last_error:
         parts.append(f"last error: {one_line(endpoint.last_error)}")

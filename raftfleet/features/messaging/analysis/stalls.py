@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from msgspec.structs import replace
 
+from raftfleet.analysis.outage_meter import counted_at_most
 from raftfleet.analysis.outages import Outage, outage_cause
 from raftfleet.analysis.spans import joined, longer, total, within, without
 from raftfleet.journal.values import Interval
@@ -252,11 +253,10 @@ class _Meter:
 
         bounds = Interval(at_least(certain, counted=False), total(possible) if ended else math.inf)
         absent = history.absent(stream.node)
-        at_most = sum(hi - lo - self._excluded(lo, hi).lo for lo, hi in without(possible, absent))
-        left_down = self._excluded(end - SHORTEST_STALL, end).lo > 0 or within(absent, end, end)
+        open_at = None if ended or within(absent, end, end) else end
         counted = Interval(
             at_least(without(certain, absent), counted=True),
-            max(0.0, at_most) if ended or left_down else math.inf,
+            counted_at_most(without(possible, absent), self._excluded, open_at=open_at),
         )
         return Stall(
             *stream[:4],

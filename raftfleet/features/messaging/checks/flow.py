@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.analysis.limits import meets
 from raftfleet.checks.finding import Check, Finding, Severity, Topic
 from raftfleet.checks.missing_evidence import HINT_GAP
 from raftfleet.features.messaging.analysis.workloads import label_of
@@ -107,12 +108,12 @@ def _recovery(window: DrillFacts, result: MessagingResult) -> Iterator[Finding]:
 
 def _outage(window: DrillFacts, result: MessagingResult) -> Iterator[Finding]:
     limit, counted = window.drill.budget.get("outage"), result.counted
-    if limit is None or counted is None or counted.hi <= limit:
+    if limit is None or counted is None or (is_met := meets(counted, limit)):
         return
     source = window.drill.limit_source("outage", limit)
     healthy = [stall for stall in result.stalls if not stall.on_faulty_node]
     worst = max(healthy, key=lambda stall: stall.counted.lo, default=None)
-    if counted.lo > limit:
+    if is_met is False:
         subject = stall_subject(worst) if worst else "a client waited"
         text = f"{subject} for at least {counted.lo:.1f} s, over the limit ({source})"
         text += f"; last error: {worst.error}" if worst and worst.error else ""

@@ -7,11 +7,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.analysis.limits import meets
 from raftfleet.analysis.spans import longest_of
 from raftfleet.checks import Verdict
 from raftfleet.features.latency.report.text import milliseconds
 from raftfleet.features.messaging.analysis.stalls import SHORTEST_STALL, SIDES
 from raftfleet.features.messaging.checks.broker_recovery import p99_of
+from raftfleet.report.rows import limit_phrase
 from raftfleet.report.text import aligned, duration_range, one_line
 
 if TYPE_CHECKING:
@@ -194,8 +196,7 @@ def messaging_text(
         return f"{name}: {_anomalies(results)} ({one_line(results[0].described.settings)})"
     parts = [_losses(results), stall_text(results)[0]]
     if limit is not None and (counted := longest_of(result.counted for result in results)):
-        how = "is met" if counted.hi <= limit else "could not be checked"
-        parts.append(f"your limit of {limit:g} s {'is EXCEEDED' if counted.lo > limit else how}")
+        parts.append(limit_phrase(limit, met=meets(counted, limit)))
     parts += [faulty_node_text(results), _anomalies(results)]
     return f"{name}: {'; '.join(filter(None, parts))}"
 

@@ -1,0 +1,189 @@
+"""Measures outages, and the part of each that counts against a limit.
+
+The lower bound of an outage is the longest period in which requests were seen to fail or wait. An
+observation gap ends that period, because it can hide a recovery. The upper bound runs from one
+success to the next, and is infinite if the outage never ended. Time in which the drill's faults
+left no quorum does not count.
+"""
+
+from __future__ import annotations
+
+import math
+from bisect import bisect_left
+from itertools import pairwise
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from raftfleet.journal.values import Interval
+from raftfleet.record import Record
+
+from .outages import PERIODS_SEEN, SHORTEST_SEEN
+from .spans import joined, total, within, without
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator, Sequence
+
+    from .drill import DrillFacts
+    from .spans import TimeSpan
+
+__all__ = ["Attempt", "ClientOutage", "OutageMeter", "counted_at_least", "counted_at_most"]
+
+_INSTANT: Final = 0.001
+_OVERDUE: Final = 1.0
+"""A client that is idle for this many seconds beyond its period has an observation gap."""
+
+
+def counted_at_least(
+    certain: Iterable[TimeSpan], excluded: Callable[[float, float], Interval]
+) -> float:
+    """Return the lower bound of an outage's counted seconds, from its observed parts.
+
+    ``excluded`` returns how many seconds between two times do not count against limits.
+    """
+    return max([0.0, *(hi - lo - excluded(lo, hi).hi for lo, hi in certain)])
+
+
+def counted_at_most(
+    possible: Sequence[TimeSpan],
+    excluded: Callable[[float, float], Interval],
+    *,
+    gaps: Sequence[TimeSpan] = (),
+    open_at: float | None = None,
+) -> float:
+    """Return the upper bound of an outage's counted seconds, from all parts that it can have had.
+
+    ``gaps`` are the periods in which the quorum can have returned unnoticed. ``open_at`` is when the
+    observation of an outage without an end stopped. Such an outage has an upper bound only if the
+    drill had left the cluster without a quorum.
+    """
+    if open_at is not None and (gaps or not excluded(open_at - _INSTANT, open_at).lo):
+        return math.inf
+    return max(0.0, total(possible) - sum(excluded(*span).lo for span in without(possible, gaps)))
+
+
+class Attempt(NamedTuple):
+    """A client's request from ``sent`` to ``t``. ``ok`` is None if its result is no evidence."""
+
+    sent: float
+    t: float
+    ok: bool | None
+    error: str = ""
+
+
+class ClientOutage(Record, frozen=True):
+    """A period in which no request of a client succeeded.
+
+    Attributes:
+        end: The time of the next success, or the end of the observation if ``ended`` is false.
+        bounds: The range in which the outage's duration lies.
+        counted: The same range, without the time in which the drill's faults left no quorum.
+        confirmed: The total seconds in which requests were seen to fail or wait.
+        errors: The error of each failed request. There is none if the requests were only slow.
+        has_gaps: Whether a part of the period was not observed.
+    """
+
+    start: float
+    end: float
+    ended: bool
+    bounds: Interval
+    counted: Interval
+    confirmed: float
+    errors: tuple[str, ...]
+    has_gaps: bool
+
+    @property
+    def error(self) -> str:
+        """The last error, or ""."""
+        return self.errors[-1] if self.errors else ""
+
+
+class OutageMeter:
+    """Finds the outages of a client that sends a request every ``period`` seconds.
+
+    ``unobserved`` adds the client's own observation gaps to those of the drill. ``paused`` are the
+    periods in which it was stopped on purpose. With ``polls``, each request samples a state at an
+    unknown moment, so that a slow success is not an outage.
+    """
+
+    def __init__(
+        self,
+        drill: DrillFacts,
+        period: float,
+        *,
+        unobserved: Iterable[TimeSpan] = (),
+        paused: Sequence[TimeSpan] = (),
+        polls: bool = False,
+    ) -> None:
+        self._drill = drill
+        self._period = period
+        self._paused = paused
+        self._polls = polls
+        self._gaps = drill.derived(_gaps_of_controller)
+        self._unobserved = joined([*self._gaps, *unobserved])
+
+    def outages(
+        self, attempts: Iterable[Attempt], *, since: float = math.inf, until: float = -math.inf
+    ) -> Iterator[ClientOutage]:
+        """Yield each period between two successes, however short, and the one after the last.
+
+        The measurement begins with the first success and ends with the last request. ``since`` and
+        ``until`` extend it to times at which the client should have been running.
+        """
+        ordered = sorted(attempts, key=lambda attempt: attempt.sent)
+        sent = [attempt.sent for attempt in ordered]
+        successes = sorted((each for each in ordered if each.ok), key=lambda each: each.t)
+        if since < (successes[0].t if successes else math.inf):
+            successes.insert(0, Attempt(since, since, ok=True))
+        for before, after in pairwise(successes):
+            between = ordered[bisect_left(sent, before.t) : bisect_left(sent, after.t)]
+            yield self._outage(before, between, after.t, ended=True)
+        if successes:
+            rest = ordered[bisect_left(sent, successes[-1].t) :]
+            end = max([until, *(attempt.t for attempt in rest)])
+            if end > successes[-1].t:
+                yield self._outage(successes[-1], rest, end, ended=False)
+
+    def _outage(
+        self, success: Attempt, attempts: Sequence[Attempt], end: float, *, ended: bool
+    ) -> ClientOutage:
+        drill, start = self._drill, success.sent if self._polls else success.t
+        errors = tuple(each.error for each in attempts if each.ok is False and each.t <= end)
+        unobserved = within(self._unobserved, start, end)
+        certain = without(self._unserved(attempts, end), [*unobserved, *self._paused])
+        possible = [(start, end)] if errors else without([(start, end)], self._paused)
+        # A failure just before the client stopped does not show a lasting outage.
+        is_lasting = self._polls or end - start > max(SHORTEST_SEEN, PERIODS_SEEN * self._period)
+        is_open = bool(errors) and is_lasting and not ended
+        suspensions = drill.observation_gaps.suspensions.items()
+        slept = sum(seconds for (lo, hi), seconds in suspensions if lo < end and hi > start)
+        bounds = counted = Interval(
+            max((hi - lo for lo, hi in certain), default=0.0),
+            math.inf if is_open else total(possible) + slept,
+        )
+        if bounds.hi > SHORTEST_SEEN:  # the thousands of shorter periods are below any limit
+            excluded, gaps = drill.excluded_from_limits, within(self._gaps, start, end)
+            most = counted_at_most(possible, excluded, gaps=gaps, open_at=end if is_open else None)
+            # A damaged journal can be missing the start of a fault.
+            least = 0.0 if drill.holes else counted_at_least(certain, excluded)
+            counted = Interval(least, most + slept)
+        has_gaps = bool(unobserved) or any(attempt.ok is None for attempt in attempts)
+        return ClientOutage(start, end, ended, bounds, counted, total(certain), errors, has_gaps)
+
+    def _unserved(self, attempts: Iterable[Attempt], end: float) -> list[TimeSpan]:
+        """Return the periods in which consecutive requests were failing or waiting."""
+        spans: list[TimeSpan] = []
+        reached = -math.inf
+        for sent, t, ok, _ in attempts:
+            if ok is None or (ok and self._polls):
+                reached = -math.inf
+                continue
+            # A quick success after an idle time does not show when the service returned.
+            idle = SHORTEST_SEEN if ok and t - sent <= SHORTEST_SEEN else self._period + _OVERDUE
+            start = spans.pop()[0] if sent - reached <= idle else sent
+            reached = max(reached, min(t, end))
+            spans.append((start, reached))
+        return spans
+
+
+def _gaps_of_controller(drill: DrillFacts) -> list[TimeSpan]:
+    gaps = drill.observation_gaps
+    return joined([*gaps.unsent(), *gaps.suspensions, *((h.lo, h.hi) for h in drill.holes)])
