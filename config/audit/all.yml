@@ -25,6 +25,8 @@ facts:
     about: >-
       The PEM files `certificate` and `ca` with which the next start secures the addresses of one `purpose`. `mutual` means that the
       certificate is also verified as a client's, and `checks_name` that a client compares it with the host in the address.
+      `has_client_certificate` means that the node connects with another certificate, which is not compared.
+    placeholder_for: the peers
     value: none
   stored_membership:
     about: The `group` that has a stored membership, its number of `voters`, and the names of those that are `absent`. One node is enough to report it.

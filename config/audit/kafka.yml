@@ -11,6 +11,7 @@ facts:
   peer_addresses:
     about: The configured controllers, and the inter-broker listeners of the other brokers.
     function: peers.kafka
+  peer_tls: {function: tls.kafka}
   start_requirements:
     about: The log directories with their metadata and checkpoints, the listeners, the key stores and the JAAS file.
     secret: true

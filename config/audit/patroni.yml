@@ -10,6 +10,7 @@ facts:
   peer_addresses:
     about: The REST API and PostgreSQL of each member, and the configured addresses of etcd or ZooKeeper.
     function: peers.patroni
+  peer_tls: {function: tls.patroni}
   start_requirements:
     about: PostgreSQL's data, binaries, locales, socket directories and shared memory, and Patroni's listener, log and `pgpass`.
     function: start.patroni_requirements

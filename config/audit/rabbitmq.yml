@@ -10,6 +10,7 @@ facts:
   peer_addresses:
     about: The ports of epmd and of the Erlang distribution, at the hosts in the other nodes' names.
     function: peers.rabbitmq
+  peer_tls: Tls.not_compared(arguments | select('match', 'inet6?_tls$') | list)
   start_requirements:
     about: The node's cookie, data, definitions, listeners and host name.
     function: start.rabbitmq_requirements

@@ -10,6 +10,7 @@ facts:
   peer_addresses:
     about: The other Sentinels, at the addresses that this Sentinel has stored, and a master that it has stored by host name.
     value: Peers.redis(other_sentinels, 'Sentinel', 'sentinel') + Start.sentinel_addresses(text, redis_sentinel_name)
+  peer_tls: Tls.not_compared(config['tls-replication'] | default('') == 'yes')
   start_requirements:
     about: The working directory, the scripts, the log file, the socket and the addresses in `bind`.
     function: start.sentinel_requirements

@@ -15,6 +15,7 @@ facts:
   peer_addresses:
     about: The addresses in `meta_addrs`.
     function: peers.robustmq
+  peer_tls: none    # its gRPC connections have no TLS
   start_requirements:
     about: The files of RocksDB, the log directory, and the TCP ports of the node's roles.
     function: start.robustmq_requirements

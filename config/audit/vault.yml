@@ -12,6 +12,7 @@ facts:
   peer_addresses:
     about: The `cluster_addr` of the other nodes, the addresses of `retry_join`, and that of a transit seal.
     function: peers.vault
+  peer_tls: none    # Vault issues the certificates of its cluster port itself
   start_requirements:
     about: >-
       The node's databases, files and listeners. With a transit seal, the node's user sends `GET /v1/auth/token/lookup-self` and

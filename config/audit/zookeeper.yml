@@ -11,6 +11,7 @@ facts:
   peer_addresses:
     about: The election port and the quorum port in each voter's `server.ID` entry.
     function: peers.zookeeper
+  peer_tls: Tls.not_compared(quorum_tls)
   start_requirements:
     about: The directories `version-2`, the epoch files, a complete snapshot, the listeners, the key stores and the JAAS logins.
     secret: true

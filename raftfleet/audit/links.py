@@ -45,9 +45,7 @@ def link_facts(facts: ClusterFacts) -> Facts:
     }
     if any(network["has_fault"] for network in networks.values()):
         return Facts({}, dict.fromkeys(_NAMES, Unknown("a fault of raftfleet is active")))
-    unknown = unknown or next(
-        (Unknown(*n["tls_unknown"]) for n in networks.values() if "tls_unknown" in n), None
-    )
+    unknown = unknown or next(_tls_gaps(networks.values()), None)
     links = [*_links(nodes, networks)]
     # A node that was not probed can still be reachable, unless it is down.
     voters = [v for v in facts.shared.values["voters"] if nodes.get(v, {}).get("running", True)]
@@ -63,6 +61,20 @@ def link_facts(facts: ClusterFacts) -> Facts:
         if (why := unknown or _untested(nodes, tested))
     }
     return Facts(values if links else dict.fromkeys(_NAMES), gaps)
+
+
+def _tls_gaps(networks: Collection[Json]) -> Iterator[Unknown]:
+    """Yield the reasons why a link with an open port can still fail its TLS handshake."""
+    yield from (
+        Unknown(*network["tls_unknown"]) for network in networks if "tls_unknown" in network
+    )
+    reasons = [network["tls_not_compared"] for network in networks if "tls_not_compared" in network]
+    secured = [network["tls"] for network in networks if "tls" in network]
+    if 0 < len(secured) < len(networks):
+        reasons.append("only some nodes would use TLS towards their peers after a restart")
+    if any(tls.get("has_client_certificate") for tls in secured):
+        reasons.append("the audit does not compare the separate client certificates of peers")
+    yield from (Unknown(reason, gap=Gap.OUT_OF_SCOPE) for reason in reasons)
 
 
 def _untested(nodes: Mapping[str, Json], links: Sequence[Json]) -> Unknown | None:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.cluster.hosts.host_shell import host_script
 from raftfleet.cluster.supervisors.external_commands import ExternalCommands
+from raftfleet.journal.audit import Gap
 from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
 from raftfleet.transport.old_python import for_old_python
 
@@ -142,9 +143,12 @@ def read_next_start(
 def _read_tls(
     shell: HostShell, settings: Mapping[str, Any] | UnknownFactError, timeout: float
 ) -> dict[str, Any]:
-    """Return `tls`, which is `peer_tls` with the content of its files, or else `tls_unknown`."""
+    """Return `tls`, which is `peer_tls` with the content of its files, or else why it is missing."""
     if isinstance(settings, UnknownFactError):
-        return {"tls_unknown": [settings.unknown.reason, settings.unknown.needs]}
+        why = settings.unknown
+        if why.gap is Gap.OUT_OF_SCOPE:
+            return {"tls_not_compared": why.reason}
+        return {"tls_unknown": [why.reason, why.needs]}
     from .peer_tls import describe_peer_tls  # noqa: PLC0415 - slow to import
 
     paths = settings["certificate"], settings["ca"]

@@ -14,6 +14,7 @@ from raftfleet.audit.next_start import _read_tls
 from raftfleet.audit.peer_tls import describe_peer_tls
 from raftfleet.systems.facts import tls
 from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.audit.given_facts import GivenNode
 from tests.audit.helpers import check_rule, cluster_facts, rules_of
 from tests.audit.test_links import nodes
 
@@ -110,3 +111,43 @@ def test_an_open_port_is_no_pass_if_the_certificates_are_unknown(response, reaso
     assert (audit.findings, audit.passed) == ((), ())
     assert reason in audit.unchecked[0].reason
     assert evaluate(cluster_facts("etcd", *broken), rules).findings
+
+
+HTTPS = {"listen-peer-urls": "https://h", "peer-cert-file": "/c"}
+
+
+def unchecked_peer_rules(facts) -> set[str]:
+    rules = rules_of("etcd").only(lambda rule: rule.name in {"peer-unreachable", "cannot-rejoin"})
+    audit = evaluate(cluster_facts("etcd", *facts), rules)
+    assert (audit.findings, audit.unchecked_in_scope) == ((), ())
+    return {entry.rule for entry in audit.unchecked}
+
+
+@pytest.mark.parametrize(
+    "read",
+    [
+        lambda: tls.etcd(HTTPS),
+        lambda: tls.etcd(HTTPS | {"peer-trusted-ca-file": "ca.crt"}),
+        lambda: tls.nats({"cluster": {"tls": "$TLS"}}, []),
+        lambda: tls.redis({"tls-replication": "yes", "tls-ca-cert-dir": "/ca"}),
+        lambda: tls.kafka({"controller.listener.names": "quorum"}, ["QUORUM"]),
+        lambda: tls.patroni([{"api_url": "https://h"}], {}, "etcd3", {}),
+        lambda: tls.patroni([], {}, "etcd3", {"PATRONI_ETCD3_PROTOCOL": "https"}),
+        lambda: GivenNode("zookeeper", quorum_tls=True)["peer_tls"],
+        lambda: GivenNode("rabbitmq", arguments=["beam", "-proto_dist", "inet_tls"])["peer_tls"],
+        lambda: GivenNode("redis-sentinel", config={"tls-replication": "yes"})["peer_tls"],
+    ],
+)
+def test_tls_that_is_not_compared_leaves_both_rules_unchecked(read) -> None:
+    with pytest.raises(UnknownFactError) as raised:
+        read()
+    facts = nodes()
+    assert not unchecked_peer_rules(facts)
+    facts[2]["peer_probes"] |= _read_tls(Mock(), raised.value, 1)
+    assert len(unchecked_peer_rules(facts)) == 2
+
+
+def test_tls_on_only_one_node_is_no_pass() -> None:
+    facts = nodes()
+    facts[2]["peer_probes"]["tls"] = {"purpose": "election"}
+    assert len(unchecked_peer_rules(facts)) == 2

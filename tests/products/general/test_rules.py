@@ -231,5 +231,5 @@ def test_a_node_without_links_blocks_fixes_that_restart(rule: str) -> None:
 
 
 @pytest.mark.covers("peer_tls")
-def test_a_product_has_no_peer_certificates_by_default() -> None:
-    assert GivenNode("kafka")["peer_tls"] is None
+def test_a_product_can_have_no_peer_certificates() -> None:
+    assert GivenNode("vault")["peer_tls"] is None

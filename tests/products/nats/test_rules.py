@@ -315,4 +315,5 @@ def test_peer_certificates_count_only_if_the_peers_verify_them() -> None:
         return GivenNode("nats", config=config, peer_addresses=[{"host": "n1"}])["peer_tls"]
 
     assert files()["checks_name"]
-    assert not files(insecure=True)
+    with pytest.raises(UnknownFactError, match="insecure"):
+        files(insecure=True)
