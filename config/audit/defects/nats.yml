@@ -6,6 +6,12 @@ defects:
     versions: [{first: 2.9.10, fixed: 2.9.21}]
     trigger: normal-operation
     checks: [reads-and-writes-in-order]
+  nats-2.9-skipped-messages:    # no upstream report is known; docs/products/nats.md describes it
+    symptom: if a stream has rejected writes, a restarted leader skips acknowledged messages, which its replica then does not have
+    versions: [{first: 2.9.25, last: 2.9.25}]
+    workaround: upgrade to a current release. It did not occur in 2.14.10
+    checks: [writes-survive, stores-equal, converges]
+    faults: [raft_stop, raft_kill]
   nats-server#5054:
     link: https://github.com/nats-io/nats-server/pull/5054
     symptom: while a key is updated continuously, a restarted server cannot apply the missed entries and drops its log

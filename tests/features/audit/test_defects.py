@@ -60,6 +60,7 @@ def test_each_release_line_has_its_own_fix(version: str, remedy: str) -> None:
         ("etcd#20418", "3.4.23 3.5.27 3.6.8", "3.4.42 3.5.28 3.6.9", Trigger.FAULT),
         ("etcd#20967", "3.5.25", "3.5.26", Trigger.UPGRADE),
         ("nats-server#4320", "2.9.10", "2.9.21", Trigger.NORMAL_OPERATION),
+        ("nats-2.9-skipped-messages", "2.9.25", "2.14.10", Trigger.FAULT),
         ("patroni#3318", "3.3.6 4.0.5", "3.3.7 4.0.6", Trigger.FAULT),
         ("rabbitmq-server#14589", "4.1.4", "4.1.5 4.2.0", Trigger.FAULT),
     ],
