@@ -32,8 +32,8 @@ facts:
     about: The durable consumers that have fewer replicas than their replicated stream needs, or whose state is only in memory.
     function: nats.weak_consumers
   health:
-    about: The error from /healthz, which covers every stream and consumer that is assigned to the server.
-    http: {monitoring: /healthz}
+    about: The error from /healthz, which covers every stream and consumer that is assigned to the server. From 2.9.17 to 2.10.24, it covers only the server.
+    http: {monitoring: "/healthz{{ Nats.health_options(version) }}"}
     value: "'' if json.status == 'ok' else json.error | default(json.status)"
   objects:
     about: The streams and durable consumers of which the server has a replica.

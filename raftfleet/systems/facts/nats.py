@@ -14,6 +14,7 @@ __all__ = [
     "changed_files",
     "checkable_file",
     "config_error",
+    "health_options",
     "most_peers",
     "objects",
     "replicas_in_zone",
@@ -38,6 +39,12 @@ _NEARLY_FULL: Final = 0.9
 _NANOSECONDS: Final = 10**9
 _ENTRIES_IN_FLIGHT: Final = 1000
 _RECENT_CONTACT: Final = 2 * _NANOSECONDS
+
+
+def health_options(version: str) -> str:
+    """Return the query for /healthz. In some releases, its full check recreates streams and consumers."""
+    release = tuple(map(int, re.findall(r"\d+", version)[:3]))
+    return "?js-server-only=true" if (2, 9, 17) <= release <= (2, 10, 24) else ""
 
 
 def stream_details(jsz: Json) -> list[Json]:

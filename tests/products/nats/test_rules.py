@@ -11,7 +11,7 @@ from raftfleet.audit import load_rules
 from raftfleet.systems import system_named
 from raftfleet.systems.described.config_formats import parse_config
 from raftfleet.systems.facts import nats, peers, start
-from raftfleet.systems.facts.nats import changed_files
+from raftfleet.systems.facts.nats import changed_files, health_options
 from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.audit.given_facts import GivenNode
 from tests.audit.helpers import check_rule
@@ -317,3 +317,8 @@ def test_peer_certificates_count_only_if_the_peers_verify_them() -> None:
     assert files()["checks_name"]
     with pytest.raises(UnknownFactError, match="insecure"):
         files(insecure=True)
+
+
+def test_streams_are_not_health_checked_where_that_would_recreate_them() -> None:
+    releases = ["2.9.16", "2.9.17", "2.10.3", "2.10.24", "2.10.25"]
+    assert [r for r in releases if "js-server-only" in health_options(r)] == releases[1:4]
