@@ -25,7 +25,8 @@ facts:
     about: >-
       The PEM files `certificate` and `ca` with which the next start secures the addresses of one `purpose`. `mutual` means that the
       certificate is also verified as a client's, and `checks_name` that a client compares it with the host in the address.
-      `has_client_certificate` means that the node connects with another certificate, which is not compared.
+      `has_client_certificate` means that the node connects with another certificate, which is not compared. `ignores_common_name`
+      means that a client requires a subjectAltName, and `checks_client_address` that a server compares it with the client's address.
     placeholder_for: the peers
     value: none
   stored_membership:

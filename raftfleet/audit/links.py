@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from raftfleet.journal.audit import Facts, Gap, Unknown
+
+from .handshake import handshake_problem, tls_gaps
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -45,7 +46,7 @@ def link_facts(facts: ClusterFacts) -> Facts:
     }
     if any(network["has_fault"] for network in networks.values()):
         return Facts({}, dict.fromkeys(_NAMES, Unknown("a fault of raftfleet is active")))
-    unknown = unknown or next(_tls_gaps(networks.values()), None)
+    unknown = unknown or next(tls_gaps(networks.values()), None)
     links = [*_links(nodes, networks)]
     # A node that was not probed can still be reachable, unless it is down.
     voters = [v for v in facts.shared.values["voters"] if nodes.get(v, {}).get("running", True)]
@@ -61,20 +62,6 @@ def link_facts(facts: ClusterFacts) -> Facts:
         if (why := unknown or _untested(nodes, tested))
     }
     return Facts(values if links else dict.fromkeys(_NAMES), gaps)
-
-
-def _tls_gaps(networks: Collection[Json]) -> Iterator[Unknown]:
-    """Yield the reasons why a link with an open port can still fail its TLS handshake."""
-    yield from (
-        Unknown(*network["tls_unknown"]) for network in networks if "tls_unknown" in network
-    )
-    reasons = [network["tls_not_compared"] for network in networks if "tls_not_compared" in network]
-    secured = [network["tls"] for network in networks if "tls" in network]
-    if 0 < len(secured) < len(networks):
-        reasons.append("only some nodes would use TLS towards their peers after a restart")
-    if any(tls.get("has_client_certificate") for tls in secured):
-        reasons.append("the audit does not compare the separate client certificates of peers")
-    yield from (Unknown(reason, gap=Gap.OUT_OF_SCOPE) for reason in reasons)
 
 
 def _untested(nodes: Mapping[str, Json], links: Sequence[Json]) -> Unknown | None:
@@ -104,7 +91,9 @@ def _links(nodes: Mapping[str, Json], networks: Mapping[str, Json]) -> Iterator[
                 "source": source,
                 "target": target,
                 "unbound": is_unbound and bool(target),
-                "problem": _problem(probe, nodes[source], nodes.get(target), is_unbound=is_unbound),
+                "problem": _problem(
+                    probe, nodes[source], nodes.get(target), nodes.values(), is_unbound=is_unbound
+                ),
                 **{
                     key: probe.get(key)
                     for key in ("port", "purpose", "needed", "service", "result")
@@ -125,7 +114,9 @@ def _owner(
     return ""
 
 
-def _problem(probe: Json, source: Json, target: Json | None, *, is_unbound: bool) -> str:
+def _problem(
+    probe: Json, source: Json, target: Json | None, nodes: Collection[Json], *, is_unbound: bool
+) -> str:
     is_remote = target and target["machine"] != source["machine"]
     if is_remote and probe["local"] and probe["port"] in source["ports"].values():
         return "the address leads to the connecting node itself"
@@ -134,32 +125,8 @@ def _problem(probe: Json, source: Json, target: Json | None, *, is_unbound: bool
     if is_unbound and target:
         return f"new connections are refused, because {target['node']} does not listen on that port"
     if probe["result"] == "open" and target:
-        client, server = (node["peer_probes"].get("tls") for node in (source, target))
-        if client and server and client["purpose"] == probe["purpose"]:
-            return _tls_problem(
-                client | {"node": source["node"]}, server | {"node": target["node"]}, probe["host"]
-            )
+        return handshake_problem(probe, source, target, nodes)
     return _PROBLEMS.get(probe["result"], "")
-
-
-def _tls_problem(client: Json, server: Json, host: str) -> str:
-    """Return why a handshake would fail once both nodes have loaded their current files, or ""."""
-    sides = [("server", server, client)]
-    if client["mutual"] and server["mutual"]:
-        sides.append(("client", client, server))
-    for role, holder, verifier in sides:
-        certificate = f"the certificate {holder['certificate']} of {holder['node']}"
-        if not {*holder["issuers"]} & {*verifier["trusted"]}:
-            return f"no CA in {verifier['ca']} of {verifier['node']} has issued {certificate}"
-        if role not in holder["usages"]:
-            return f"{certificate} does not have the extended key usage {role}Auth"
-    name = host.lower().rstrip(".")
-    is_named = ":" in name or any(fnmatchcase(name, entry) for entry in server["names"])
-    if client["checks_name"] and server["names"] and not is_named:
-        return (
-            f"the certificate {server['certificate']} of {server['node']} is not valid for {host}"
-        )
-    return ""
 
 
 def _stranded(node: str, links: Sequence[Json], voters: Collection[str]) -> Iterator[Json]:

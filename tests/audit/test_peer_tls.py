@@ -84,7 +84,7 @@ def can_connect(client, server) -> bool:
 )
 def test_a_link_is_broken_exactly_if_its_handshake_fails(pem, certificate, ca, problem) -> None:
     files = {"peer-cert-file": "/cert", "peer-trusted-ca-file": "/ca"}
-    settings = tls.etcd(files | {"listen-peer-urls": "https://h"})
+    settings = tls.etcd(files | {"listen-peer-urls": "https://h"}, "3.5.21")
     usual, edited = (pem("good"), pem("root")), (pem(certificate), pem(ca))
     facts = nodes(purpose="peer")
     for node, paths in zip(facts, (usual, usual, edited), strict=True):
@@ -126,8 +126,8 @@ def unchecked_peer_rules(facts) -> set[str]:
 @pytest.mark.parametrize(
     "read",
     [
-        lambda: tls.etcd(HTTPS),
-        lambda: tls.etcd(HTTPS | {"peer-trusted-ca-file": "ca.crt"}),
+        lambda: tls.etcd(HTTPS, "3.5.21"),
+        lambda: tls.etcd(HTTPS | {"peer-trusted-ca-file": "ca.crt"}, "3.5.21"),
         lambda: tls.nats({"cluster": {"tls": "$TLS"}}, []),
         lambda: tls.redis({"tls-replication": "yes", "tls-ca-cert-dir": "/ca"}),
         lambda: tls.kafka({"controller.listener.names": "quorum"}, ["QUORUM"]),
@@ -151,3 +151,28 @@ def test_tls_on_only_one_node_is_no_pass() -> None:
     facts = nodes()
     facts[2]["peer_probes"]["tls"] = {"purpose": "election"}
     assert len(unchecked_peer_rules(facts)) == 2
+
+
+def with_names(*names: str, version: str = "3.5.21", domain: str = "", **options: str):
+    """Return etcd members whose trusted certificates have these subjectAltNames."""
+    settings = tls.etcd(HTTPS | {"peer-trusted-ca-file": "/ca"} | options, version)
+    settings |= {"issuers": ["ca"], "trusted": ["ca"], "usages": ["server", "client"]}
+    facts = nodes(purpose="peer")
+    for node, name in zip(facts, names, strict=True):
+        node["peer_probes"]["tls"] = settings | {"names": name.split()}
+        for probe in node["peer_probes"]["probes"]:
+            probe["host"] += domain
+    return facts
+
+
+def test_a_certificate_needs_a_name_and_a_wildcard_matches_one_label() -> None:
+    assert check_rule("etcd", "cannot-rejoin", *with_names("", "", "")).critical
+    assert len(unchecked_peer_rules(with_names("", "", "", version="3.4.3"))) == 2
+    assert not unchecked_peer_rules(with_names(*["*.db.test"] * 3, domain=".db.test"))
+    assert check_rule("etcd", "cannot-rejoin", *with_names(*["*.test"] * 3, domain=".db.test"))
+
+
+def test_etcd_rejects_a_client_with_the_certificate_of_another_member() -> None:
+    assert check_rule("etcd", "cannot-rejoin", *with_names("h1", "h2", "h1")).nodes == ("n3",)
+    skips = {"experimental-peer-skip-client-san-verification": "true"}
+    assert not check_rule("etcd", "cannot-rejoin", *with_names("h1", "h2", "h1", **skips))

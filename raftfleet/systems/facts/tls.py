@@ -39,7 +39,7 @@ def _files(
     }
 
 
-def etcd(given_options: Json) -> Json | None:
+def etcd(given_options: Json, version: str) -> Json | None:
     """Return the peer files. With a CA file, etcd always requires a client certificate."""
     get = given_options.get
     urls = str(get("listen-peer-urls"))
@@ -47,6 +47,9 @@ def etcd(given_options: Json) -> Json | None:
     if "https://" not in urls or not get("peer-cert-file"):
         return None
     not_compared("http://" in urls, "if a member also listens without TLS")
+    skips = (
+        v for name, v in given_options.items() if name.endswith("skip-client-san-verification")
+    )
     return _files(
         "peer",
         get("peer-cert-file"),
@@ -54,6 +57,9 @@ def etcd(given_options: Json) -> Json | None:
         mutual=not get("peer-client-cert-file"),
         checks_name=not get("discovery-srv"),
         has_client_certificate=bool(get("peer-client-cert-file")),
+        checks_client_address=all(str(value).lower() == "false" for value in skips),
+        # Earlier releases can be built with a Go before 1.15.
+        ignores_common_name=not re.match(r"v?3[.][0-4][.]", version),
     )
 
 
@@ -104,7 +110,12 @@ def nats(config: Json, peer_addresses: Sequence[Json]) -> Json | None:
         if not route.get("service")
     }
     return _files(
-        "cluster", get("cert_file"), get("ca_file"), mutual=True, checks_name=len(kinds) == 1
+        "cluster",
+        get("cert_file"),
+        get("ca_file"),
+        mutual=True,
+        checks_name=len(kinds) == 1,
+        ignores_common_name=True,
     )
 
 

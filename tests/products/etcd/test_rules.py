@@ -278,7 +278,7 @@ def test_a_listener_needs_an_ip_address(host: str, is_valid: bool) -> None:
 def test_peer_certificates_count_only_if_the_peers_verify_them() -> None:
     def files(url: str):
         options = {"peer-cert-file": "/c", "peer-trusted-ca-file": "/a", "listen-peer-urls": url}
-        return GivenNode("etcd", given_options=options)["peer_tls"]
+        return GivenNode("etcd", given_options=options, version="3.5.21")["peer_tls"]
 
     assert files("https://h")["mutual"]
     assert not files("http://h")
