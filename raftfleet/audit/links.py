@@ -29,7 +29,7 @@ _PROBLEMS: Final = {
 _DIRECTIONS: Final = {
     "outbound": "{node} cannot connect to the {purpose} port ({ports}) of any peer",
     "inbound": "no peer can connect to the {purpose} port ({ports}) of {node}",
-    "either": "new connections between {node} and all its peers fail on the {purpose} port ({ports}), in both directions",
+    "either": "new connections between {node} and all its peers fail on the {purpose} port ({ports}), in each direction that it can use",
 }
 
 
@@ -96,7 +96,7 @@ def _links(nodes: Mapping[str, Json], networks: Mapping[str, Json]) -> Iterator[
                 ),
                 **{
                     key: probe.get(key)
-                    for key in ("port", "purpose", "needed", "service", "result")
+                    for key in ("port", "purpose", "needed", "service", "result", "dropped")
                 },
             }
 
@@ -137,7 +137,8 @@ def _stranded(node: str, links: Sequence[Json], voters: Collection[str]) -> Iter
         if any(link[end] == node for end in ends.get(link["needed"], ())):
             by_purpose[link["purpose"], link["needed"]].append(link)
     for (purpose, needed), usable in by_purpose.items():
-        if not all(link["problem"] and link["result"] != "lookup-failed" for link in usable):
+        kept = [link for link in usable if not link["dropped"]] or usable
+        if not all(link["problem"] and link["result"] != "lookup-failed" for link in kept):
             continue
         peers, pairs = {*voters} - {node}, {(link["source"], link["target"]) for link in usable}
         wanted = {

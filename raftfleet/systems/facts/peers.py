@@ -31,6 +31,7 @@ Json: TypeAlias = "Mapping[str, Any]"
 _ADDRESS: Final = re.compile(
     r"(?:(?P<scheme>[\w-]+)://)?(?:.*@)?(?:\[(?P<ipv6>[\da-fA-F:.]+)\]|(?P<host>[\w.-]*))(?::(?P<port>\d+))?(?:[/?][^@]*)?"
 )
+_SERVER: Final = re.compile(r"(\[.*?\]|[^:|]+):(\d+):(\d+)")
 _WILDCARDS: Final = ("", "0.0.0.0", "::")  # noqa: S104 - nothing is bound
 _PORTS: Final = range(1, 65536)
 
@@ -170,13 +171,19 @@ def vault(
     ]
 
 
-def zookeeper(servers: Mapping[str, str], unresolved_names: Sequence[str] | None) -> list[Json]:
+def zookeeper(
+    servers: Mapping[str, str], unresolved_names: Sequence[str] | None, server_id: str
+) -> list[Json]:
     """Return both ports of each voter. Only a leader listens on its quorum port."""
     voters = "|".join(entry for entry in servers.values() if not entry.endswith(":observer"))
-    entries = re.findall(r"(\[.*?\]|[^:|]+):(\d+):(\d+)", voters)
+    entries = _SERVER.findall(voters)
     entries = [entry for entry in entries if entry[0] not in (unresolved_names or ())]
+    higher = [e for n, e in servers.items() if server_id.isdecimal() and int(n) > int(server_id)]
+    # An election keeps only the connections from a higher to a lower ID.
+    dropped = {split(f"{host}:{port}") for host, _, port in _SERVER.findall("|".join(higher))}
+    election = at("election", [f"{host}:{port}" for host, _, port in entries], needed="either")
     return [
-        *at("election", [f"{host}:{port}" for host, _, port in entries], needed="either"),
+        *({**e, "dropped": True} if (e["host"], e["port"]) in dropped else e for e in election),
         *at(
             "quorum",
             [f"{host}:{port}" for host, port, _ in entries],
