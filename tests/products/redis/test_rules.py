@@ -460,6 +460,7 @@ def test_test_keys_neither_hide_nor_mimic_a_loss() -> None:
 
 def test_keys_that_can_expire_or_be_evicted_are_not_durable() -> None:
     assert databases("db0:keys=500,expires=400,avg_ttl=9") == [(500, 100, False)]
+    assert databases("db0:keys=500,expires=0,avg_ttl=0,subexpiry=400") == [(500, 100, False)]
     assert databases("db0:keys=500,expires=500,avg_ttl=9") == [(500, 0, True)]
     assert databases("db0:keys=500,expires=500,avg_ttl=86400000") == [(500, 0, False)]
     line, cache = "db0:keys=5,expires=0,avg_ttl=0", {"maxmemory_policy": "allkeys-lru"}

@@ -16,7 +16,10 @@ _FAILURES: Final = (
     ("rdb_last_bgsave_status", "err"),
     ("aof_last_write_status", "err"),
 )
-_DATABASE: Final = re.compile(r"^(db\d+):keys=(\d+),expires=(\d+),avg_ttl=(\d+)", re.MULTILINE)
+_DATABASE: Final = re.compile(
+    r"^(db\d+):keys=(\d+),expires=(\d+),avg_ttl=(\d+)(?:,(?:subexpiry|keys_with_volatile_items)=(\d+))?",
+    re.MULTILINE,
+)
 _MANY_KEYS: Final = 100
 _LONG_TTL_MILLISECONDS: Final = 12 * 3600 * 1000
 
@@ -52,9 +55,10 @@ def databases(response: str, info: Mapping[str, str]) -> list[dict[str, Any]]:
         raise UnknownFactError(f"cannot count the keys: {error[1].strip()}")
     test_keys = len(re.findall(r"(?m)^[$]\d", replies)) - 1  # the last string is that of INFO
     evicts, entries = _can_evict_any_key(info), []
-    for name, keys, expiring, ttl in _DATABASE.findall(keyspace):
+    for name, keys, expiring, ttl, hashes in _DATABASE.findall(keyspace):
         count = int(keys) - (test_keys if name == "db0" else 0)
-        without_ttl = max(count - int(expiring), 0)
+        # A hash disappears with its last expiring field.
+        without_ttl = max(count - int(expiring) - int(hashes or 0), 0)
         durable = None if evicts else without_ttl
         # Eviction and long TTLs remove single keys, but do not empty a large database.
         lasts = (count if int(ttl) >= _LONG_TTL_MILLISECONDS else without_ttl) >= _MANY_KEYS
