@@ -15,34 +15,6 @@
   drill:
     id: a-remove
     suite: {level: quick, vars: {victim: leader}}
-    expects:
-      - exits-graceful
-      - leader-moves
-      - failover-in-interval
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
-      - logs-clean
-    evidence:
-      stops: 1
-      leader_stops: "{{ 1 if victim == 'leader' else 0 }}"
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_during: 1
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
   tasks:
     - name: "Stop {{ victim }}"
       raft_stop:

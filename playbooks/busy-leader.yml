@@ -18,30 +18,6 @@
     id: busy-leader
     suite: {level: thorough}
     requires: [separate-controller]
-    expects:
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - reads-current
-      - cache-agrees
-      - node-list-complete
-    evidence:
-      cpu_loads: 1
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_during: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
   tasks:
     - name: "Load the CPUs on the host of {{ victim }} for {{ seconds }} s"
       raft_cpu_load:

@@ -13,20 +13,8 @@
   drill:
     id: c-shutdown
     suite: {level: thorough}
-    expects:
-      - exits-graceful
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - logs-clean
     evidence:
       stops: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
     leaves: down
     allow_quorum_loss: true
     watch: 0

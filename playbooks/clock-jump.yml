@@ -15,30 +15,6 @@
   drill:
     id: clock-jump
     suite: {level: thorough}
-    expects:
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - reads-current
-      - cache-agrees
-      - node-list-complete
-    evidence:
-      clock_jumps: 1
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_during: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
   tasks:
     - name: "Shift the clock of {{ victim }} for {{ seconds }} s"
       raft_clock_jump:

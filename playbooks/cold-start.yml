@@ -20,30 +20,7 @@
       exclusive: true
       vars_if_allowed: {damage-data: {allow_data_loss: true}}
     requires: [supervised]
-    expects:
-      - returns-unassisted
-      - starts
-      - rejoins
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
-    evidence:
-      reboots: 1
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 50
+    expects: [standard, returns-unassisted]
     allow_quorum_loss: true
   tasks:
     - name: Reboot all hosts, and wait for their nodes to return by themselves

@@ -12,35 +12,8 @@
     id: crash-new-leader
     suite: {level: thorough}
     allow_quorum_loss: true
-    expects:
-      - leader-moves
-      - starts
-      - rejoins
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
-      - logs-clean
-    evidence:
-      kills: 2
-      leader_stops: 2
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_during: 1
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
+    expects: [standard, leader-moves]
+    evidence: {kills: 2, leader_stops: 2, acknowledged_during: 1}
   tasks:
     - name: "Kill {{ victim }}"
       raft_kill:

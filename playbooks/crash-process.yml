@@ -14,30 +14,6 @@
   drill:
     id: crash-process
     suite: {level: standard}
-    expects:
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
-      - logs-clean
-    evidence:
-      process_kills: 1
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
   tasks:
     - name: "Kill a process of {{ victim }}"
       raft_kill_process:

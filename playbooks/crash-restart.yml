@@ -19,32 +19,7 @@
       level: quick
       vars_if_allowed: {damage-data: {allow_data_loss: true}}
     requires: [restart-policy]
-    expects:
-      - returns-unassisted
-      - starts
-      - rejoins
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
-      - logs-clean
-    evidence:
-      kills: 1
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
+    expects: [standard, returns-unassisted]
   tasks:
     - name: "Kill {{ victim }}, and wait for it to return by itself"
       raft_crash:

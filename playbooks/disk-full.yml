@@ -21,29 +21,5 @@
     id: disk-full
     suite: {level: thorough, opt_in: [damage-data]}
     requires: [data-disk]
-    expects:
-      - starts
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
-    evidence:
-      full_disks: 1
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_during: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
   tasks:
     - import_tasks: steps/fill-disk.yml

@@ -15,37 +15,11 @@
   drill:
     id: e-stress
     suite: {level: thorough, vars: {rounds: 2}}
-    expects:
-      - exits-graceful
-      - leader-moves
-      - failover-in-interval
-      - starts
-      - rejoins
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
-      - logs-clean
     evidence:
       stops: "{{ (rounds | int) * ((groups[raft_group | default('raft')] | length) + 1) }}"
       leader_stops: "{{ rounds | int }}"
       acknowledged_writes: "{{ 20 * (rounds | int) }}"
-      acknowledged_before: 5
       acknowledged_during: "{{ 3 * (rounds | int) }}"
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
   tasks:
     - name: "Run a round of restarts"
       include_tasks: steps/stress-round.yml

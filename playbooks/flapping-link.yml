@@ -16,33 +16,9 @@
   drill:
     id: flapping-link
     suite: {level: thorough}
-    expects:
-      - leader-undisturbed
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - reads-current
-      - cache-agrees
-      - node-list-complete
-      - logs-clean
+    expects: [standard, leader-undisturbed]
     evidence:
       partitions: "{{ times }}"
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_during: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
   tasks:
     - name: "Cut the link for {{ seconds }} s"
       raft_partition:

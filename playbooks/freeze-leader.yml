@@ -13,35 +13,7 @@
   drill:
     id: freeze-leader
     suite: {level: standard}
-    expects:
-      - leader-moves
-      - failover-in-interval
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - reads-current
-      - cache-agrees
-      - node-list-complete
-      - logs-clean
-    evidence:
-      pauses: 1
-      failovers: 1
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_during: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
+    evidence: {failovers: 1, acknowledged_during: 5}
   tasks:
     - name: "Pause {{ victim }}"
       raft_pause:

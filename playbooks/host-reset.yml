@@ -21,34 +21,7 @@
       exclusive: true
       vars_if_allowed: {damage-data: {allow_data_loss: true}}
     requires: [supervised]
-    expects:
-      - leader-moves
-      - failover-in-interval
-      - returns-unassisted
-      - starts
-      - rejoins
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
-    evidence:
-      power_cuts: 1
-      failovers: "{{ 1 if victim == 'leader' else 0 }}"
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_during: 1
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 50
+    expects: [standard, returns-unassisted]
   tasks:
     - name: "Reset the host of {{ victim }}, and wait for its nodes to return by themselves"
       raft_reset_host:

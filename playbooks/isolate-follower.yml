@@ -15,35 +15,7 @@
   drill:
     id: isolate-follower
     suite: {level: standard}
-    expects:
-      - leader-moves
-      - leader-undisturbed
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - reads-current
-      - acknowledged-by-majority
-      - cache-agrees
-      - node-list-complete
-      - logs-clean
-    evidence:
-      partitions: 1
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_during: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
+    expects: [standard, leader-undisturbed]
   tasks:
     - name: "Partition {{ victim }} from the other nodes"
       raft_partition:

@@ -25,30 +25,8 @@
       vars: {discard_history: false}
       vars_if_allowed: {damage-data: {discard_history: true}}
     requires: [maintenance]
-    expects:
-      - maintenance-completes
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - reads-current
-      - logs-clean
-    evidence:
-      maintenance_operations: 1
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 1
+    expects: [standard, maintenance-completes]
+    evidence: {maintenance_operations: 1}
   tasks:
     - name: Run the maintenance commands
       raft_maintenance:

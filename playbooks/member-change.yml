@@ -17,35 +17,8 @@
     id: member-change
     suite: {level: thorough, opt_in: [wipe-data]}
     requires: [membership-changes]
-    expects:
-      - exits-graceful
-      - starts
-      - rejoins
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
-      - logs-clean
-    evidence:
-      starts: 1
-      members_replaced: 1
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_during: 1
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
+    expects: [standard, exits-graceful]
+    evidence: {members_replaced: 1}
   tasks:
     - import_tasks: steps/check-removal.yml
 

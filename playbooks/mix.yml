@@ -19,34 +19,9 @@
   drill:
     id: mix
     suite: {level: thorough, vars: {kinds: [pause, partition, partition-in, partition-out, kill]}}
-    expects:                     # starts and rejoins are omitted, because a mix does not always stop a node
-      - leader-undisturbed
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - reads-current
-      - acknowledged-by-majority
-      - cache-agrees
-      - node-list-complete
-      - logs-clean
-    evidence:
-      strikes: 1
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_during: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
+    expects: [standard, leader-undisturbed, acknowledged-by-majority, logs-clean]
+    disables: [leader-moves, failover-in-interval]    # a fault can end before the election
+    evidence: {acknowledged_during: 5}
   tasks:
     - name: Read the kinds of faults
       vars:

@@ -16,20 +16,7 @@
     id: mqtt-recovery
     suite: {level: thorough}
     requires: [real-product]
-    expects:
-      - delivery-sample
-      - starts
-      - rejoins
-      - converges
-      - one-leader-per-term
-      - terms-monotonic
-      - bystanders-alive
-      - logs-clean
-    evidence:
-      kills: 1
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
+    expects: [standard, delivery-sample]
   tasks:
     - name: "Send {{ count }} messages before the fault"
       raft_deliver:

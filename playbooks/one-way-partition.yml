@@ -11,36 +11,7 @@
   drill:
     id: one-way-partition
     suite: {level: standard}
-    expects:
-      - leader-moves
-      - failover-in-interval
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - reads-current
-      - acknowledged-by-majority
-      - cache-agrees
-      - node-list-complete
-      - logs-clean
-    evidence:
-      partitions: 1
-      failovers: 1
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_during: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
+    evidence: {failovers: 1, acknowledged_during: 5}
   tasks:
     - name: "Drop the {{ direction }}bound traffic of {{ victim }}"
       raft_partition:

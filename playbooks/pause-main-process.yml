@@ -13,32 +13,8 @@
     id: pause-main-process
     suite: {level: thorough, opt_in: [damage-data]}
     requires: [several-processes]
-    expects:
-      - leader-moves
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
-      - split-brain
-    evidence:
-      pauses: 1
-      failovers: "{{ 1 if victim == 'leader' else 0 }}"
-      acknowledged_during: 5
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
+    expects: [standard, split-brain]
+    evidence: {acknowledged_during: 5}
   tasks:
     - name: "Pause the main process of {{ victim }}"
       raft_pause:

@@ -8,28 +8,7 @@
   drill:
     id: power-loss-all
     suite: {level: thorough, opt_in: [damage-data]}
-    expects:
-      - starts
-      - rejoins
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
-    evidence:
-      power_cuts: 1
-      acknowledged_before: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 80
+    evidence: {watched_percent: 80}
     allow_quorum_loss: true
   tasks:
     - name: Cut the power of every node

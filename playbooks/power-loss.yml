@@ -11,33 +11,6 @@
   drill:
     id: power-loss
     suite: {level: thorough, opt_in: [damage-data]}
-    expects:
-      - leader-moves
-      - failover-in-interval
-      - starts
-      - rejoins
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
-    evidence:
-      power_cuts: 1
-      failovers: "{{ 1 if victim == 'leader' else 0 }}"
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_during: 1
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
   tasks:
     - name: "Cut the power of {{ victim }}"
       raft_power_off:

@@ -16,33 +16,9 @@
     id: quorum-loss
     suite: {level: standard}
     requires: [replicated-writes]
-    expects:
-      - exits-graceful
-      - starts
-      - rejoins
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - acknowledged-by-majority
-      - cache-agrees
-      - node-list-complete
-      - logs-clean
+    expects: [standard, acknowledged-by-majority]
     evidence:
       stops: "{{ (groups[raft_group | default('raft')] | length) - 1 }}"
-      acknowledged_before: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
     allow_quorum_loss: true
   tasks:
     - name: "Stop every node but the leader"

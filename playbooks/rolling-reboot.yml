@@ -16,30 +16,9 @@
       exclusive: true
       vars_if_allowed: {damage-data: {allow_data_loss: true}}
     requires: [supervised]
-    expects:
-      - returns-unassisted
-      - starts
-      - rejoins
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
+    expects: [standard, returns-unassisted]
     evidence:
       reboots: "{{ groups[raft_group | default('raft')] | length }}"
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 50
   tasks:
     - name: Reboot a host
       include_tasks: steps/reboot-node.yml

@@ -19,29 +19,6 @@
   drill:
     id: slow-link
     suite: {level: thorough}
-    expects:
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
-    evidence:
-      slow_links: 1
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_during: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
   tasks:
     - name: "Slow down the links of {{ victim }} for {{ seconds }} s"
       raft_slow_link:

@@ -24,34 +24,10 @@
     id: snapshot-rejoin
     suite: {level: thorough}
     requires: [known-log-size]
-    expects:
-      - exits-graceful
-      - starts
-      - rejoins
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
-      - logs-clean
     evidence:
-      stops: 1
       starts: 1
       snapshots_installed: "{{ snapshots }}"
       acknowledged_writes: "{{ (count | int) * 9 // 10 }}"
-      acknowledged_before: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
   tasks:
     - name: Check that count is large enough to force a snapshot
       assert:

@@ -13,36 +13,6 @@
     id: stop-data-leader
     suite: {level: quick}
     requires: [data-leaders]
-    expects:
-      - exits-graceful
-      - leader-moves
-      - failover-in-interval
-      - starts
-      - rejoins
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
-      - logs-clean
-    evidence:
-      stops: 1
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_during: 1
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
   tasks:
     - name: Select the data leader
       raft_data_leader:

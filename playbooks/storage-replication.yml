@@ -15,22 +15,9 @@
     id: storage-replication
     suite: {level: thorough}
     requires: [real-product]
-    expects:
-      - replicas-in-sync
-      - message-flow
-      - messages-delivered
-      - starts
-      - rejoins
-      - converges
-      - one-leader-per-term
-      - terms-monotonic
-      - bystanders-alive
-      - logs-clean
+    expects: [standard, replicas-in-sync, message-flow, messages-delivered]
     evidence:
       kills: "{{ (rounds | int) * (victims | length) }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
   tasks:
     - name: Start the producers and the consumer, and wait until all replicas are in sync
       raft_replicas:

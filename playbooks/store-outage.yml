@@ -12,28 +12,6 @@
   drill:
     id: store-outage
     suite: {level: thorough}
-    expects:
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - reads-current
-      - logs-clean
-    evidence:
-      faults: 1
-      acknowledged_before: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
     allow_quorum_loss: true
   tasks:
     - name: "Partition every node from the DCS for {{ seconds }} s"

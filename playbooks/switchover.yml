@@ -15,31 +15,8 @@
     id: switchover
     suite: {level: standard}
     requires: [switchover]
-    expects:
-      - switchover-completes
-      - leader-moves
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - reads-current
-      - logs-clean
-    evidence:
-      switchovers: 1
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 1
+    expects: [standard, switchover-completes]
+    evidence: {switchovers: 1}
   tasks:
     - name: Transfer the leadership
       raft_switchover:

@@ -44,40 +44,14 @@
     backward: "{{ 0 if part == 'first' or not goes_back else 1 if goes_back == 'first' else many }}"
   drill:
     id: upgrade
-    expects:
-      - upgraded
-      - exits-graceful
-      - leader-moves
-      - failover-in-interval
-      - starts
-      - rejoins
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
-      - logs-clean
+    expects: [standard, upgraded]
     evidence:
       stops: "{{ forward | int + backward | int }}"
       leader_stops: "{{ 1 if part == 'all' and forward | int == every | int else 0 }}"
       upgrades: "{{ forward | int + backward | int }}"
       version_changes: "{{ 0 if same_version | bool else forward | int + backward | int }}"
       acknowledged_writes: 20
-      acknowledged_before: 5
       acknowledged_during: 3
-      acknowledged_after: 5
-      nodes_read: "{{ every | int }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
   tasks:
     - name: Validate the variable back
       assert:

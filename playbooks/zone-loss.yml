@@ -17,36 +17,8 @@
     id: zone-loss
     suite: {level: standard, exclusive: true}
     requires: [zones]
-    expects:
-      - leader-moves
-      - failover-in-interval
-      - starts
-      - rejoins
-      - converges
-      - membership-agrees
-      - membership-unchanged
-      - one-leader-per-term
-      - terms-monotonic
-      - applied-monotonic
-      - applied-within-log
-      - bystanders-alive
-      - progress
-      - replicas-equal
-      - writes-survive
-      - cache-agrees
-      - node-list-complete
-      - logs-clean
-    evidence:
-      kills: 1
-      leader_stops: "{{ 1 if victim == 'leader' and not zone else 0 }}"
-      acknowledged_writes: 10
-      acknowledged_before: 5
-      acknowledged_during: 1
-      acknowledged_after: 5
-      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
-      groups_seen: 1
-      watched_percent: 90
-      log_lines: 10
+    expects: [standard, leader-moves, failover-in-interval]    # even without a quorum
+    evidence: {acknowledged_during: 1}
     allow_quorum_loss: "{{ allow_quorum_loss }}"
   tasks:
     - name: "Kill all nodes: {{ target }}"

@@ -27,7 +27,7 @@
   message: recovered 0 entries from snapshot
   why: a snapshot was installed without its content, so this node has lost nearly all of its data
   next: fix the import in raft::snapshot::recover. Do not wipe the node, because it would get another empty snapshot
-  effects: [writes-survive, stores-equal]
+  effects: [writes-survive, stores-equal, reads-current]
 - name: forced-exit
   judge: problem
   target: broker_server

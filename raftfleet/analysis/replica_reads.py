@@ -7,14 +7,17 @@ that the replicas agree, provided that no write was in flight.
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING
 
 from msgspec import field
+from msgspec.structs import replace
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import behind, unmarked, watermarks
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.dynamic_groups import some_of
+from raftfleet.journal.values import MissingKeys
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
@@ -93,7 +96,9 @@ def rounds(window: Window) -> list[ReadRound]:
                 max(read_round.ended, event.t),
             )
             if isinstance(event, ev.StoreRead):
-                (read_round.partial if event.unread else read_round.stores)[event.node] = event
+                (read_round.partial if event.unread else read_round.stores)[event.node] = (
+                    _without_wiped(window, event)
+                )
             else:
                 read_round.listings[event.node] = event
     writes = [
@@ -108,6 +113,23 @@ def rounds(window: Window) -> list[ReadRound]:
         if under_way and not read_round.writes_under_way:
             read_round.writes_under_way = f"{under_way} writes were in flight"
     return list(by_number.values())
+
+
+def _without_wiped(window: Window, read: ev.StoreRead) -> ev.StoreRead:
+    """Return a read in which the keys that raftfleet wiped on all nodes do not count as missing."""
+    wipes = [
+        event.t for event in window.of(ev.ClusterGeneration) if event not in window.generations
+    ]
+    if not wipes:
+        return read
+    if wipes[-1] > read.sent:  # the history of writes begins at the last wipe
+        read = replace(read, values={})
+    since = max((t for t in wipes if t <= read.sent), default=-math.inf)
+    wiped = {write.key for write in window.of(ev.WriteEnded) if write.sent < since}
+    missing = tuple(key for key in read.lacks.examples if key not in wiped)
+    excused = len(read.lacks.examples) - len(missing)
+    lacks = MissingKeys(read.lacks.count - excused, missing)
+    return replace(read, lacks=lacks, asked=read.asked - excused)
 
 
 def _opened(

@@ -15,7 +15,8 @@ from .early_end import ended_early
 from .evidence import inapplicable, why_not_started
 from .finding import Finding, Severity
 from .required_evidence import required_evidence
-from .weighing import enforced_checks, untested_checks
+from .selection import enforced_checks
+from .weighing import untested_checks
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence

@@ -29,6 +29,8 @@ from raftfleet.reasons import Cause
 from .damaged_journal import HINT_COPY
 from .finding import Counter, Finding, Severity
 from .missing_evidence import HINT_CONTROLLER, HINT_STATUS, HINT_VERSION, shortfall
+from .required_evidence import FAULT_COUNTERS, required_evidence
+from .selection import required_checks
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -114,8 +116,9 @@ def _starts(window: DrillFacts) -> int:
     return sum(process.ready is not None for process in window.started())
 
 
-def _faults(window: DrillFacts, *kinds: str) -> int:
-    """Count the confirmed faults of the given kinds, or of all kinds if none is given."""
+def _faults(window: DrillFacts, counter: str = "") -> int:
+    """Count the confirmed faults for one of `FAULT_COUNTERS`, or else those of all kinds."""
+    kinds = FAULT_COUNTERS[counter] if counter else ()
     return sum(
         fault.confirmed is not None and (not kinds or fault.kind.startswith(kinds))
         for fault in window.faults
@@ -180,21 +183,19 @@ def _snapshots_installed(window: DrillFacts) -> int:
     return sum(line.marker == "snapshot_received" for line in window.of(ev.LogLine))
 
 
-_BAD_DISKS = ("hanging-disk", "slow-disk", "failing-disk")
-
 _COUNTERS: Mapping[str, Callable[[DrillFacts], int]] = {
     "acknowledged_writes": _acknowledged,
     "acknowledged_before": lambda window: _acknowledged(window, hi=_time_of_actions(window)[0]),
     "acknowledged_during": lambda window: _acknowledged(window, *_time_of_actions(window)),
     "acknowledged_after": lambda window: _acknowledged(window, lo=_time_of_actions(window)[1]),
-    "bad_disks": lambda window: sum(_faults(window, kind) for kind in _BAD_DISKS),
-    "clock_jumps": lambda window: _faults(window, "clock-jump"),
-    "cpu_loads": lambda window: _faults(window, "cpu-load"),
+    "bad_disks": lambda window: _faults(window, "bad_disks"),
+    "clock_jumps": lambda window: _faults(window, "clock_jumps"),
+    "cpu_loads": lambda window: _faults(window, "cpu_loads"),
     "failovers": _failovers,
     "faults": _faults,
     "follower_stops": _follower_stops,
-    "full_disks": lambda window: _faults(window, "fill-disk"),
-    "power_cuts": lambda window: _faults(window, "power-off"),
+    "full_disks": lambda window: _faults(window, "full_disks"),
+    "power_cuts": lambda window: _faults(window, "power_cuts"),
     "groups_seen": _groups_seen,
     "kills": _kills,
     "leader_returns": _leader_returns,
@@ -206,11 +207,11 @@ _COUNTERS: Mapping[str, Callable[[DrillFacts], int]] = {
     "members_replaced": lambda window: sum(
         member.voter is not None for member in replacements(window)
     ),
-    "partitions": lambda window: _faults(window, "partition", "blackhole"),
-    "pauses": lambda window: _faults(window, "pause"),
-    "process_kills": lambda window: _faults(window, "kill-process"),
-    "reboots": lambda window: _faults(window, "reboot"),
-    "slow_links": lambda window: _faults(window, "slow-link"),
+    "partitions": lambda window: _faults(window, "partitions"),
+    "pauses": lambda window: _faults(window, "pauses"),
+    "process_kills": lambda window: _faults(window, "process_kills"),
+    "reboots": lambda window: _faults(window, "reboots"),
+    "slow_links": lambda window: _faults(window, "slow_links"),
     "snapshots_installed": _snapshots_installed,
     "starts": _starts,
     "stops": _stops,
@@ -290,7 +291,7 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
     """
     yield from _cut(window)
     yield from _undone_early(window)
-    for name, wanted in window.drill.evidence.items():
+    for name, wanted in required_evidence(window).items():
         have = counts.get(name)
         if have is None:
             yield _gap(
@@ -383,14 +384,14 @@ def inapplicable(check: str, cluster: ClusterDescribed | None) -> bool:
 
 def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
     cluster = window.cluster
-    checks = dict.fromkeys((*window.drill.expects, *window.drill.forbids))
+    checks = required_checks(window)
     for part in cluster.lacks if cluster else ():
         if cluster and (needing := [name for name in checks if NEEDS.get(name) == part]):
             text = f"the adapter of {cluster.system} does not support {part}, which is required by {', '.join(needing)}"
             why = cluster.why_lacking.get(part)
             yield _gap(
                 f"{text}: {why}" if why else text,
-                "remove these checks from the drill, or extend the adapter as docs/guides/write-an-adapter.md explains",
+                "list these checks under `disables:` and not under `expects:`, or extend the adapter as docs/guides/write-an-adapter.md explains",
             )
     if window.after.leaderless and "failover" in window.drill.stated:
         yield _gap(
@@ -404,7 +405,7 @@ def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
 
 def _no_expected_range(window: DrillFacts) -> Iterator[Finding]:
     cluster, drill = window.cluster, window.drill
-    compared = {"failover-in-interval", "progress"}.intersection((*drill.expects, *drill.forbids))
+    compared = {"failover-in-interval", "progress"}.intersection(required_checks(window))
     limited = drill.budget.keys() & {"failover", "outage"}
     if cluster and cluster.timing is None and compared and not limited:
         why = cluster.why_lacking.get("timing")

@@ -23,6 +23,7 @@ from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.log_rules import HARMLESS_LINES, LogVerdict
 
 from .finding import Check, Examines, Finding, Severity
+from .selection import required_checks
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -46,7 +47,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     for lines in window.log_lines:
         if forbidden and lines.unexpected:
             yield about_lines(window, lines, Severity.WARNING)
-    if forbidden or (_has_defect_rules(window) and _NAME in window.drill.expects):
+    if forbidden or (_has_defect_rules(window) and _NAME in required_checks(window)):
         yield from _missing(window)
     else:
         for event in window.logs:

@@ -6,41 +6,59 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.journal.events import WritesSkipped
+from raftfleet.journal import events as ev
+from raftfleet.journal.cluster_state import SETTLES
+from raftfleet.journal.events.drills import WritesAdded
 
 from .all_checks import CHECKS, OF_OWN_ACTIONS
 from .damaged_journal import discounted_for_damage
-from .evidence import NEEDS, inapplicable
-from .finding import Finding, Severity
+from .evidence import inapplicable
+from .finding import Finding, Severity, Topic
 from .known_defects import with_known_defects
 from .missing_evidence import HINT_VERSION
+from .selection import OF_DATA, SAFETY, enforced_checks, has_fault, is_unassisted, required_checks
 from .unconfirmed_faults import discounted_for_unconfirmed_faults
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.journal.events import DrillStarted
 
     from .finding import Check
 
-__all__ = ["enforced_checks", "run_checks", "untested_checks"]
+__all__ = ["enforced_checks", "protects_data", "run_checks", "untested_checks"]
 
 
-def enforced_checks(window: DrillFacts) -> tuple[str, ...]:
-    """Return the names of the checks whose violations fail a drill."""
-    return tuple(dict.fromkeys((*window.drill.expects, *window.drill.forbids)))
+def protects_data(check: Check) -> bool:
+    """Return whether a check is a safety check, or a feature's check of durability or consistency."""
+    return check.name in SAFETY or check.topic in {Topic.DURABILITY, Topic.CONSISTENCY}
 
 
 def untested_checks(window: DrillFacts) -> dict[str, str]:
-    """Return the reason for each check that is switched off, or whose writes were impossible."""
-    reasons = {
-        name: skipped.reason
-        for skipped in window.of(WritesSkipped)
-        for name in enforced_checks(window)
-        if NEEDS.get(name) == "writes"
-    }
-    return reasons | dict.fromkeys(window.drill.disables, "switched off by the drill")
+    """Return the reason for each check that is switched off, or whose data could not be verified."""
+    reasons = {name: skipped.reason for skipped in window.of(ev.WritesSkipped) for name in OF_DATA}
+    return reasons | window.derived(_waived)
+
+
+def _waived(window: DrillFacts) -> dict[str, str]:
+    """Return the reason for each check whose violations the drill itself can cause on purpose."""
+    drill, wiped = window.drill, _most_wiped(window)
+    names: list[str] = []
+    if 2 * wiped > len(window.voters):
+        names += [name for name, check in CHECKS.items() if check.topic is Topic.CONSISTENCY]
+        if wiped < len(window.voters):  # after a complete wipe, the later writes are verified
+            names += OF_DATA
+    unlisted = (name for name in names if name not in (*drill.expects, *drill.forbids))
+    reasons = dict.fromkeys(unlisted, "the drill wiped a majority of the nodes")
+    return reasons | dict.fromkeys(drill.disables, "switched off by the drill")
+
+
+def _most_wiped(window: DrillFacts) -> int:
+    """Return the largest number of voters whose data raftfleet had deleted at the same time."""
+    steps = window.notable_steps if window.of(ev.NodeWiped) else ()
+    return max(
+        (sum(step.after.node(name).wiped for name in window.voters) for step in steps), default=0
+    )
 
 
 def run_checks(window: DrillFacts, checks: Iterable[Check]) -> tuple[Finding, ...]:
@@ -51,12 +69,6 @@ def run_checks(window: DrillFacts, checks: Iterable[Check]) -> tuple[Finding, ..
 
 
 def _checked(window: DrillFacts, checks: Iterable[Check]) -> Iterator[Finding]:
-    """Run all applicable checks on a drill, and adjust their findings to the drill's settings.
-
-    Under `forbids:`, a check's warnings become violations. If a check is under neither `expects:`
-    nor `forbids:`, its violations become warnings, unless they are marked
-    `Finding.stated`, as those of the user's limits are.
-    """
     drill = window.drill
     for name in drill.expects:
         if name not in CHECKS:
@@ -68,17 +80,71 @@ def _checked(window: DrillFacts, checks: Iterable[Check]) -> Iterator[Finding]:
         ):
             continue
         for finding in check.findings(window):
-            yield from _weighed(window.drill, check, finding)
+            yield from _weighed(window, check, finding)
 
 
-def _weighed(drill: DrillStarted, check: Check, finding: Finding) -> Iterator[Finding]:
+def _weighed(window: DrillFacts, check: Check, finding: Finding) -> Iterator[Finding]:
+    """Yield a finding with its severity in this drill. A violation is at least a warning."""
     gap_hint = check.gap_hint if finding.severity is Severity.GAP else ""
-    finding = replace(finding, hint=finding.hint or gap_hint or check.hint)
-    expected = finding.stated or check.name in {*drill.expects, *drill.forbids}
-    if check.name in drill.forbids and finding.severity is Severity.WARNING:
-        yield replace(finding, severity=Severity.VIOLATION)
-    elif expected or finding.severity is Severity.WARNING:
+    finding = replace(
+        finding,
+        hint=finding.hint or gap_hint or check.hint,
+        stated=finding.stated and not _is_optional(window, check, finding),
+    )
+    if finding.severity is Severity.WARNING:
+        forbidden = check.name in window.drill.forbids
+        yield replace(finding, severity=Severity.VIOLATION) if forbidden else finding
+    elif finding.stated:
         yield finding
-    elif finding.severity is Severity.VIOLATION:
-        text = f"{finding.message} (this drill does not list {finding.check} under `expects:`)"
-        yield replace(finding, severity=Severity.WARNING, message=text)
+    elif finding.severity is not Severity.VIOLATION:
+        if check.name in required_checks(window) and check.name not in window.derived(_waived):
+            yield finding
+    elif reason := _why_tolerated(window, check, finding):
+        yield replace(finding, severity=Severity.WARNING, message=f"{finding.message} ({reason})")
+    else:
+        yield finding
+
+
+def _is_optional(window: DrillFacts, check: Check, finding: Finding) -> bool:
+    """Return whether a finding that counts in every drill is exempt in this one.
+
+    Writes that the drill did not request can fail it only by showing damaged data.
+    """
+    if protects_data(check) and check.name in window.derived(_waived):
+        return True
+    if protects_data(check) and finding.severity is not Severity.GAP:
+        return False
+    return any(
+        finding.client == added.client and (added.client or check.topic is Topic.CONSISTENCY)
+        for added in window.of(WritesAdded)
+    )
+
+
+def _why_tolerated(window: DrillFacts, check: Check, finding: Finding) -> str:
+    """Return why a violation does not fail a drill, or "" if it does."""
+    drill, name = window.drill, check.name
+    if reason := window.derived(_waived).get(name):
+        return reason
+    if name in (*drill.expects, *drill.forbids):
+        return ""
+    if name == "applied-monotonic" and _may_replay_log(window, finding):
+        return "a power failure or a restart by the supervisor can cause this"
+    if name in enforced_checks(window):
+        return ""
+    return f"this drill does not list {name} under `expects:`"
+
+
+def _may_replay_log(window: DrillFacts, finding: Finding) -> bool:
+    """Return whether a restart that raftfleet did not time can explain a lower applied index.
+
+    A status near such a restart can be attributed to the wrong process. An index can also stay
+    lower if the configuration allows the loss of entries.
+    """
+    if not (is_unassisted(window) or has_fault(window, "power-off")):
+        return False
+    may_lose = window.cluster and (window.cluster.may_lose or window.cluster.may_forget)
+    t = finding.t or window.end
+    return bool(may_lose) or any(
+        absence.node == finding.node and absence.lo <= t < min(absence.hi + SETTLES, window.end)
+        for absence in window.absences
+    )

@@ -10,6 +10,9 @@ from msgspec.structs import replace
 
 from raftfleet.checks import ALIASES, CHECKS, EVIDENCE, canonical_names
 from raftfleet.checks.data_loss_limit import LOST_WRITES
+from raftfleet.checks.finding import Topic
+from raftfleet.checks.selection import OF_DATA, STANDARD
+from raftfleet.checks.weighing import protects_data
 from raftfleet.clock import seconds_in
 from raftfleet.errors import SourceError, UsageError, nearest
 from raftfleet.inventory import mark_of
@@ -27,6 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping
 
     from raftfleet.errors import Mark
+    from raftfleet.systems.protocol import System
 
     from .time_limits import TimeLimit
 
@@ -36,6 +40,7 @@ _KEYS = (
     "id",
     "expects",
     "forbids",
+    "disables",
     "evidence",
     "limits",
     "watch",
@@ -45,6 +50,8 @@ _KEYS = (
     "suite",
 )
 _SUITE_KEYS = ("level", "opt_in", "vars", "vars_if_allowed", "exclusive")
+_STANDARD = "standard"
+"""The entry of `expects:` that stands for the standard checks and the usual evidence."""
 _IDLE = 12.0
 """The seconds without a fault that `no-busy-loop` needs for its samples."""
 _LEAVES = ("running", "down")
@@ -102,6 +109,10 @@ class Declaration(Record, frozen=True):
     """The log rules whose problems are not regressions (the variable ``known_defects``)."""
     accepted_defects: tuple[str, ...] = ()
     """The log rules whose problems cause only warnings (the variable ``accepted_defects``)."""
+    standard: bool = False
+    """Whether the standard checks and the usual evidence apply, in addition to ``expects``."""
+    disables: tuple[str, ...] = ()
+    """The checks that the drill switches off."""
 
     @property
     def run_kind(self) -> RunKind:
@@ -115,10 +126,30 @@ class Declaration(Record, frozen=True):
 
     @property
     def writes(self) -> bool:
-        """Whether this drill needs a write workload, for example to check that no write is lost."""
-        needed = any(name.startswith("acknowledged") for name in self.evidence)
-        needed = needed or "outage" in self.budget or "latency" in self.budget
-        return needed or bool(_CHECKS_OF_WRITES.intersection((*self.expects, *self.forbids)))
+        """Whether the drill requests a write workload, and so cannot pass without one."""
+        return (
+            (self.standard and not self.why_unverified)
+            or any(
+                name.startswith("acknowledged") and count for name, count in self.evidence.items()
+            )
+            or bool(self.budget.keys() & {"outage", "latency"})
+            or bool(_CHECKS_OF_WRITES.intersection((*self.expects, *self.forbids)))
+        )
+
+    @property
+    def why_unverified(self) -> str:
+        """Why the drill sends no writes unless it requests them, or "" if it does send them."""
+        if self.leaves == "down" and self.allow_quorum_loss:
+            return "the drill leaves the cluster down"
+        return "switched off by the drill" if {*OF_DATA} <= {*self.disables} else ""
+
+    def why_no_writes(self, system: System) -> str:
+        """Return why a drill runs on this product without writes or messages, or ""."""
+        if self.writes:
+            return ""
+        if not (system.writes or system.messaging):
+            return f"the adapter of {system.name} does not support writes"
+        return self.why_unverified
 
 
 def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
@@ -127,7 +158,7 @@ def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
         raise SourceError(
             "`drill` must be a mapping",
             mark_of(value) or mark,
-            hint="for example `drill: {id: leader-crash, expects: [writes-survive]}`",
+            hint="for example `drill: {id: leader-crash}`",
         )
     for key in value:
         _check_word(
@@ -143,19 +174,16 @@ def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
             mark_of(value) or mark,
             hint="add a name for the drill under `drill:`, for example `id: leader-crash`",
         )
-    expects = _checks(value, "expects")
-    if not expects:
-        raise SourceError(
-            f"drill {name} has no checks in `expects`, so it could never fail",
-            mark_of(value) or mark,
-            hint=f"list at least one of these checks in `expects`: {', '.join(sorted(CHECKS))}",
-        )
+    expects, forbids = _checks(value, "expects", _STANDARD), _checks(value, "forbids")
+    standard = not expects or _STANDARD in expects
     templated = has_template(value.get("allow_quorum_loss"))
     return Declaration(
         id=str(name),
-        expects=expects,
-        forbids=_checks(value, "forbids"),
-        evidence=_evidence(value),
+        expects=tuple(check for check in expects if check != _STANDARD),
+        standard=standard,
+        forbids=forbids,
+        disables=_disables(value, (*expects, *forbids)),
+        evidence=_evidence(value, least=0 if standard else 1),
         budget=_budget(value),
         watch=_seconds(value, "watch"),
         leaves=_leaves(value),
@@ -223,7 +251,7 @@ def _check_word(word: str, known: Iterable[str], noun: str, mark: Mark | None) -
         raise SourceError(f"{word!r} is not a {noun}", mark, hint=hint)
 
 
-def _checks(value: Mapping[str, Any], key: str) -> tuple[str, ...]:
+def _checks(value: Mapping[str, Any], key: str, *sets: str) -> tuple[str, ...]:
     names = value.get(key) or ()
     if not isinstance(names, list | tuple):
         raise SourceError(
@@ -232,11 +260,30 @@ def _checks(value: Mapping[str, Any], key: str) -> tuple[str, ...]:
             hint=f"for example `{key}: [writes-survive]`",
         )
     for name in names:
-        _check_word(str(name), [*CHECKS, *ALIASES], "check", mark_of(name) or mark_of(value))
+        _check_word(str(name), [*CHECKS, *ALIASES, *sets], "check", mark_of(name) or mark_of(value))
     return canonical_names(map(str, names))
 
 
-def _evidence(value: Mapping[str, Any]) -> dict[str, Any]:
+def _disables(value: Mapping[str, Any], listed: Collection[str]) -> tuple[str, ...]:
+    names, mark = _checks(value, "disables"), mark_of(value.get("disables")) or mark_of(value)
+    allowed = [name for name, check in CHECKS.items() if name in STANDARD or protects_data(check)]
+    for name in names:
+        if name in listed:
+            raise SourceError(
+                f"{name} is listed under `disables` and also under `expects` or `forbids`",
+                mark,
+                hint="remove the check from one of the lists",
+            )
+        if name not in allowed:
+            raise SourceError(
+                f"the check {name} cannot be switched off with `disables`",
+                mark,
+                hint=f"only these checks can: {', '.join(sorted(allowed))}",
+            )
+    return names
+
+
+def _evidence(value: Mapping[str, Any], least: int) -> dict[str, Any]:
     evidence = value.get("evidence") or {}
     if not isinstance(evidence, dict):
         raise SourceError(
@@ -246,11 +293,12 @@ def _evidence(value: Mapping[str, Any]) -> dict[str, Any]:
         )
     for key, count in evidence.items():
         _check_word(str(key), EVIDENCE, "kind of evidence", mark_of(key) or mark_of(evidence))
-        if not has_template(count) and _count(count) < 1:
+        if not has_template(count) and _count(count) < least:
             raise SourceError(
-                f"`{key}` must be a count of at least 1",
+                f"`{key}` must be a count of at least {least}",
                 mark_of(evidence),
-                hint="`evidence:` sets the minimum that a run must record to be conclusive. To require no minimum, remove the entry",
+                hint="`evidence:` sets the minimum that a run must record to be conclusive. To require no minimum, "
+                + ("remove the entry" if least else "set it to 0"),
             )
     return {str(key): count for key, count in evidence.items()}
 
@@ -308,7 +356,7 @@ def resolved(
                 hint=f"the drill computes this `evidence:` entry from {raw}; "
                 "set its variables so that the result is a whole number, 0 or more",
             )
-        if count:
+        if count or declaration.standard:
             counts[key] = count
     rates = Rates(
         total=_number(variables, "write_rate", Rates().total),
@@ -420,4 +468,11 @@ def with_limits(
             chosen = LOST_WRITES if configured.writes else key
             budget[chosen] = configured.writes or configured.seconds
             stated[chosen] = configured.source
-    return replace(declaration, budget=budget, stated=stated)
+    disables = declaration.disables
+    if budget.keys() & {"data_loss", LOST_WRITES}:  # a drill cannot switch off the user's limit
+        disables = tuple(
+            name
+            for name in disables
+            if name != "writes-survive" and CHECKS[name].topic is not Topic.DURABILITY
+        )
+    return replace(declaration, budget=budget, stated=stated, disables=disables)

@@ -6,11 +6,12 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
-from raftfleet.cluster import check_access
+from raftfleet.cluster import check_access, refusals
 from raftfleet.cluster.inspection.supervision import logout_warning
-from raftfleet.errors import RaftfleetError, try_all
+from raftfleet.errors import AuthenticationError, RaftfleetError, try_all
 from raftfleet.faults import injected, undo, undo_first
-from raftfleet.journal.events import DrillEnded, DrillStarted, UndoIncomplete
+from raftfleet.journal.events import DrillEnded, DrillStarted, UndoIncomplete, WritesSkipped
+from raftfleet.journal.events.drills import WritesAdded
 from raftfleet.reasons import Cause, causes_of, prefixed
 from raftfleet.workload.participants import Participants
 
@@ -106,6 +107,8 @@ class LiveSteps:
             observes=drill.observes,
             known_defects=drill.known_defects,
             accepted_defects=drill.accepted_defects,
+            standard=drill.standard,
+            disables=drill.disables,
         )
 
     def join(self) -> Participants:
@@ -123,10 +126,48 @@ class LiveSteps:
         return f"the disk of {', '.join(full)} is full" if full else ""
 
     def start_writes(self) -> str | None:
-        """Start the direct writes, and wait until every node has acknowledged some."""
-        if not (self.drill.writes and self._control.system.writes):
-            return None
-        return self._control.writes.begin(self.drill.rates, self.drill.verification)
+        """Start the direct writes, and wait until every node has acknowledged some.
+
+        If the drill did not request them, it continues even if they are impossible.
+        """
+        control, drill = self._control, self.drill
+        if reason := drill.why_no_writes(control.system):
+            self._skip_writes(reason)
+        elif control.system.writes and drill.writes:
+            return control.writes.begin(drill.rates, drill.verification)
+        elif control.system.writes:
+            self._try_writes()
+        return None
+
+    def _try_writes(self) -> None:
+        control, drill = self._control, self.drill
+        if denied := refusals(control.system, control.accesses(), writes=True):
+            self._skip_writes(f"no write access: {denied[0].message}")
+            return
+        control.recorder.record(WritesAdded())
+        with self._tolerating_denial():
+            problem = control.writes.begin(drill.rates, drill.verification)
+            if problem and not control.writes.has_acknowledged:
+                self._skip_writes(f"the initial writes failed: {problem}")
+
+    @contextmanager
+    def _tolerating_denial(self) -> Iterator[None]:
+        """Give up the writes if a node denies access, unless the drill requested them."""
+        try:
+            yield
+        except AuthenticationError as error:
+            if self.drill.writes:
+                raise
+            self._skip_writes(f"no write access: {error.message}")
+
+    def _skip_writes(self, reason: str) -> None:
+        writes = self._control.writes
+        self._control.recorder.record(WritesSkipped(reason=reason))
+        if writes.traffic is not None:
+            with suppress(AuthenticationError):
+                writes.end()
+            with suppress(AuthenticationError):
+                writes.forget(keep_data=self.drill.keep_data)
 
     def run_tasks(self, tasks: Callable[[], None]) -> str:
         """Run the tasks. Return why they made the drill inconclusive, such as a missing tool."""
@@ -157,17 +198,20 @@ class LiveSteps:
 
     def observe(self) -> None:
         """Keep the workload running for the drill's observation period."""
-        self._control.writes.observe_for(self.drill.watch_seconds(self._control.reaction))
+        with self._tolerating_denial():
+            self._control.writes.observe_for(self.drill.watch_seconds(self._control.reaction))
 
     def stop_writes(self) -> None:
         """Stop the direct writes, and wait for those in flight."""
-        self._control.writes.end()
+        with self._tolerating_denial():
+            self._control.writes.end()
 
     def read_back(self) -> None:
         """Read the acknowledged writes back from every node."""
         writes = self._control.writes
         if writes.traffic is not None or writes.only_messages:
-            writes.read_back(None)
+            with self._tolerating_denial():
+                writes.read_back(None)
 
     def collect_logs(self) -> None:
         """Collect the lines that the nodes logged during the drill."""

@@ -12,7 +12,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
-import yaml
 from msgspec.structs import replace
 
 from raftfleet.checks import Severity, Verdict, halting_checks
@@ -22,7 +21,6 @@ from raftfleet.explore.sequence_playbook import playbook
 from raftfleet.explore.sequences import DOWN, NEEDS_RESTART, Limits, Step
 from raftfleet.journal import write_file
 from raftfleet.session.series import make_one_more, read_series
-from raftfleet.shipped import shipped
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -105,14 +103,26 @@ def read_plan(folder: Path) -> Plan:
     return msgspec.json.decode((folder / PLAN).read_bytes(), type=Plan)
 
 
-def _drill_of_mix() -> dict[str, Any]:
-    mix = yaml.safe_load(shipped("playbooks", "mix.yml").read_text(encoding="utf-8"))
-    drill = {**mix[0]["drill"], "id": "explore"}
-    del drill["suite"]
-    # A short sequence, or one that breaks the quorum, cannot collect this evidence.
-    too_much = ("acknowledged_during", "log_lines")
-    evidence = {kind: count for kind, count in drill["evidence"].items() if kind not in too_much}
-    return drill | {"evidence": evidence}
+def _declaration() -> dict[str, Any]:
+    """Return the `drill:` settings of a sequence.
+
+    Random faults overlap and end at any time. A sequence therefore omits the standard checks of
+    exits, failovers and rejoins, and requires no writes during its faults.
+    """
+    expects = """leader-undisturbed converges membership-agrees membership-unchanged
+        one-leader-per-term terms-monotonic applied-monotonic applied-within-log bystanders-alive
+        progress replicas-equal writes-survive reads-current acknowledged-by-majority cache-agrees
+        node-list-complete logs-clean"""
+    evidence = {
+        "strikes": 1,
+        "acknowledged_writes": 10,
+        "acknowledged_before": 5,
+        "acknowledged_after": 5,
+        "nodes_read": "{{ groups[raft_group | default('raft')] | length }}",
+        "groups_seen": 1,
+        "watched_percent": 90,
+    }
+    return {"id": "explore", "expects": expects.split(), "evidence": evidence}
 
 
 class Runs:
@@ -189,7 +199,7 @@ class Trials:
     ) -> None:
         self.folder = folder
         self.plan = read_plan(folder)
-        self.drill = _drill_of_mix()
+        self.drill = _declaration()
         if self.plan.beyond_quorum:
             self.drill["allow_quorum_loss"] = True
         if self.plan.forbids:

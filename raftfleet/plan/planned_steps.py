@@ -38,7 +38,7 @@ class PlannedSteps:
         self.drill = drill
         self._cluster = cluster
         self._join = join
-        self._writes = drill.writes and cluster.system.writes is not None
+        self._writes = not drill.why_no_writes(cluster.system) and cluster.system.writes is not None
 
     @contextmanager
     def prepared(self) -> Iterator[str]:

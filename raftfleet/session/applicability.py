@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from raftfleet.audit.host import read_host
 from raftfleet.checks.evidence import NEEDS
+from raftfleet.checks.selection import requires_logs
 from raftfleet.cluster import is_externally_managed
 from raftfleet.cluster.membership.operations import why_unsupported
 from raftfleet.drills.declaration import Declaration
@@ -91,7 +92,8 @@ def assess(session: Session, drills: Sequence[tuple[Step, Playbook]]) -> Iterato
     healthy = replace(healthy, log_keeps=control.view.log_keeps)
     for step, playbook in drills:
         reason = _first(
-            _why_unverifiable(control.system, drill) or _why_unmet(control, drill.requires)
+            _why_unverifiable(control.system, drill, playbook)
+            or _why_unmet(control, drill.requires)
             for drill in declarations(playbook)
         )
         if not reason and unprivileged:
@@ -149,9 +151,14 @@ def _first(reasons: Iterable[str]) -> str:
     return next(filter(None, reasons), "")
 
 
-def _why_unverifiable(system: System, drill: Declaration) -> str:
+def _why_unverifiable(system: System, drill: Declaration, playbook: Playbook) -> str:
     """Return why a product's adapter cannot supply the data for a drill's checks, or "" if it can."""
-    for check in (*drill.expects, *drill.forbids):
+    standard = [
+        *(("progress", "cache-agrees", "node-list-complete") if not drill.why_unverified else ()),
+        *(("logs-clean",) if requires_logs(playbook.modules) else ()),
+    ]
+    standard = [name for name in standard if drill.standard and name not in drill.disables]
+    for check in (*drill.expects, *drill.forbids, *standard):
         part = NEEDS.get(check, "")
         if part == "writes" and system.messaging:  # its messages are judged instead
             continue

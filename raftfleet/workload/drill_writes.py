@@ -128,6 +128,11 @@ class DrillWrites:
         return self.traffic.budget.room if self.traffic else None
 
     @property
+    def has_acknowledged(self) -> bool:
+        """Whether any direct write of the current drill has been acknowledged."""
+        return self.traffic is not None and any(self.traffic.acknowledged().values())
+
+    @property
     def only_messages(self) -> bool:
         """Whether the current drill sends messages, on a product that has no key-value writes."""
         return self._producer is not None

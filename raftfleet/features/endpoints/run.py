@@ -50,8 +50,8 @@ class EndpointsRun(FeatureRun):
         return ()
 
     def join(self, control: Control, drill: Declaration) -> Participant | None:
-        """Return the writers of the endpoints, if there are any."""
-        if not (endpoints := self._endpoints):
+        """Return the writers of the endpoints, if there are any and the drill requests writes."""
+        if not (drill.writes and (endpoints := self._endpoints)):
             return None
         from .participant import DrillEndpoints  # noqa: PLC0415 - only for endpoints
 

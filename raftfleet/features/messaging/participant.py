@@ -7,10 +7,13 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.concurrently import on_each
 from raftfleet.errors import TaskError, UsageError
+from raftfleet.journal.events import WritesSkipped
+from raftfleet.journal.events.drills import WritesAdded
 from raftfleet.journal.values import RetentionLimit
 from raftfleet.systems.protocol import AccessError
 from raftfleet.workload.participants import Producer
 
+from .analysis.workloads import label_of
 from .events import MessagingOmitted, RetentionLimited
 from .workload.sample import sample_delivery
 from .workload.traffic import MessagingTraffic
@@ -41,6 +44,7 @@ class DrillMessaging(Producer):
         self._control = control
         self._cluster = control.cluster
         self._drill = drill
+        self._is_requested = drill.writes or selection.requested
         self._stop = stop
         self._token = os.urandom(3).hex()
         self._started = 0
@@ -58,18 +62,22 @@ class DrillMessaging(Producer):
     def begin(self) -> str:
         """Start the producers and consumers, and wait for the first messages to be delivered.
 
-        In a drill that needs no writes, they start only if the user asked for them. Returns a
-        description of the problem if no message was acknowledged and there are no direct writes.
+        Unless the drill or the user requests them, they start only in place of direct writes.
+        Returns a description of the problem if no requested message was acknowledged and there are
+        no direct writes.
         """
         problem = self._start()
         if self.is_running:
             self._control.waits.raise_if_interrupted()
             self._control.waits.agreement(None)  # the new partitions can be Raft groups
+        if problem and not self._is_requested:
+            self._cluster.recorder.record(WritesSkipped(reason=problem))
+            return ""
         return problem if self._control.writes.traffic is None else ""
 
     def _start(self) -> str:
         selection, cluster = self._selection, self._cluster
-        if not (self._drill.writes or selection.requested):
+        if not selection.runs_in(self._drill, cluster.system):
             return ""
         for omitted in selection.omitted:
             cluster.recorder.record(omitted)
@@ -82,11 +90,14 @@ class DrillMessaging(Producer):
             return ""
         for workload in selection.workloads:
             self._add(workload)
+            if not self._is_requested:
+                cluster.recorder.record(WritesAdded(client=label_of(workload.name)))
         problems = self._on_each(MessagingTraffic.begin)
         usable = any(traffic.can_send for traffic in self._traffic.values())
         for name, problem in problems.items():
             traffic = self._traffic[name]
-            if traffic.workload.optional and not (traffic.can_send or self._stop.is_set()):
+            optional = traffic.workload.optional or not self._is_requested
+            if optional and not (traffic.can_send or self._stop.is_set()):
                 traffic.disconnect()
                 traffic.remove(has_quorum=True)
                 cluster.recorder.record(MessagingOmitted(workloads=(name,), reason=problem))

@@ -32,13 +32,9 @@ class PlannedMessaging(Producer):
         return self._running
 
     def begin(self) -> str:
-        """Add a dry-run step that creates topics or queues and starts producers and consumers.
-
-        The step is added only if the drill requires a workload or the user has asked
-        for messaging, as with `--messaging`.
-        """
+        """Add a dry-run step that creates topics or queues and starts producers and consumers."""
         names = ", ".join(workload.name for workload in self._selection.workloads)
-        self._running = bool(names) and (self._drill.writes or self._selection.requested)
+        self._running = bool(names) and self._selection.runs_in(self._drill, self._plan.system)
         if self.is_running:
             does = f"create topics or queues, and produce and consume messages with {names}"
             self._plan.note("all", does, _SET_UP, "removed at the end, unless keep_data is set")

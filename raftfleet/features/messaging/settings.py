@@ -27,6 +27,7 @@ from .events import MessagingOmitted
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
+    from raftfleet.drills.declaration import Declaration
     from raftfleet.errors import Mark
     from raftfleet.systems.messaging import MessagingClient
     from raftfleet.systems.protocol import Node, System
@@ -116,6 +117,10 @@ class Selection:
     omitted: tuple[MessagingOmitted, ...] = ()
     requested: bool = False
     builders: Mapping[str, Callable[[], Workload]] = field(default_factory=dict, compare=False)
+
+    def runs_in(self, drill: Declaration, system: System) -> bool:
+        """Return whether a drill runs the workloads: on request, or in place of direct writes."""
+        return drill.writes or self.requested or not (system.writes or drill.why_unverified)
 
     def workload(self, name: str) -> Workload:
         """Return the workload of the named messaging client, even if drills do not select it.

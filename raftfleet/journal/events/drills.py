@@ -19,6 +19,7 @@ __all__ = [
     "LeftoverHealed",
     "VerdictGiven",
     "ViolationSeen",
+    "WritesAdded",
     "WritesSkipped",
 ]
 
@@ -74,8 +75,17 @@ class DrillStarted(Event, frozen=True, kw_only=True, tag="drill.started"):
         return self.stated.get(key, f"limit {seconds:g} s")
 
 
+class WritesAdded(Event, frozen=True, kw_only=True, tag="drill.writes_added"):
+    """A client that the drill did not request writes, so that lost data is detected.
+
+    ``client`` is its label in findings, or "" for the direct writes.
+    """
+
+    client: str = ""
+
+
 class WritesSkipped(Event, frozen=True, kw_only=True, tag="drill.writes_skipped"):
-    """A drill that does not require writes runs without them, because they are impossible."""
+    """A drill that does not require writes runs without them."""
 
     reason: str
 
