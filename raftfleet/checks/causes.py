@@ -150,6 +150,8 @@ def _explains(cause: Finding, effect: Finding) -> bool:
     if cause.effects:
         return effect.check in cause.effects
     stage, other = _place(cause)[0], _place(effect)[0]
+    if cause.check == "terms-monotonic" and other is _Stage.DATA:
+        return False  # both are symptoms of one rollback, and the loss matters more
     if stage is not other:
         return other in _EFFECTS.get(stage, ())
     is_other_kind = cause.check != effect.check or stage is _Stage.LOGGED_DEFECT

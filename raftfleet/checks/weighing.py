@@ -8,7 +8,6 @@ from msgspec.structs import replace
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import SETTLES
-from raftfleet.journal.events.drills import WritesAdded
 
 from .all_checks import CHECKS, OF_OWN_ACTIONS
 from .damaged_journal import discounted_for_damage
@@ -91,7 +90,10 @@ def _weighed(window: DrillFacts, check: Check, finding: Finding) -> Iterator[Fin
         hint=finding.hint or gap_hint or check.hint,
         stated=finding.stated and not _is_optional(window, check, finding),
     )
-    if finding.severity is Severity.WARNING:
+    if _is_of_added_topic(window, finding) and not protects_data(check):
+        if finding.severity in {Severity.VIOLATION, Severity.WARNING}:
+            yield replace(finding, severity=Severity.WARNING)
+    elif finding.severity is Severity.WARNING:
         forbidden = check.name in window.drill.forbids
         yield replace(finding, severity=Severity.VIOLATION) if forbidden else finding
     elif finding.stated:
@@ -105,6 +107,13 @@ def _weighed(window: DrillFacts, check: Check, finding: Finding) -> Iterator[Fin
         yield finding
 
 
+def _is_of_added_topic(window: DrillFacts, finding: Finding) -> bool:
+    """Return whether a finding concerns a topic or queue that only unrequested writes created."""
+    is_test_group = (finding.group or "").startswith("raftfleet-")
+    has_added = any(added.client for added in window.of(ev.WritesAdded))
+    return is_test_group and has_added and not finding.stated
+
+
 def _is_optional(window: DrillFacts, check: Check, finding: Finding) -> bool:
     """Return whether a finding that counts in every drill is exempt in this one.
 
@@ -116,7 +125,7 @@ def _is_optional(window: DrillFacts, check: Check, finding: Finding) -> bool:
         return False
     return any(
         finding.client == added.client and (added.client or check.topic is Topic.CONSISTENCY)
-        for added in window.of(WritesAdded)
+        for added in window.of(ev.WritesAdded)
     )
 
 
@@ -128,7 +137,7 @@ def _why_tolerated(window: DrillFacts, check: Check, finding: Finding) -> str:
     if name in (*drill.expects, *drill.forbids):
         return ""
     if name == "applied-monotonic" and _may_replay_log(window, finding):
-        return "a power failure or a restart by the supervisor can cause this"
+        return "a power failure or an automatic restart can cause this"
     if name in enforced_checks(window):
         return ""
     return f"this drill does not list {name} under `expects:`"
@@ -140,6 +149,13 @@ def _may_replay_log(window: DrillFacts, finding: Finding) -> bool:
     A status near such a restart can be attributed to the wrong process. An index can also stay
     lower if the configuration allows the loss of entries.
     """
+    if not window.drill.standard and window.after.is_dynamic(finding.group or ""):
+        # The replica of a queue can restart inside a running node. It then reports no leader.
+        place = (finding.node, finding.group, finding.t)
+        if any(
+            (v.node, v.group, v.t) == place and not v.status.leader for v in window.status_changes
+        ):
+            return True
     if not (is_unassisted(window) or has_fault(window, "power-off")):
         return False
     may_lose = window.cluster and (window.cluster.may_lose or window.cluster.may_forget)

@@ -10,8 +10,13 @@ from raftfleet.cluster import check_access, refusals
 from raftfleet.cluster.inspection.supervision import logout_warning
 from raftfleet.errors import AuthenticationError, RaftfleetError, try_all
 from raftfleet.faults import injected, undo, undo_first
-from raftfleet.journal.events import DrillEnded, DrillStarted, UndoIncomplete, WritesSkipped
-from raftfleet.journal.events.drills import WritesAdded
+from raftfleet.journal.events import (
+    DrillEnded,
+    DrillStarted,
+    UndoIncomplete,
+    WritesAdded,
+    WritesSkipped,
+)
 from raftfleet.reasons import Cause, causes_of, prefixed
 from raftfleet.workload.participants import Participants
 

@@ -325,7 +325,6 @@ class DrillWrites:
         if self.traffic is None:
             raise TaskError(
                 "this task needs a drill with a write workload, but no workload is running",
-                hint="to start the workload, add `expects: [writes-survive]` or "
-                "`evidence: {acknowledged_writes: 1}` under `drill:`",
+                hint="run it in a play with `drill:`, and list `writes-survive` under `expects:` so that the workload is required",
             )
         return self.traffic

@@ -250,7 +250,7 @@ def test_u5_a_failover_is_held_against_the_timing_not_a_round_number(
 
 
 def test_the_same_journal_without_the_planted_defect_passes() -> None:
-    cluster = story("applied-monotonic").say("n2", last_applied=20).let(30)
+    cluster = story("applied-monotonic").say("n2", last_log=20, last_applied=20).let(30)
     journal = cluster.say("n2", last_applied=19).let(1).end().journal()
 
     def healed(event: ev.Event) -> ev.Event | None:

@@ -114,7 +114,8 @@ def test_a_maintenance_command_is_allowed_to_block_only_its_own_node(
 def test_a_failed_maintenance_command_fails_and_an_election_is_a_warning() -> None:
     story = ended(requested("maintenance").let(1).elect("n2", term=2), problem="disk full")
     journal = story.end().journal()
-    assert checks(journal) == checks(journal, Severity.WARNING) == ["maintenance-completes"]
+    assert checks(journal) == ["maintenance-completes"]
+    assert checks(journal, Severity.WARNING) == ["maintenance-completes", "leader-moves"]
 
 
 @pytest.mark.parametrize(

@@ -62,13 +62,13 @@ def test_a_violation_fails_and_a_gap_is_inconclusive_and_both_fail() -> None:
     assert judge(blind).exit_code is ExitCode.INCONCLUSIVE
 
 
-def test_a_violation_of_an_unexpected_check_is_a_note() -> None:
+def test_a_violation_of_an_unlisted_check_is_a_warning() -> None:
     cluster = Story().running().drill("membership-agrees").stop("n3", took=3).let(1)
     judged = judge(cluster.end().journal())
     assert judged.verdict is Verdict.PASS
-    notes = [f for f in judged.drills[0].findings if f.check == "exits-graceful"]
-    assert [f.severity for f in notes] == [Severity.NOTE]
-    assert "under `expects:`" in notes[0].message
+    (finding,) = (f for f in judged.drills[0].findings if f.check == "exits-graceful")
+    assert finding.severity is Severity.WARNING
+    assert "under `expects:`" in finding.message
 
 
 def test_a_warning_counts_only_where_it_is_forbidden() -> None:

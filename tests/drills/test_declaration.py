@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftfleet.drills.declaration import Declaration, parse_declaration, resolved
+from raftfleet.drills.declaration import Declaration, parse_declaration, resolved, with_limits
 from raftfleet.drills.suite import Suite
 from raftfleet.errors import SourceError, UsageError
 from raftfleet.inventory import load_yaml
@@ -13,6 +13,36 @@ from raftfleet.workload.traffic import Rates
 
 def parsed(text: str) -> Declaration:
     return parse_declaration(load_yaml(text=text, file="play.yml"), None)
+
+
+@pytest.mark.parametrize(
+    ("text", "expects", "standard"),
+    [
+        ("", (), True),
+        ("expects: [standard, probes]", ("probes",), True),
+        ("expects: [starts]", ("starts",), False),
+    ],
+)
+def test_the_standard_checks_are_the_default(
+    text: str, expects: tuple[str, ...], *, standard: bool
+) -> None:
+    drill = parsed(f"id: a\n{text}")
+    assert (drill.expects, drill.standard, drill.writes) == (expects, standard, standard)
+
+
+def test_a_minimum_of_0_is_kept_so_that_it_replaces_the_usual_minimum() -> None:
+    drill = resolved(parsed("id: a\nevidence: {strikes: 0}"), lambda value: value, {})
+    assert drill.evidence == {"strikes": 0}
+
+
+def test_a_drill_cannot_switch_off_the_users_limit_on_data_loss() -> None:
+    drill = parsed("id: a\ndisables: [no-lost-writes, messages-delivered, split-brain]")
+    assert with_limits(drill, {}, {}, {}).disables == (
+        "writes-survive",
+        "messages-delivered",
+        "split-brain",
+    )
+    assert with_limits(drill, {"max_data_loss": "1s"}, {}, {}).disables == ("split-brain",)
 
 
 def test_every_key_is_read() -> None:
@@ -47,7 +77,14 @@ def test_every_key_is_read() -> None:
     [
         ("id: a\nexpect: [starts]\n", "play.yml:2:1", "expects"),
         ("id: a\nexpects: [start]\n", "play.yml:2:11", "starts"),
-        ("id: a\nexpects: []\n", "play.yml:1:1", "no checks"),
+        ("id: a\nexpects: [standart]\n", "play.yml:2:11", "did you mean standard"),
+        ("id: a\ndisables: [writes-survives]\n", "play.yml:2:12", "did you mean writes-survive"),
+        ("id: a\ndisables: [probes]\n", "play.yml:2", "cannot be switched off"),
+        (
+            "id: a\nexpects: [writes-survive]\ndisables: [no-lost-writes]\n",
+            "play.yml:3",
+            "also under",
+        ),
         ("id: a\nexpects: [starts]\nsuite: {level: quik}\n", "play.yml:3:16", "quick"),
         ("id: a\nexpects: [starts]\nsuite: quick\n", "play.yml:3:8", "mappings"),
         ("id: a\nexpects: [starts]\nsuite: {opt_in: [wipe]}\n", "play.yml:3:18", "wipe-data"),

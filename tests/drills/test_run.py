@@ -13,9 +13,9 @@ from raftfleet.clock import FakeClock
 from raftfleet.drills.declaration import Declaration
 from raftfleet.drills.live_steps import LiveSteps
 from raftfleet.drills.run import run_drill
-from raftfleet.errors import InterruptedRun, NodeError, TaskError
+from raftfleet.errors import AuthenticationError, InterruptedRun, NodeError, TaskError
 from raftfleet.journal import Recorder
-from raftfleet.journal.events import DrillEnded, DrillStarted, NodeStopIntent
+from raftfleet.journal.events import DrillEnded, DrillStarted, NodeStopIntent, WritesSkipped
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -50,11 +50,13 @@ class Scene:
         self._healing = healing
         self._refused = refused
         self.traffic: object = None
+        self.has_acknowledged = not refused
         self.triggers = SimpleNamespace(cancel=lambda: None)
         self.writes = self
         self.system = SimpleNamespace(
             check=lambda _: self.did.append("check"),
             writes=("register",),
+            name="fake",
             setup=None,
             messaging={},
             forwards_reads=False,
@@ -106,6 +108,7 @@ class Scene:
         self.did.append("read back")
 
     def forget(self, *, keep_data: bool) -> None:
+        self.traffic = None
         self.did.append("keep data" if keep_data else "remove data")
 
     def acquire_lock(self) -> None:
@@ -150,7 +153,9 @@ class Scene:
     undoes_faults = True
     upgrades = SimpleNamespace(abandon=lambda: None)
     other_clusters = SimpleNamespace(restore_coordinators=lambda: None, restore=lambda: None)
-    host_faults = SimpleNamespace(nodes_with=lambda _: (), undo=lambda *_: ())
+    host_faults = SimpleNamespace(
+        nodes_with=lambda _: (), undo=lambda *_: (), record_undone_by_hosts=lambda: None
+    )
 
     def run_drill(self, drill: Declaration, tasks: Any) -> DrillEnded:
         try:
@@ -164,8 +169,8 @@ def test_a_drill_runs_heals_watches_and_collects_in_this_order() -> None:
     scene = Scene()
     ended = scene.run_drill(DRILL, scene.stops("n2"))
     assert scene.did == [
-        "check", "compare", "acquire_lock", "describe", "observe", "sample", "remember", "tasks",
-        "restart n2", "watch 3", "write no more", "collect", "sample", "remove data", "look away",
+        "check", "compare", "acquire_lock", "describe", "observe", "sample", "remember", "write 10", "tasks",
+        "restart n2", "watch 3", "write no more", "read back", "collect", "sample", "remove data", "look away",
     ]  # fmt: skip
     assert ended.aborted == ""
     assert scene.guarded_while_running
@@ -193,6 +198,51 @@ def test_a_drill_that_a_task_gave_up_records_why_and_is_healed() -> None:
     assert ended.aborted == "no single leader"
     assert "watch 3" not in scene.did
     assert "restart" in scene.did
+
+
+def deny(*_: object, **options: object) -> None:
+    if options.get("writes", True):
+        raise AuthenticationError("n1: denied")
+
+
+@pytest.mark.parametrize(
+    ("obstacle", "reason"),
+    [
+        ("adapter", "the adapter of fake does not support writes"),
+        ("login", "no write access: n1: denied"),
+        ("begin", "no write access: n1: denied"),
+        ("observe_for", "no write access: n1: denied"),
+        ("read_back", "no write access: n1: denied"),
+        ("refusal", "the initial writes failed: read-only"),
+        ("down", "the drill leaves the cluster down"),
+        ("disables", "switched off by the drill"),
+    ],
+)
+def test_a_drill_continues_without_writes_that_it_did_not_request(
+    obstacle: str, reason: str
+) -> None:
+    scene: Any = Scene(refused="read-only" if obstacle == "refusal" else None)
+    drill = {
+        "down": replace(DRILL, leaves="down", allow_quorum_loss=True),
+        "disables": replace(DRILL, standard=True, disables=("writes-survive", "stores-equal")),
+    }.get(obstacle, DRILL)
+    if obstacle == "adapter":
+        scene.system.writes = None
+    elif obstacle == "login":
+        scene.accesses, scene.system.check_allowed = lambda: {"n1": (None, None)}, deny
+    elif hasattr(scene, obstacle):
+        setattr(scene, obstacle, deny)
+    assert scene.run_drill(drill, scene.stops("n2")).aborted == ""
+    assert "tasks" in scene.did
+    assert "read back" not in scene.did
+    assert [event.reason for event in scene.recorder.journal().of(WritesSkipped)] == [reason]
+
+
+def test_the_standard_checks_request_writes() -> None:
+    scene = Scene(refused="read-only")
+    ended = scene.run_drill(replace(DRILL, standard=True), scene.stops("n2"))
+    assert ended.aborted == "the initial writes failed: read-only"
+    assert "tasks" not in scene.did
 
 
 WRITING = Declaration(id="d", expects=("writes-survive",), watch=3.0)

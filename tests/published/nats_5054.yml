@@ -5,6 +5,7 @@
   drill:
     id: one-key
     expects: [logs-clean, starts, converges]
+    disables: [writes-survive, replicas-equal]
     evidence: {stops: 3, starts: 3}
     allow_quorum_loss: true
   tasks:

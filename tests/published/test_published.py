@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.checks.selection import STANDARD
+from raftfleet.drills.declaration import parse_declaration
 from raftfleet.drills.suite import OPT_INS
 from raftfleet.inventory import load_yaml
 from raftfleet.validate.suite import select_drills
@@ -29,10 +31,12 @@ SHIPPED = {name: defect for name, defect in DEFECTS.items() if "/" not in defect
 def test_each_defect_names_a_check_that_its_drill_enforces(defect: Defect) -> None:
     drill = shlex.split(defect.drill)[0]
     (play,) = load_yaml(path=ROOT / (drill if "/" in drill else f"playbooks/{drill}.yml"))
+    declared = parse_declaration(play["drill"], None)
     always = ("locks-hold", "reads-and-writes-in-order")
     assert defect.found_by in (
-        *play["drill"]["expects"],
-        *play["drill"].get("forbids", ()),
+        *declared.expects,
+        *declared.forbids,
+        *(STANDARD if declared.standard else ()),
         *always,
     )
     assert (ROOT / defect.inventory).is_file()

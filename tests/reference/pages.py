@@ -17,6 +17,7 @@ import yaml
 from raftfleet import errors
 from raftfleet.checks import ALIASES, CHECKS, EVIDENCE, evidence
 from raftfleet.checks.finding import Counter
+from raftfleet.checks.selection import SAFETY, STANDARD
 from raftfleet.cli import ALIASES as COMMAND_ALIASES
 from raftfleet.cli import root
 from raftfleet.cli.option_sections import by_section
@@ -227,8 +228,12 @@ def drills() -> Iterator[str]:
             yield table(("variable", "default", "example", "description"), rows)
         suite, facts = (
             declaration.suite,
-            [f"[Checks](checks.md): {names(map(check_name, declaration.expects))}"],
+            ["Checks: [the standard checks](checks.md#standard-checks)"],
         )
+        if declaration.expects:
+            facts[0] += f", and always {names(map(check_name, declaration.expects))}"
+        if declaration.disables:
+            facts.append(f"Switched off: {names(map(check_name, declaration.disables))}")
         if suite.level:
             allow = f", with `--allow {','.join(suite.opt_in)}`" if suite.opt_in else ""
             facts.append(f"Run by `raftfleet validate` from the level `{suite.level}` on{allow}")
@@ -312,8 +317,8 @@ def checks() -> Iterator[str]:
     _, counters, _ = split_entries(constant_docstrings(evidence)["EVIDENCE"], "Counters")
     counters |= {counter.name: counter.description for counter in provided("checks", Counter)}
     yield "# Checks"
-    yield "A check evaluates the journal of a drill. The checks in the drill's `expects` determine the [verdict](../concepts/verdicts.md), as do those that are described as applying to every drill. A violation fails the drill, and missing evidence makes it inconclusive. A warning fails the drill only if its check is listed in `forbids`. Violations of other checks are reported as notes."
-    yield "You can use a check's alias in `expects`, `forbids` and `--forbid`. Output does not use aliases, unless a check's section states otherwise."
+    yield "A check evaluates the journal of a drill. The [standard checks](#standard-checks), or those in the drill's `expects`, determine the [verdict](../concepts/verdicts.md). So do the [safety checks](#safety-checks) and those that are described as applying to every drill. A violation fails the drill, and missing evidence makes it inconclusive. A warning fails the drill only if its check is listed in `forbids`. Violations of other checks are reported as warnings."
+    yield "You can use a check's alias in `expects`, `forbids`, `disables` and `--forbid`. Output does not use aliases, unless a check's section states otherwise."
     yield _index("check", {check_name(name): _summary(text) for name, text in texts.items()})
     for name, text in texts.items():
         yield f"## {check_name(name)}"
@@ -322,8 +327,16 @@ def checks() -> Iterator[str]:
             yield f"Alias: `{name}`. Journals, JSON, JUnit XML and metrics use this alias."
         else:
             yield from (f"Alias: `{alias}`." for alias in ALIASES if ALIASES[alias] == name)
+    yield "## Safety checks"
+    yield f"These checks apply to every drill that does not list them under `disables`: {names(map(check_name, SAFETY))}."
+    yield "## Standard checks"
+    yield "These checks apply to a drill that has no `expects`, or that lists `standard` there. To apply a check regardless of its condition, list it beside `standard`."
+    yield table(
+        ("check", "applies"),
+        ((f"`{check_name(name)}`", rule.when) for name, rule in STANDARD.items()),
+    )
     yield "## Evidence"
-    yield "A drill's `evidence` sets minimums for these counters. With less evidence, the verdict is inconclusive. `raftfleet report --details` shows the values of a run."
+    yield "A drill's `evidence` sets minimums for these counters, in addition to the [usual evidence](../guides/write-a-drill.md#evidence). With less evidence, the verdict is inconclusive. `raftfleet report --details` shows the values of a run."
     yield table(("counter", "counts"), ((f"`{n}`", counters.get(n, "")) for n in sorted(EVIDENCE)))
 
 

@@ -107,11 +107,11 @@ def test_many_findings_are_counted_rather_than_listed(
     assert "and 12 more in summary.json" in text
 
 
-def test_what_is_not_expected_is_shown_as_a_note(paper: io.StringIO, terminal: Terminal) -> None:
+def test_what_is_not_expected_is_shown_as_a_warning(paper: io.StringIO, terminal: Terminal) -> None:
     cluster = Story().running().drill("membership-agrees").stop("n3", took=3).let(1)
     text = summary(cluster.end().journal(), paper, terminal)
     assert "verdict: PASS" in text
-    assert "notes" in text
+    assert "warning" in text
     assert "n3 exited slowly" in text
 
 

@@ -7,6 +7,8 @@ from pathlib import Path
 import pytest
 import yaml
 
+from raftfleet.checks import canonical_names
+from raftfleet.checks.selection import SAFETY
 from raftfleet.cli import run
 from raftfleet.errors import UsageError
 from raftfleet.session.playbooks import check_syntax
@@ -104,36 +106,7 @@ def test_wiping_a_part_of_a_cluster_is_refused(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", drills())
-def test_every_drill_states_the_evidence_that_its_verdict_needs(name: str) -> None:
+def test_every_drill_uses_the_standard_checks_and_keeps_the_safety_checks(name: str) -> None:
     (play,) = yaml.safe_load(playbook_of(name).read_text(encoding="utf-8"))
-    declared = play["drill"]
-    evidence = set(declared["evidence"])
-    assert evidence >= {"groups_seen", "watched_percent"}
-    assert "log_lines" in evidence or "logs-clean" not in declared["expects"]
-    assert evidence & {
-        "stops",
-        "kills",
-        "starts",
-        "strikes",
-        "faults",
-        "pauses",
-        "partitions",
-        "full_disks",
-        "bad_disks",
-        "slow_links",
-        "power_cuts",
-        "reboots",
-        "cpu_loads",
-        "clock_jumps",
-        "process_kills",
-        "switchovers",
-        "maintenance_operations",
-    }
-    if "writes-survive" in declared["expects"]:
-        assert evidence >= {"acknowledged_after", "nodes_read"}
-    # A switchover can take less time than lies between two writes.
-    if "leader-moves" in declared["expects"] and "switchovers" not in evidence:
-        assert evidence >= {"acknowledged_before", "acknowledged_during"}
-        assert evidence & {"leader_stops", "failovers"} or name.endswith(
-            ("isolate-follower", "data-leader")
-        )
+    assert "standard" in play["drill"].get("expects", ["standard"])
+    assert not {*canonical_names(play["drill"].get("disables", ()))} & {*SAFETY}

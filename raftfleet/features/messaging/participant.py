@@ -7,8 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.concurrently import on_each
 from raftfleet.errors import TaskError, UsageError
-from raftfleet.journal.events import WritesSkipped
-from raftfleet.journal.events.drills import WritesAdded
+from raftfleet.journal.events import WritesAdded, WritesSkipped
 from raftfleet.journal.values import RetentionLimit
 from raftfleet.systems.protocol import AccessError
 from raftfleet.workload.participants import Producer

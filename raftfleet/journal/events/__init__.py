@@ -39,6 +39,7 @@ from .drills import (
     LeftoverHealed,
     VerdictGiven,
     ViolationSeen,
+    WritesAdded,
     WritesSkipped,
 )
 from .faults import (
@@ -203,6 +204,7 @@ __all__ = [
     "WriteSkipped",
     "WriterStarted",
     "WriterStopped",
+    "WritesAdded",
     "WritesRemoved",
     "WritesSkipped",
 ]

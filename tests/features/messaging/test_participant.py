@@ -15,6 +15,7 @@ from raftfleet.features.messaging import events as ev
 from raftfleet.features.messaging.participant import DrillMessaging
 from raftfleet.features.messaging.settings import Selection
 from raftfleet.journal import Recorder
+from raftfleet.journal.events import WritesSkipped
 
 from .fake_broker import Broker, RoutingClient
 from .test_traffic import workload_of
@@ -29,6 +30,7 @@ def test_a_client_that_cannot_connect(*, optional: bool) -> None:
         clock=SystemClock(),
         settings=SimpleNamespace(wait_timeout=0.01),
         simulated=list,
+        system=SimpleNamespace(writes=("register",)),
     )
     control: Any = SimpleNamespace(
         cluster=cluster,
@@ -47,6 +49,12 @@ def test_a_client_that_cannot_connect(*, optional: bool) -> None:
     messaging.close()
     assert [event.reason for event in recorder.journal().of(ev.MessagingRemoved)] == [""]
 
+    cluster.system.writes = None  # messages are now the only way to verify data
+    assert idle.begin() == ""
+    assert not idle.is_running
+    (skipped,) = recorder.journal().of(WritesSkipped)
+    assert "could not be created" in skipped.reason
+
 
 def test_a_rejected_login_is_not_retried() -> None:
     logins = []
@@ -64,6 +72,7 @@ def test_a_rejected_login_is_not_retried() -> None:
         clock=SystemClock(),
         settings=SimpleNamespace(wait_timeout=3),
         simulated=list,
+        system=SimpleNamespace(writes=("register",)),
     )
     control: Any = SimpleNamespace(
         cluster=cluster,

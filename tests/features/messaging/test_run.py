@@ -173,7 +173,9 @@ def test_without_its_producers_a_product_with_only_messages_explains_raft_write(
     (tmp_path / "systems/store.yml").write_text(ONLY_MESSAGES)
     play = "- {hosts: raft, gather_facts: false, tasks: [raft_write: {count: 3}]%s}"
     (tmp_path / "play.yml").write_text(play % "")
-    (tmp_path / "drill.yml").write_text(play % ", drill: {id: d, expects: [starts]}")
+    (tmp_path / "drill.yml").write_text(
+        play % ", drill: {id: d, disables: [writes-survive, replicas-equal]}"
+    )
     with session_with(tmp_path, raft_system="store") as session:
         outside, inside = dry_run(session, [Step(tmp_path / f"{n}.yml") for n in ("play", "drill")])
     problem = "store has no key-value writes, so this task uses a drill's message producers"

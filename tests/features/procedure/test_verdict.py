@@ -34,8 +34,12 @@ def test_five_nodes_keep_a_spare_one() -> None:
 
 
 def test_a_stop_while_another_node_catches_up_leaves_no_margin() -> None:
-    story = ObservedStory().begin().stopped("n2").serve(1).everyone_says(last_applied=90)
-    story.returns("n2").serve(1).stopped("n3").serve(1).say("n2", last_applied=90).serve(1)
+    story = (
+        ObservedStory().begin().stopped("n2").serve(1).everyone_says(last_log=90, last_applied=90)
+    )
+    story.returns("n2").serve(1).stopped("n3").serve(1).say(
+        "n2", last_log=90, last_applied=90
+    ).serve(1)
     outcome = story.returns("n3").serve(1).finish()
     overlap = "n3 was stopped while n2 was still catching up"
     assert outcome.rows["margin"].startswith(f"no margin was left: {overlap}")

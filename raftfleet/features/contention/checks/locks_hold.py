@@ -54,7 +54,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             _NAME,
             Severity.GAP,
             "the drill sent no lock request, so it is unknown whether the product's locks are exclusive",
-            hint="if the product has locks, add `writes-survive` to `expects:` to start the workload. Otherwise remove `locks-hold`",
+            hint="if the product has locks, check in the verdict why the drill sent no writes. Otherwise remove `locks-hold`",
         )
     elif not held:
         yield Finding(
