@@ -143,7 +143,7 @@ class Check(Record, frozen=True):
     name: str
     judge: Callable[[DrillFacts], Iterable[Finding]]
     hint: str
-    examines: Examines = Examines("item", lambda _: 0, absent="the check states no evidence")
+    examines: Examines
     gap_hint: str = ""
     topic: Topic = Topic.APPLICATION
     halts: bool = False

@@ -151,11 +151,7 @@ def _result_lines(rows: Sequence[ResultRow], room: int, *, can_omit: bool) -> li
     With ``can_omit``, further results that show no problem are omitted if shortening is not enough.
     """
     for passed, other in _LINES_PER_RESULT:
-        lines = [
-            line
-            for row in rows
-            for line in _lines(row, most=passed if row.verdict is Verdict.PASS else other)
-        ]
+        lines = [line for row in rows for line in _lines(row, most=_most(row, passed, other))]
         if len(lines) <= room:
             return lines
     optional = [
@@ -169,6 +165,13 @@ def _result_lines(rows: Sequence[ResultRow], room: int, *, can_omit: bool) -> li
         return lines
     omitted = max(reversed(optional), key=lambda row: row.minor)
     return _result_lines([row for row in rows if row is not omitted], room, can_omit=True)
+
+
+def _most(row: ResultRow, passed: int, other: int) -> int:
+    """Return a result's maximum number of lines. One with a brief form is shortened early."""
+    if row.verdict is Verdict.PASS:
+        return passed
+    return min(other, max(2, passed)) if row.brief else other
 
 
 def _show_rows(out: Terminal, rows: Sequence[ResultRow]) -> None:

@@ -24,10 +24,10 @@ def _samples(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
     for restore in drill.features[Restores].measured:
         if restore.recovery_time:
             yield Sample("raftfleet_recovery_time_seconds", labels, restore.recovery_time.hi)
-        if data := restore.worst:
-            yield Sample("raftfleet_restore_holes", labels, len(data.holes))
-            if math.isfinite(data.age.hi):
-                yield Sample("raftfleet_recovery_point_seconds", labels, data.age.hi)
+        if restore.holes is not None:
+            yield Sample("raftfleet_restore_holes", labels, restore.holes)
+        if (data := restore.worst) and math.isfinite(data.age.hi):
+            yield Sample("raftfleet_recovery_point_seconds", labels, data.age.hi)
 
 
 METRICS = FeatureMetrics(
@@ -59,7 +59,8 @@ METRICS = FeatureMetrics(
             Kind.GAUGE,
             _DRILL,
             help="Number of acknowledged writes that the latest restore is missing although they "
-            "are older than the newest restored write.",
+            "are older than the newest restored write. Absent instead of 0 if no write was "
+            "restored or a node could not be read.",
         ),
     ),
 )

@@ -83,11 +83,16 @@ def _rows(restore: Restore) -> Iterator[ResultRow]:
     missing = f"{data.missing} of {data.acknowledged} acknowledged writes are missing in {cluster}"
     if data.after_incident:
         missing += f", {data.after_incident} of them from after the incident"
-    yield ResultRow("RPO", f"{duration_range(data.age)}; {missing}")
+    verdict = Verdict.PASS if restore.restored and not restore.unread else Verdict.INCONCLUSIVE
+    yield ResultRow("RPO", f"{duration_range(data.age)}; {missing}", verdict)
     if data.holes:
         text = f"YES: {count_of(len(data.holes), 'write')} missing before the newest restored write"
         yield ResultRow("holes", text, Verdict.FAIL)
-    elif data.missing < data.acknowledged:
+    elif restore.unread:
+        yield ResultRow(
+            "holes", f"not known: {', '.join(restore.unread)} could not be read", verdict
+        )
+    elif restore.restored:
         yield ResultRow("holes", "none before the newest restored write")
 
 
@@ -99,5 +104,5 @@ def _json(restore: Restore) -> MeasuredRestore:
         "recovery_point": json_interval(data.age if data else None),
         "acknowledged_writes": data.acknowledged if data else None,
         "missing_writes": data.missing if data else None,
-        "holes": len(data.holes) if data else None,
+        "holes": restore.holes,
     }

@@ -60,6 +60,12 @@ class Restore(Record, frozen=True):
         return max(self.nodes, key=lambda data: (len(data.holes), data.missing), default=None)
 
     @property
+    def holes(self) -> int | None:
+        """The number of holes. It is None instead of 0 if a node was unread or nothing was restored."""
+        count = len(self.worst.holes) if self.worst else 0
+        return count if count or (self.restored and not self.unread) else None
+
+    @property
     def restored(self) -> int:
         """The number of acknowledged writes that were found on the worst node."""
         return self.worst.acknowledged - self.worst.missing if self.worst else 0

@@ -52,7 +52,7 @@ class EndpointsReport(FeatureReport):
             for each in drill.features[Endpoints].clients
         ]
         lines.sort(key=lambda row: list(Verdict).index(row.verdict), reverse=True)
-        rows.add(lines, before=("replicas", "hashes", "exits"))
+        rows.add(lines)
 
     def details(self, drill: DrillJudgement) -> list[str]:
         """Return a line for each client endpoint."""
