@@ -52,16 +52,23 @@ def activity_in(readings: Sequence[tuple[float, DataState]]) -> tuple[Activity, 
         for t, data in readings
         if (data.unlisted.keys(), data.totalled) == (last.unlisted.keys(), last.totalled)
     ]
-    seconds, activities = round(comparable[-1][0] - comparable[0][0], 3), []
+    activities = []
     for key in sorted({key for _, objects in comparable for key in objects}):
-        entries = [objects.get(key) for _, objects in comparable]
+        entries = _since_last_reset([objects.get(key) for _, objects in comparable])
         levels = tuple(map(level, entries))
-        if any(b < a for a, b in pairwise(levels)):
-            present = list(filter(None, entries))
-            is_measured_alike = len({(e.epoch, e.durable is None) for e in present}) == 1
-            if (is_measured_alike or 0 in levels) and not all(e.temporary for e in present):
-                activities.append(Activity(*key, levels, seconds))
+        if any(b < a for a, b in pairwise(levels)) and not all(e.temporary for e in entries if e):
+            seconds = round(comparable[-1][0] - comparable[-len(entries)][0], 3)
+            activities.append(Activity(*key, levels, seconds))
     return tuple(activities[:_MOST])
+
+
+def _since_last_reset(entries: list[DataObject | None]) -> list[DataObject | None]:
+    """Return the last readings that were measured alike, or all if the object was ever missing."""
+    measures = [(entry.epoch, entry.durable is None) for entry in entries if entry]
+    if len(measures) < len(entries):
+        return entries
+    resets = (index for index, (a, b) in enumerate(pairwise(measures), 1) if a != b)
+    return entries[max(resets, default=0) :]
 
 
 def explained_drop(activity: Activity, elapsed: float, *, before_faults: bool) -> float:

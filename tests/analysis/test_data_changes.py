@@ -88,6 +88,12 @@ def test_the_application_explains_only_as_much_as_it_was_seen_to_delete(given, i
     assert bool(damage(state(table()), state(table(0)), **given)) is is_lost
 
 
+def test_the_deletions_after_a_reset_of_the_statistics_count_as_activity() -> None:
+    readings = [state(table(rows, epoch="b")) for rows in (0, 40, 0)]
+    (seen,) = activity(state(table(900, epoch="a")), *readings)
+    assert (seen.levels, seen.seconds) == ((1, 41, 1), 1.0)
+
+
 def test_generated_names_come_and_go() -> None:
     def exports(*numbers, rows=5):
         return state(*(table(rows, f"export_{number}") for number in numbers))
