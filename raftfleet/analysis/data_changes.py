@@ -268,7 +268,7 @@ class _Comparison:
         if change.effect is not Effect.LOST or is_live_log:
             return change
         if old.key in self._rotated or _family(old.key) in self._replaced_families:
-            return DataChange(Effect.CHANGED, f"{change.text} (rotation)")
+            return DataChange(Effect.CHANGED, f"rotation: {change.text}")
         # A drill deletes nothing itself, but a procedure can have dropped the wrong object.
         if not self._given.strict and old.key in self._oldest:
             reason = "it was the oldest of a dated series, so retention can have deleted it"
