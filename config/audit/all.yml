@@ -83,6 +83,9 @@ facts:
   objects:
     about: The user's objects on the node, or with `once` those of the whole cluster. It is none on a node that stores no data.
     value: none
+  replica_data:
+    about: The position, counts and digest of each scope that the node replicates. It is none if the product cannot report them cheaply.
+    value: none
 
   needed_files: {paths: required_files}
   data_paths: {paths: data_directories}
@@ -127,6 +130,20 @@ rules:
     fix: >-
       spread the voters over at least three zones, so that no zone holds half of them. Move one node at a time, and remove it only
       after its replacement has caught up. Latency between the zones can slow down writes
+
+  replicas-differ:
+    about: Nodes at the same position persistently report different counts or digests, so at least one replica has wrong data.
+    kind: data
+    for_each: diverged_replicas
+    nodes: items | map(attribute='nodes') | flatten
+    critical: true
+    evidence: "{{ item.text }}"
+    consequence: clients can read wrong data, and after a failover the wrong copy can overwrite the correct copies
+    fix: >-
+      {{ Replicas.precautions(items, keeps_quorum) }} {% if Replicas.can_replace(items, keeps_quorum) %}
+      for {{ items | map(attribute='name') | join(', ') }}, make another node the leader. Remove the replica with the product's own tools,
+      and add it again without its data. Then repeat the audit{% endif %}
+    refuses: [failover, restart, restart-all]
 
   node-down:
     about: A node is not running, so the cluster has less redundancy than it was given.

@@ -105,7 +105,9 @@ facts:
 
   # --- the running cluster ---------------------------------------------------------------------------------------------
   # With the v2 handler of 3.4 and 3.5, a request for /health adds an entry to the WAL, with which 3.6 later refuses to start.
-  health: {http: {client: /metrics}, value: "Etcd.health(answer, state.alarms)"}
+  exposition: {http: {client: /metrics}}
+  health: Etcd.health(exposition, state.alarms)
+  replica_data: {function: replicas.etcd}
   objects: {once: true, adapter: key_space}
   metrics:
     applies: running
@@ -289,3 +291,11 @@ rules:
       give all members the same value, and restart those that you change. Choose the largest quota, size limit or retention, because a
       smaller value can reject writes or delete history. Require certificates only after all clients and peers present them
     fix_restarts: true
+
+  replicas-differ:
+    extends: true
+    fix: >-
+      {{ Replicas.precautions(items, keeps_quorum) }} {% if Replicas.can_replace(items, keeps_quorum) %}
+      run `etcdctl snapshot save FILE` and `etcdctl member remove ID` on another member. Stop the removed member and rename its data
+      directory. Run `etcdctl member add NAME --peer-urls URL`, start the member with the printed settings, and repeat the audit{% endif %}
+    fix_restarts: Replicas.can_replace(items, keeps_quorum)

@@ -38,6 +38,7 @@ facts:
   objects:
     about: The streams and durable consumers of which the server has a replica.
     function: nats.objects
+  replica_data: {function: replicas.nats}
 
   server_name: varz.server_name
   tags: varz.tags | default([]) | map('lower') | list

@@ -134,6 +134,11 @@ facts:
     ask: {erlang: {file: rabbitmq/idle_queues.erl}}
     value: json
   objects: {function: rabbitmq_state.objects}
+  replica_data:
+    about: The applied index and the message count of the node's member of each quorum queue.
+    needs: *system_user
+    ask: {erlang: {file: rabbitmq/replica_data.erl}}
+    value: Replicas.rabbitmq(json)
 
 rules:
   classic-queues:

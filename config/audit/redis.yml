@@ -235,6 +235,7 @@ facts:
     ask: {redis_keyspace: "{{ own_key_names | map('regex_replace', '(.+)', 'GET \\1%c' | format(10)) | join }}INFO keyspace"}
     value: Redis.databases(answer, info)
     needs: the ACL permission +info
+  replica_data: {function: replicas.redis}
 
 rules:
   only-copy-in-memory:
@@ -595,3 +596,12 @@ rules:
     out_of_scope:
       when: config_error is none
       reason: the check needs Redis 7 or later, and a server that no script starts
+
+  replicas-differ:
+    extends: true
+    fix: >-
+      {{ Replicas.precautions(items, keeps_quorum) }} {% if Replicas.can_replace(items, keeps_quorum) %}
+      stop that server, and wait until the Sentinels report another server as master. Rename its snapshot and its append-only files.
+      Set `replicaof` to that master and `replica-read-only yes` in its configuration, and start it. It then gets a full
+      synchronization. Repeat the audit{% endif %}
+    fix_restarts: Replicas.can_replace(items, keeps_quorum)

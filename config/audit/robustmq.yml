@@ -1,6 +1,6 @@
 # The audit rules for RobustMQ. docs/reference/audit-rules.md documents the keys.
 #
-# These rules are warnings, because they are tested only with recorded responses and the simulator.
+# Most of these rules are warnings, because they are tested only with recorded responses and the simulator.
 format: toml
 restart_procedure: >-
   begin only if all nodes are running and at least three of them vote. Choose a time with few writes, because a node of 0.4.11 that
@@ -58,8 +58,8 @@ facts:
   topic_replicas:
     applies: running
     value: running_config['runtime.default_topic_replica_num'] | default(undef('the node does not report its default number of replicas'))
-  tenant_count: {applies: running, adapter: tenant_count}
-  applied_index: {applies: running, value: state.last_applied}
+  tenant_count: {adapter: tenant_count}
+  replica_data: {function: replicas.robustmq}
   membership: {applies: running, value: state.voters | flatten | unique | sort}
 
   # `/health/ready` always fails in 0.4.11, and the other health endpoints always succeed.
@@ -92,19 +92,20 @@ rules:
       add its host to the inventory. If the node is down and will never return, remove it with `POST /api/cluster/node/leave`, without
       `force`. Never start a removed node with its old data
 
+  # RobustMQ's comparison keeps its released name, which inventories use.
+  replicas-differ: {extends: true, applies: "false"}
   incomplete-replica:
-    about: A node stores fewer tenants than another node at the same log index, as happens after it has installed a snapshot.
+    about: Nodes at the same log index persistently store different numbers of tenants, as happens after one has installed a snapshot.
     kind: data
-    applies: running
-    for_each: nodes | selectattr('applied_index', 'eq', applied_index) | selectattr('membership', 'eq', membership)
-    item: item.node
-    when: item.tenant_count > tenant_count
-    evidence: the node stores {{ tenant_count }} tenants, but {{ item.node }} stores {{ item.tenant_count }}
-    consequence: the missing metadata has fewer copies, and this node can be elected leader without it
+    for_each: diverged_replicas
+    nodes: items | map(attribute='nodes') | flatten
+    critical: true
+    evidence: "{{ item.text }}"
+    consequence: the missing metadata has fewer copies, and a node can be elected leader without it
     fix: >-
-      repeat the audit to rule out a concurrent change. Back up the data directory of a complete node with a file system snapshot, and
-      keep the complete nodes running. Do not empty the incomplete node, because it would install a snapshot again
-    blocks_restarts: true
+      back up the data directory of every node with a file system snapshot, and
+      keep all nodes running. Do not empty an incomplete node, because it would install a snapshot again
+    refuses: [failover, restart, restart-all]
 
   unreplicated-topics:
     about: New topics have only one replica.

@@ -132,6 +132,9 @@ facts:
     value: Znodes.subtrees(answer)
     needs: a quorum, and a `zookeeper_user` with the permission READ on /
   objects: data_tree or subtrees
+  replica_data:
+    ask: {words: srvr}
+    value: Replicas.zookeeper(fields, state.term)
 
 rules:
   standalone-server:
@@ -314,3 +317,11 @@ rules:
     fix: >-
       keep the server running, and restore the limits and passwords with which it started. For a record that is too large, raise
       `jute.maxbuffer` on all servers. If a log is damaged, verify that the other servers have all data, and replace only this server
+
+  replicas-differ:
+    extends: true
+    fix: >-
+      {{ Replicas.precautions(items, keeps_quorum) }} {% if Replicas.can_replace(items, keeps_quorum) %}
+      stop that server, and wait until `srvr` reports another server as leader. Rename its directories `version-2` in `dataDir` and
+      `dataLogDir`, keep its `myid`, and start it. It then loads a snapshot from the leader. Repeat the audit{% endif %}
+    fix_restarts: Replicas.can_replace(items, keeps_quorum)

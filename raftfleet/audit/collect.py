@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 import msgspec
 
@@ -18,14 +18,17 @@ from raftfleet.systems.facts.unknown import UnknownFactError
 from . import keys
 from .node_facts import NodeFacts
 from .node_settings import node_settings
+from .replica_sampling import sample_replicas
 from .user_data import read_data
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
     from raftfleet.cluster import Cluster
     from raftfleet.cluster.related.topology import Topology
     from raftfleet.journal.audit import AcceptedFinding
+    from raftfleet.journal.replicas import ReplicaReadings
+    from raftfleet.systems import Node
 
     from .rules import RuleSet
 
@@ -46,6 +49,7 @@ class Target(Record, frozen=True, kw_only=True):
         missing: The reasons why the cluster can have further nodes, such as an unreachable host.
         timeout: The seconds after which no further request is sent to a slow node.
         own_keys: The keys that the running drill may have created, or None outside a drill.
+        replicas: How to sample the replicas even if no rule compares them.
     """
 
     name: str
@@ -56,6 +60,7 @@ class Target(Record, frozen=True, kw_only=True):
     missing: tuple[str, ...] = ()
     timeout: float = _TIMEOUT
     own_keys: Sequence[str] | None = None
+    replicas: Literal["once", "until decided"] | None = None
 
 
 def collect(target: Target, rules: RuleSet) -> ClusterFacts:
@@ -70,18 +75,7 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
         "in_drill": target.own_keys is not None,
         "own_key_names": [*(target.own_keys or ())[:_MOST_OWN_KEYS]],
     }
-    places = {p.node: p for p in target.topology.placements if p.cluster == target.name}
-    nodes = [
-        NodeFacts(
-            cluster,
-            node,
-            rules,
-            {"machine": places[node.name].machine, "declared_zone": places[node.name].zone},
-            shared,
-            target.timeout,
-        )
-        for node in cluster.nodes
-    ]
+    nodes = _readers(target, rules, cluster.nodes, shared)
     basic = ["state", "settings", "version"] if rules.names else ["state"]
     basic += ["host_id"] if "machine" in needed else []
     _on_each(nodes, lambda node: [node.outcome(name) for name in basic])
@@ -133,11 +127,49 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
         },
         denials=masked_value(_denials(nodes)),
     )
+    collected = msgspec.structs.replace(collected, replicas=_replicas(target, rules, nodes, shared))
     if not rules.reads_data:
         return collected
     # This comes last, because a failure here leaves no rule unchecked.
     data = read_data(nodes_by_view, once=rules.facts["objects"].once)
     return msgspec.structs.replace(collected, data=masked_value(data))
+
+
+def _readers(
+    target: Target, rules: RuleSet, nodes: Iterable[Node], shared: Mapping[str, Any]
+) -> list[NodeFacts]:
+    places = {
+        p.node: {"machine": p.machine, "declared_zone": p.zone}
+        for p in target.topology.placements
+        if p.cluster == target.name
+    }
+    return [
+        NodeFacts(target.cluster, node, rules, places[node.name], shared, target.timeout)
+        for node in nodes
+    ]
+
+
+def _replicas(
+    target: Target, rules: RuleSet, nodes: Sequence[NodeFacts], shared: Mapping[str, Any]
+) -> ReplicaReadings | None:
+    """Sample the replicas. The first sample reuses the responses that ``nodes`` already have."""
+
+    def read_again(names: Collection[str]) -> dict[str, Any]:
+        chosen = [reader.node for reader in nodes if reader.node.name in names]
+        return _replica_data(_readers(target, rules, chosen, shared))
+
+    if not (target.replicas or any(rule.compares_replicas for rule in rules.rules.values())):
+        return None
+    again = None if target.replicas == "once" else read_again
+    return sample_replicas(_replica_data(nodes), again, target.cluster.clock)
+
+
+def _replica_data(nodes: Sequence[NodeFacts]) -> dict[str, Any]:
+    for node in nodes:
+        node.renew_deadline()
+    # Every request needs the status. Reading it first lets all requests start at the same moment.
+    _on_each(nodes, lambda node: node.outcome("state"))
+    return dict(_on_each(nodes, lambda node: (node.node.name, node.outcome("replica_data"))))
 
 
 def _denials(nodes: Sequence[NodeFacts]) -> tuple[str, ...]:

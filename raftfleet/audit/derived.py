@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 from raftfleet.journal.audit import Facts, Unknown
 
 from .links import link_facts
+from .replica_facts import replica_facts
 
 if TYPE_CHECKING:
     from raftfleet.journal.audit import ClusterFacts
@@ -25,8 +26,10 @@ def with_derived(facts: ClusterFacts) -> Facts:
     if not values["drift"] and (why := _first_unknown(facts, "shared_settings")):
         unknown["drift"] = why
         del values["drift"]
-    links = link_facts(facts)
-    return Facts({**values, **links.values}, {**unknown, **links.unknown})
+    for derived in (link_facts(facts), replica_facts(facts)):
+        values |= derived.values
+        unknown |= derived.unknown
+    return Facts(values, unknown)
 
 
 def _first_unknown(facts: ClusterFacts, name: str) -> Unknown | None:

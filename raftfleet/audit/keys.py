@@ -42,8 +42,8 @@ SCRIPT: Final = {
 }
 """The keys of a mapping that replaces the text of `command`, or of a query for a client program."""
 
-STATE: Final = ("health", "objects")
-"""The facts that are compared before and after a drill or procedure."""
+STATE: Final = ("health", "objects", "replica_data")
+"""The facts that are read around a drill or procedure."""
 
 OBJECT: Final = {
     "kind": "The product's term in the singular, such as `table`. Required.",
@@ -67,6 +67,14 @@ OBJECT: Final = {
     "problem": "The product's error if the object or this replica is unusable.",
 }
 """The keys of each entry of the fact `objects`."""
+
+REPLICA: Final = {
+    "scope": "The data that is replicated as a unit, as a noun phrase such as `the stream orders`. Required.",
+    "position": "A number or text that identifies the last change that the node has applied to it. It is none while the replica cannot be compared. Required.",
+    "counts": "The exact numbers of items by their unit, such as `{'keys': 12}`. A unit that only other nodes report counts as 0.",
+    "digest": "A checksum of the data at that position, if it is cheap to read.",
+}
+"""The keys of each entry of the fact `replica_data`."""
 
 SOURCES: Final = ("ask", "http", "adapter", "command", "function", "paths", "certificates")
 
@@ -136,6 +144,7 @@ DERIVED_FACTS: Final = {
     "single_points": "Each host or zone whose loss alone would cost the cluster its quorum, with `kind`, `name`, `nodes` and `remaining`.",
     "broken_links": "Each address in `peer_addresses` that a node cannot use, with `name`, `purpose`, `problem`, `unbound` (the target does not listen), and the nodes `source` and `target`. It is none if no address was tested.",
     "stranded_nodes": "Each node whose links for one purpose all fail, with `name` and `text`. It is none if no address was tested.",
+    "diverged_replicas": "Each scope of `replica_data` whose replicas persistently differ at the same position, with `name`, `text`, `nodes` and `replaceable` (one node differs, and has no more items than the others). It is none if no node reports a scope.",
     "drift": "Each entry of `shared_settings` that differs between nodes, with `name` and `values` (pairs of a value and its nodes).",
 }
 """The facts that are computed from other facts when the rules are evaluated."""

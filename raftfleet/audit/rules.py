@@ -38,6 +38,7 @@ _RULE_NAME: Final = re.compile(r"[a-z][a-z0-9]*(-[a-z0-9]+)*")
 _DERIVED_FROM: Final = {
     "single_points": ("machine", "declared_zone", "zone"),
     "drift": ("shared_settings",),
+    "diverged_replicas": (),
     **dict.fromkeys(
         ("broken_links", "stranded_nodes"), ("peer_probes", "machine", "ports", "running")
     ),
@@ -86,6 +87,11 @@ class Rule(Record, frozen=True, kw_only=True):
         return bool({*self.refuses} & {Hazard.RESTART, Hazard.QUICK_RESTART, Hazard.FAILOVER})
 
     @property
+    def compares_replicas(self) -> bool:
+        """Whether the rule needs the replicas to be sampled."""
+        return any("diverged_replicas" in text for text in self.texts)
+
+    @property
     def conditions(self) -> tuple[str, ...]:
         """The expressions that decide whether there is a finding."""
         return self.for_each, self.when
@@ -114,7 +120,7 @@ class RuleSet(Record, frozen=True):
     """The facts that have only a placeholder as their value, because nothing reads them."""
     is_subset: bool = False
     reads_data: bool = True
-    """Whether an audit also reads the facts in `keys.STATE`."""
+    """Whether an audit also reads the facts `health` and `objects`."""
 
     @property
     def names(self) -> tuple[str, ...]:

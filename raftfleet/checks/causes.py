@@ -47,7 +47,7 @@ _CHECKS: Final = {
     " starts no-alarms no-busy-loop switchover-completes maintenance-completes",
     _Stage.CONSENSUS: "one-leader-per-term acknowledged-by-majority terms-monotonic"
     " applied-within-log applied-monotonic leader-steps-down",
-    _Stage.DATA: "user-data-survives writes-survive messages-delivered stores-equal",
+    _Stage.DATA: "user-data-survives writes-survive messages-delivered stores-equal replicas-agree",
     _Stage.CONSISTENCY: "reads-current cache-agrees",
     _Stage.EXIT: "exits-graceful",
     _Stage.ELECTION: "leader-moves leader-undisturbed split-votes failover-in-interval",

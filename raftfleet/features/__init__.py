@@ -45,6 +45,7 @@ FEATURES: Final = (
     "contention",
     "watches",
     "audit",
+    "replicas",
     "state",
     "violations",
     "history",

@@ -10,6 +10,7 @@ import msgspec
 
 from raftfleet.claims import Claim
 
+from .replicas import ReplicaReadings
 from .user_data import DataState
 
 __all__ = [
@@ -109,6 +110,7 @@ class ClusterFacts(msgspec.Struct, frozen=True, kw_only=True):
         errors: Why hosts or nodes could not be reached at all.
         denials: The logins that the product rejected, each with the variables to set.
         data: The nodes' health and the user's objects, or None if they were not read.
+        replicas: The samples for the comparison of the replicas, or None if they were not read.
         settings: Each node's settings, for comparisons. Only an audit with all rules records them.
     """
 
@@ -123,6 +125,7 @@ class ClusterFacts(msgspec.Struct, frozen=True, kw_only=True):
     denials: tuple[str, ...] = ()
     data: DataState | None = None
     settings: dict[str, NodeSettings] = {}
+    replicas: ReplicaReadings | None = None
 
 
 class Hazard(enum.StrEnum):

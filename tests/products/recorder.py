@@ -198,7 +198,9 @@ class TracedFacts(NodeFacts):
 def cluster_of(system, nodes, connections: list[Connection], now: int):
     """Return the part of a `Cluster` that an audit uses."""
     by_name = {connection.node.name: connection for connection in connections}
-    clock = SimpleNamespace(wall=lambda: now, monotonic=time.monotonic)
+    clock = SimpleNamespace(
+        wall=lambda: now, monotonic=time.monotonic, wait=threading.Condition.wait
+    )
     return SimpleNamespace(
         system=system,
         nodes=nodes,

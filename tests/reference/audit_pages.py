@@ -78,6 +78,9 @@ def audit_keys() -> Iterator[str]:
     yield "## An object"
     yield "Each entry of the fact `objects` describes one of the user's objects in the [cluster state](../concepts/cluster-state.md):"
     yield _meanings("key", keys.OBJECT)
+    yield "## A replica"
+    yield "Each entry of the fact `replica_data` describes the node's copy of some data, for the [comparison of replicas](../concepts/replicas.md):"
+    yield _meanings("key", keys.REPLICA)
     yield "## A rule"
     yield inline(
         "A rule is evaluated for each node, or once if it uses only facts about the cluster. `nodes` lists the facts of all nodes. If a rule needs a fact that is unknown, it is reported as unchecked."

@@ -8,7 +8,7 @@ FEATURE = Feature(
     variables={
         "raft_compare_state": (
             "`true`",
-            "Whether drills and `observe` read the nodes' health and the user's objects, and compare them with the [state before](../concepts/cluster-state.md).",
+            "Whether drills and `observe` read the nodes' health and the user's objects, and compare them with the [state before](../concepts/cluster-state.md) and [between the replicas](../concepts/replicas.md).",
         ),
         "raft_state_timeout": (
             "60 s or more, by product",
@@ -19,4 +19,5 @@ FEATURE = Feature(
             "The names of the objects, such as tables or topics, that are allowed to lose data or replicas. `*` matches any text. `observe --expect-loss` overrides it.",
         ),
     },
+    requires=("replicas",),
 )

@@ -11,8 +11,11 @@ from msgspec.structs import replace
 
 from raftfleet.analysis.data_activity import activity_in
 from raftfleet.analysis.data_changes import Effect
+from raftfleet.analysis.replica_comparison import divergences
 from raftfleet.errors import TaskError
 from raftfleet.faults import injected
+from raftfleet.features.replicas.checks import REPLICAS_AGREE
+from raftfleet.features.replicas.events import ReplicasSampled
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.history_events import Moment, StateRecorded
@@ -146,7 +149,9 @@ class StateGate(Participant):
                 control.recorder.record(state)
                 self.obstacle = damage[0].text
             else:
-                self._touched = set()
+                self.obstacle = self._compare_replicas(is_final=False)
+                if not self.obstacle:
+                    self._touched = set()
         if self.obstacle:
             raise TaskError(f"no further node is touched, because {self.obstacle}")
         self._touched.update(nodes)
@@ -165,6 +170,7 @@ class StateGate(Participant):
         if self._restored_cluster:  # the procedure is allowed to stop or destroy the source
             if self._restored_keys:
                 record(self._await_restored(Moment.RESTORED, self._timeout))
+                self._compare_replicas(is_final=True)
             return
         if not (verify or self._touched):
             return
@@ -180,7 +186,22 @@ class StateGate(Participant):
         damage = [
             c for c in self._damage(record(state)) if c.effect is Effect.LOST or not state.down
         ]
-        self.obstacle = self.obstacle or (damage[0].text if damage else "")
+        difference = "" if self.obstacle else self._compare_replicas(is_final=True)
+        self.obstacle = self.obstacle or (damage[0].text if damage else difference)
+
+    def _compare_replicas(self, *, is_final: bool) -> str:
+        """Return a persistent difference, or "". The comparison that ends the drill is recorded."""
+        if REPLICAS_AGREE.name in self._drill.disables or not (readings := self._reader.replicas()):
+            return ""
+        expected = self._running - {*self._absent}
+        excused = () if self._restored_keys else readings.unread.keys() - expected
+        unread = {node: why for node, why in readings.unread.items() if node not in excused}
+        differences = divergences(readings)
+        if differences or is_final:
+            self._control.recorder.record(
+                ReplicasSampled(readings=replace(readings, unread=unread))
+            )
+        return differences[0].text if differences else ""
 
     def _await_restored(self, moment: Moment, timeout: float) -> StateRecorded:
         """Read the state until it shows no damage, or has not improved for ``timeout`` seconds."""
@@ -204,7 +225,8 @@ class StateGate(Participant):
         if self._restored_keys:
             data = self._reader.restored_data(self._restored_cluster, self._restored_keys)
         else:
-            data, nodes = self._reader.data(), control.recorder.cluster_state.nodes
+            data = self._reader.data(with_replicas=True)
+            nodes = control.recorder.cluster_state.nodes
             expected = sorted(self._running - {*self._absent})
             down = [name for name in expected if nodes[name].process is ProcessState.DOWN]
         readings[:] = [*readings[-_KEPT:], (control.now, data)]

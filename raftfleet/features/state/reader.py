@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from raftfleet.cluster import Control
     from raftfleet.drills.declaration import Declaration
     from raftfleet.journal.events import RestoreRead
+    from raftfleet.journal.replicas import ReplicaReadings
     from raftfleet.session.feature_run import RunContext
 
     from .settings import StateSettings
@@ -44,7 +45,9 @@ class StateReader:
         self._ignored = cluster_names(run.fleet, "raft_ignore_findings")
         self._rules = rules.only(lambda rule: audits and rule.after_drill)
         if audits and self._is_procedure:
-            self._rules = replace(rules, reads_data=False)
+            # The check `replicas-agree` reports replicas that differ.
+            others = rules.only(lambda rule: not rule.compares_replicas).rules
+            self._rules = replace(rules, rules=others, reads_data=False)
         self._only_data = rules.only(lambda _: False, reads_data=settings.compares)
         self._target = Target(
             name=run.related.selected_name,
@@ -53,24 +56,38 @@ class StateReader:
             objectives=drill.budget,
             accepted=accepted_findings(run.fleet, rules) if audits and self._is_procedure else (),
         )
+        self._sampled: tuple[Target, ReplicaReadings | None] = (self._target, None)
 
-    def data(self) -> DataState:
-        """Return the nodes' health and the user's objects."""
+    def data(self, *, with_replicas: bool = False) -> DataState:
+        """Return the nodes' health and the user's objects. ``with_replicas`` prepares `replicas`."""
         writes = self._control.writes
         own_keys = sorted(
             {*(writes.traffic.keys if writes.traffic else ()), *writes.participants.keys}
         )
-        return self._data(replace(self._target, own_keys=own_keys))
+        return self._data(
+            replace(self._target, own_keys=own_keys, replicas="once" if with_replicas else None)
+        )
 
     def restored_data(self, name: str, read: RestoreRead) -> DataState:
         """Return the same for a restored cluster, in which ``read`` has found the drill's keys."""
         cluster = self._run.related.control_named(name).cluster
         own_keys = [*read.created, *read.values]
-        return self._data(replace(self._target, name=name, cluster=cluster, own_keys=own_keys))
+        return self._data(
+            replace(self._target, name=name, cluster=cluster, own_keys=own_keys, replicas="once")
+        )
 
     def _data(self, target: Target) -> DataState:
         facts = collect(target, self._only_data) if self._only_data.reads_data else None
+        self._sampled = (target, facts.replicas if facts else None)
         return (facts and facts.data) or DataState()
+
+    def replicas(self) -> ReplicaReadings | None:
+        """Return the sample that came with the last state if it agrees, and otherwise new samples."""
+        target, readings = self._sampled
+        if not (readings and readings.samples):
+            return readings
+        no_rules = replace(self._only_data, reads_data=False)
+        return collect(replace(target, replicas="until decided"), no_rules).replicas
 
     def configuration(self, *, after: bool) -> StateRecorded:
         """Return the nodes' settings and the audit's findings."""

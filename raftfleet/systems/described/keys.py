@@ -492,6 +492,7 @@ STOP: Final = {
 STATE: Final = {
     "health": "The fact with the error from the node's own health check, or an empty string.",
     "objects": "The fact that lists the user's objects.",
+    "replica_data": "The fact with the node's positions, counts and digests, for the [comparison of replicas](../concepts/replicas.md).",
 }
 """`state`"""
 

@@ -28,7 +28,7 @@ from .settings import settings_of
 from .status import Leadership, read_health, read_status
 from .store import delete_register, read_registers, set_register, stored_tenants
 from .timing import ERAS, UNKNOWN, VOTE_ORDER, era_name, era_of_version, exit_times_of, timing_of
-from .user_objects import read_objects
+from .user_objects import read_objects, user_tenants
 from .variables import PREFIX, check_certificates, home_of, read_variables
 
 if TYPE_CHECKING:
@@ -109,8 +109,8 @@ class RobustMQ(System):
         return self.is_simulated(at, timeout=timeout)
 
     def _read_tenant_count(self, at: Access, timeout: float) -> int:
-        """Count the tenants in the node's local data with the call `ListTenant` on the gRPC port."""
-        return len(stored_tenants(at, "", timeout=timeout))
+        """Count the user's tenants in the node's local data with the call `ListTenant` on the gRPC port."""
+        return len(user_tenants(at, timeout))
 
     def ports(self, node: Node) -> Sequence[Port]:
         """Return the ports that the node listens on, which depend on its RobustMQ roles."""

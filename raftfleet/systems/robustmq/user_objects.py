@@ -17,7 +17,7 @@ from .store import stored_tenants
 if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access
 
-__all__ = ["read_objects"]
+__all__ = ["read_objects", "user_tenants"]
 
 _LIST_TOPIC: Final = "/meta.service.mqtt.MqttService/ListTopic"
 _UNIMPLEMENTED: Final = 12
@@ -26,13 +26,15 @@ _MQTT, _KAFKA, _AMQP = 1, 4, 5
 """Values of `TopicSource`. Its other values are internal topics, and short-lived subjects."""
 
 
+def user_tenants(at: Access, timeout: float) -> list[str]:
+    """Return the tenants in the node's local data, except the default tenant and those of drills."""
+    names = stored_tenants(at, "", timeout=timeout)
+    return [name for name in names if name != "default" and not name.startswith(_DRILL_PREFIX)]
+
+
 def read_objects(at: Access, timeout: float) -> list[dict[str, Any]]:
     """List the node's tenants and topics with the calls `ListTenant` and `ListTopic` on the gRPC port."""
-    tenants = [
-        {"kind": "tenant", "name": name}
-        for name in stored_tenants(at, "", timeout=timeout)
-        if name != "default" and not name.startswith(_DRILL_PREFIX)
-    ]
+    tenants = [{"kind": "tenant", "name": name} for name in user_tenants(at, timeout)]
     try:
         response = at.request(
             "grpc", "POST", _LIST_TOPIC, timeout=timeout, body=frame(), headers=HEADERS

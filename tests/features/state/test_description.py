@@ -13,6 +13,7 @@ from raftfleet.audit.user_data import merged
 from raftfleet.errors import SourceError
 from raftfleet.playbook.templating import Scope
 from raftfleet.systems import system_named
+from tests.audit.replicas import audit_of
 
 DOCS = Path(__file__).parents[3] / "docs"
 EXAMPLE = re.findall(r"(?ms)^state:.*?(?=^```)", (DOCS / "concepts/cluster-state.md").read_text())[
@@ -39,3 +40,11 @@ def test_the_example_of_the_manual_gives_a_state(tmp_path) -> None:
 def test_a_mistake_is_reported_with_its_place(tmp_path, word) -> None:
     with pytest.raises(SourceError, match=r"kv\.yml:\d+"):
         facts_with(tmp_path, EXAMPLE.replace(word, f"{word}x"))
+
+
+def test_the_example_of_the_manual_compares_replicas(tmp_path) -> None:
+    (example,) = re.findall(r"(?ms)^state:.*?(?=^```)", (DOCS / "concepts/replicas.md").read_text())
+    fact = facts_with(tmp_path, example)["replica_data"]
+    scopes = [Scope([{"json": {"applied": 3, "orders": 7, "crc": crc}}]) for crc in (5, 5, 6)]
+    (finding,) = audit_of("vault", *(value_of(scope, fact.value) for scope in scopes)).findings
+    assert finding.nodes == ("n3",)

@@ -21,6 +21,7 @@ from raftfleet.report.verdict_lines import result_rows, table_cells
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story
 from tests.analysis.test_data_changes import DENIED, NODES, state, table
+from tests.audit.replicas import entry, readings_of
 
 HEALTHY = state(table())
 UNHEALTHY = state(table(), n1=("the table could not be loaded", []))
@@ -32,6 +33,7 @@ class Drill:
     def __init__(self, **settings):
         self.story = Story().running().drill("terms-monotonic")
         self.readings, self.faults, self.record = [HEALTHY], frozenset(), self.story.record
+        self.replica_data = [entry(9)] * 3
         self.recorder = self.waits = self
         self.cluster, self.view = SimpleNamespace(names=NODES), SimpleNamespace(up=NODES)
         self.other_clusters = self.triggers = SimpleNamespace(has_faults=False, armed=())
@@ -45,7 +47,10 @@ class Drill:
     now = property(lambda self: self.story.now)
     cluster_state = property(lambda self: fold(self.story.journal(ended=False).events))
 
-    def data(self):
+    def replicas(self):
+        return readings_of(*self.replica_data)
+
+    def data(self, **_):
         return self.readings.pop(0) if self.readings[1:] else self.readings[0]
 
     def configuration(self, **_):
@@ -191,3 +196,21 @@ def audited(nodes="1", items=(), *, critical=True, absent=()):
 )
 def test_a_finding_is_new_if_it_got_worse(before, after, is_new) -> None:
     assert any(new_findings(before, after)) is is_new
+
+
+@pytest.mark.parametrize("has_next_step", [True, False])
+def test_diverged_replicas_fail_the_drill_and_prevent_further_faults(drill, has_next_step) -> None:
+    drill.replica_data = [entry(8), entry(9), entry(9)]
+    if has_next_step:
+        with pytest.raises(TaskError, match="n1 has 8 keys in orders, but n2 and n3 have 9"):
+            drill.gate.before_fault(["n2"])
+    assert (drill.end(), drill.violated) == (Verdict.FAIL, {"replicas-agree"})
+    assert drill.judgement.features.halted
+    assert "n1 has 8 keys" in drill.gate.obstacle
+
+
+def test_replicas_without_a_common_position_are_reported_as_not_compared(drill) -> None:
+    drill.replica_data = [entry(count, count) for count in (7, 8, 9)]
+    drill.gate.before_fault(["n2"])
+    assert drill.end() is Verdict.PASS
+    assert "not compared: replicas (no two nodes were seen at one position" in drill.rows["unknown"]

@@ -210,3 +210,24 @@ def test_the_keys_are_mirrored_after_all_members_lost_their_files(cluster) -> No
     assert cluster.run("n1", f"{on_copy} get orders/ --prefix").split()[1::2] == [*ORDERS.values()]
     assert cluster.run("n1", f"{on_copy} user list; {on_copy} lease list") == "found 0 leases"
     cluster.check_user_data()
+
+
+@pytest.mark.spoils_cluster
+def test_a_member_that_has_lost_a_key_is_found_and_replaced(cluster) -> None:
+    diverged, _, leader = cluster.leader_last()
+    cluster.run(diverged, "etcdctl put invoice-1 paid && etcdctl put invoice-2 paid")
+    edit = f"sed -i s/invoice-2/invoice-1/g {DATA}/member/snap/db"
+    address, fleet = cluster.hosts.addresses[diverged], cluster.fleet
+    ssh = ("ssh", "-F", "ssh_config", address, f"systemctl stop etcd; {edit}; systemctl start etcd")
+    output = fleet.run("observe", "-i", fleet.inventory, "--watch=1", "--", *ssh, timeout=300)
+    assert output.code == 3, output.text
+    assert ("replicas-agree", address) in {
+        (f["check"], f["node"]) for f in fleet.summary()["findings"]
+    }
+    finding = findings_of(cluster.audit("diverged-member"))["replicas-differ"]
+    assert finding.nodes == (address,)
+    cluster.run(leader, quoted(finding.fix, "etcdctl snapshot save", FILE=BACKUP))
+    remove_member(cluster, diverged, finding.fix)
+    add_member(cluster, diverged, finding.fix)
+    cluster.until(diverged, "etcdctl get invoice-2 --consistency s | grep paid")
+    assert "replicas-differ" in cluster.audit().passed

@@ -172,3 +172,27 @@ def test_a_master_with_the_only_copy_loses_it_at_a_stop(redis: Cluster) -> None:
     redis.run(master, *NO_PERSISTENCE)
     hosts.on(master, "systemctl restart redis-server")
     assert redis.run(master, "exists customers") == "0"
+
+
+@pytest.mark.proves("all", "replicas-differ")
+def test_a_failover_to_a_diverged_replica_loses_data(redis: Cluster) -> None:
+    master, diverged, other = redis.settle()
+    damage = (
+        "config set replica-read-only no",
+        "del customers",
+        "config set replica-read-only yes",
+    )
+    redis.run(diverged, *damage)
+    finding = redis.findings("diverged-replica")["replicas-differ"]
+    assert (finding.critical, finding.nodes) == (True, (redis.hosts.addresses[diverged],))
+    assert "--ignore-finding replicas-differ" in redis.drill("crash").unwrapped
+
+    assert "Rename its snapshot and its append-only files" in finding.fix
+    rename = "mv /var/lib/redis/* $(mktemp -d)"
+    redis.hosts.on(diverged, f"systemctl stop redis-server; {rename}; systemctl start redis-server")
+    redis.check_user_data()
+    assert "replicas-differ" in redis.audit().passed
+
+    redis.run(diverged, *damage, "config set replica-priority 1")
+    assert redis.fails_over(master, other)
+    assert redis.run(redis.leader(), "exists customers") == "0"

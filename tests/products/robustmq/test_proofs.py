@@ -1,4 +1,4 @@
-"""Proves findings on RobustMQ's simulator. None of RobustMQ's own rules is critical."""
+"""Proves findings on RobustMQ's simulator."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ DEFECT_OF_0_4_11 = "RAFTFLEET_SIMULATOR_DEFECTS=snapshot-imports-nothing\n"
 
 
 @pytest.mark.spoils_cluster
+@pytest.mark.proves("robustmq", "incomplete-replica")
 def test_a_node_that_has_installed_a_snapshot_is_an_incomplete_replica(cluster) -> None:
     hosts = cluster.hosts
     for host in ("n1", "n2"):

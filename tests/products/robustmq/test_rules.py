@@ -17,6 +17,8 @@ from raftfleet.systems.robustmq.server_keys import server_keys
 from raftfleet.systems.robustmq.status import read_health
 from raftfleet.systems.robustmq.user_objects import read_objects
 from tests.audit.given_facts import GivenNode, finding_on
+from tests.audit.helpers import check_rule
+from tests.audit.replicas import audit_of
 from tests.systems.robustmq.test_store import grpc
 
 RECORDED = json.loads((Path(__file__).parents[2] / "simulator/recorded/admin.json").read_text())
@@ -122,10 +124,16 @@ def test_membership() -> None:
 
 
 def test_a_replica_is_incomplete_only_if_it_has_caught_up() -> None:
-    complete = broker(tenant_count=1301)
-    assert finding_on("incomplete-replica", complete, broker(tenant_count=18)).nodes == ("n2",)
+    complete, incomplete = (broker(tenant_count=count)["replica_data"] for count in (1301, 18))
+    (finding,) = audit_of("robustmq", complete, incomplete, complete).findings
+    assert (finding.rule, finding.nodes) == ("incomplete-replica", ("n2",))
     behind = broker(tenant_count=18, state={"last_applied": 20, "voters": [["1", "2", "3"]]})
-    assert finding_on("incomplete-replica", complete, behind) is None
+    assert audit_of("robustmq", complete, behind["replica_data"]).findings == ()
+
+
+def test_an_audit_of_an_earlier_release_keeps_its_incomplete_replica() -> None:
+    nodes = [{"tenant_count": n, "applied_index": 31, "membership": [*"123"]} for n in (9, 2, 9)]
+    assert check_rule("robustmq", "incomplete-replica", *nodes).nodes == ("n2",)
 
 
 @pytest.mark.parametrize(

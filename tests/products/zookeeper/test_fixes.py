@@ -168,3 +168,21 @@ def test_an_absent_server_is_removed_with_reconfig(cluster: Cluster) -> None:
     cluster.check_user_data()
     assert cluster.findings() == {}
     rolling_restart(cluster)  # two servers are a quorum again
+
+
+@pytest.mark.spoils_cluster
+def test_a_server_that_has_lost_a_znode_gets_it_back(cluster: Cluster) -> None:
+    """Two znodes get the same name in a server's log. Both names have the same Adler-32 checksum."""
+    cluster.restart_with("snapshotSizeFactor=1000000")
+    host = cluster.leader_last()[0]
+    for path in ("/invoices", "/jlwoices"):
+        cluster.create(host, path)
+    cluster.restart(
+        host, while_stopped=f"LC_ALL=C sed -i s/invoices/jlwoices/g {DATA}/version-2/log.*"
+    )
+    finding = cluster.findings("diverged-server")["replicas-differ"]
+    assert finding.nodes == (cluster.hosts.addresses[host],)
+    assert "Rename its directories `version-2`" in finding.fix
+    cluster.restart(host, while_stopped=RENAME_DATA)
+    assert "invoices" in cluster.znodes(host)
+    assert "replicas-differ" in cluster.audit().passed

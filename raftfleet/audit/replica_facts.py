@@ -1,0 +1,66 @@
+"""Derives the fact `diverged_replicas` from the comparison of the replicas."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet import claims
+from raftfleet.analysis.replica_comparison import (
+    ScopeComparison,
+    compare_replicas,
+    compare_scope,
+    divergences,
+)
+from raftfleet.journal.audit import Facts, Gap, Unknown
+from raftfleet.journal.replicas import Replica, Sample
+
+if TYPE_CHECKING:
+    from raftfleet.journal.audit import ClusterFacts
+
+__all__ = ["replica_facts"]
+
+_NAME: Final = "diverged_replicas"
+
+
+def replica_facts(facts: ClusterFacts) -> Facts:
+    """Return the differences that have persisted, or why the replicas were not compared."""
+    readings = facts.replicas
+    if readings is None:
+        return _of_earlier_release(facts)
+    if not (readings.samples or readings.equal or readings.unread):
+        return Facts({_NAME: None})
+    if isinstance(claim := compare_replicas(readings), claims.Unknown):
+        gap = Gap.UNREADABLE if readings.unread else Gap.OUT_OF_SCOPE
+        return Facts(unknown={_NAME: Unknown(claim.reason, gap=gap)})
+    diverged = divergences(readings)
+    # A node is replaced as a whole, so all its data has to be known to exist elsewhere.
+    is_complete = len(diverged) == len(readings.samples) and not (
+        readings.unread or readings.omitted
+    )
+    return Facts({_NAME: [_entry(result, is_complete=is_complete) for result in diverged]})
+
+
+def _entry(result: ScopeComparison, *, is_complete: bool) -> dict[str, object]:
+    return {
+        "name": result.scope,
+        "text": result.text,
+        "nodes": [*result.nodes],
+        "replaceable": result.replaceable and is_complete,
+    }
+
+
+def _of_earlier_release(facts: ClusterFacts) -> Facts:
+    """Keep the finding of an audit from 1.2 or earlier, which has one sample of RobustMQ's tenants."""
+    replicas = {
+        name: Replica(
+            f"applied index {index} of the voters {', '.join(voters)}", {"tenants": count}
+        )
+        for name, node in facts.nodes.items()
+        if (count := node.values.get("tenant_count")) is not None
+        and (index := node.values.get("applied_index"))
+        and (voters := node.values.get("membership"))
+    }
+    if (result := compare_scope("the metadata", [Sample(0, replicas)])).sightings:
+        return Facts({_NAME: [_entry(result, is_complete=False)]})
+    reason = "the stored audit does not have the facts for this rule"
+    return Facts(unknown={_NAME: Unknown(reason, gap=Gap.OUT_OF_SCOPE)})

@@ -1,0 +1,14 @@
+"""The journal event of a comparison of replicas."""
+
+from __future__ import annotations
+
+from raftfleet.journal.events import Event
+from raftfleet.journal.replicas import ReplicaReadings
+
+__all__ = ["ReplicasSampled"]
+
+
+class ReplicasSampled(Event, frozen=True, kw_only=True, tag="replicas.sampled"):
+    """The replicas were read at the end of a drill, or at the gate that stopped it."""
+
+    readings: ReplicaReadings

@@ -1,0 +1,39 @@
+"""Whether the replicas agreed with one another after a drill or procedure."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Self
+
+from raftfleet.analysis.feature_results import FeatureResult
+from raftfleet.analysis.replica_comparison import compare_replicas
+from raftfleet.claims import Claim, Violated
+
+from .events import ReplicasSampled
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from raftfleet.analysis.drill import DrillFacts
+
+__all__ = ["ReplicaAgreement"]
+
+
+class ReplicaAgreement(FeatureResult, frozen=True):
+    """The outcome of each recorded comparison."""
+
+    outcomes: tuple[Claim, ...] = ()
+
+    @classmethod
+    def of(cls, drill: DrillFacts) -> Self:
+        """Compare the replicas of one drill."""
+        return cls(tuple(compare_replicas(event.readings) for event in drill.of(ReplicasSampled)))
+
+    @property
+    def claims(self) -> Sequence[Claim]:
+        """The outcomes."""
+        return self.outcomes
+
+    @property
+    def halted(self) -> str:
+        """The difference. A further drill could promote the wrong copy."""
+        return next((claim.problem for claim in self.outcomes if isinstance(claim, Violated)), "")
