@@ -81,7 +81,7 @@ def _from_evidence(window: DrillFacts, check: Check, *, is_enforced: bool) -> Cl
     count = examines.count(window)
     reason = (
         next((finding.untested for finding in findings if finding.untested), "")
-        or ("" if count else f"no {examines.noun} was observed")
+        or ("" if count else f"no {examines.noun} was examined")
         or _first(window, findings, Severity.GAP, Severity.VIOLATION)
     )
     if reason:

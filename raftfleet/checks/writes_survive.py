@@ -115,6 +115,6 @@ WRITES_SURVIVE = Check(
     hint="copy the nodes' data directories before you wipe anything: they are the evidence for finding the cause",
     gap_hint=HINT_RERUN,
     examines=Examines(
-        "verified key", lambda window: window.stores_checked.looked_for, parts=unverified_writes
+        "written key", lambda window: window.stores_checked.looked_for, parts=unverified_writes
     ),
 )

@@ -6,10 +6,8 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from raftfleet.checks import Verdict
 from raftfleet.claims import unknowns
 
-from .rows import ResultRow
 from .text import one_line
 
 if TYPE_CHECKING:
@@ -18,7 +16,7 @@ if TYPE_CHECKING:
     from raftfleet.checks import DrillJudgement
     from raftfleet.claims import Unknown
 
-__all__ = ["UNKNOWN", "describe_unknowns", "unknown_rows", "unknowns_of_drills"]
+__all__ = ["UNKNOWN", "describe_unknowns", "unknowns_of_drills"]
 
 UNKNOWN: Final = "unknown"
 """The label of the line."""
@@ -36,13 +34,6 @@ def unknowns_of_drills(drills: Sequence[DrillJudgement]) -> Iterator[Unknown]:
     for claim, names in affected.items():
         where = " and ".join(names) if len(names) <= _NAMED_DRILLS else f"{len(names)} drills"
         yield claim if len(names) == total else replace(claim, reason=f"in {where}, {claim.reason}")
-
-
-def unknown_rows(claims: Sequence[Unknown]) -> Iterator[ResultRow]:
-    """Yield the result line for these claims, or nothing if there are none."""
-    if claims:
-        brief = describe_unknowns(claims, with_reasons=False)
-        yield ResultRow(UNKNOWN, describe_unknowns(claims), Verdict.INCONCLUSIVE, brief=brief)
 
 
 def describe_unknowns(claims: Iterable[Unknown], *, with_reasons: bool = True) -> str:
