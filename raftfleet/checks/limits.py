@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
     from raftfleet.analysis.drill import DrillFacts
 
-__all__ = ["LimitResult", "judge_limits", "limit_findings", "worst_outage"]
+__all__ = ["LimitResult", "judge_limits", "limit_findings", "misnamed_limits", "worst_outage"]
 
 _NOT_TESTED: Final = {
     "failover": "no failover was measured",
@@ -97,6 +97,14 @@ def limit_findings(limits: Sequence[LimitResult], findings: Sequence[Finding]) -
         text = f"{claim.subject} ({limit_amount(limit.key, limit.amount)}) {text}"
         yield Finding(
             measurement.check, severity, text, stated=True, hint=_HINT, client=measurement.client
+        )
+
+
+def misnamed_limits(window: DrillFacts) -> Iterator[Finding]:
+    """Yield a warning for each variable that resembles a limit, but did not set one."""
+    for text in window.drill.misnamed_limits:
+        yield Finding(
+            "evidence", Severity.WARNING, text, hint="rename the variable to apply the limit"
         )
 
 

@@ -6,6 +6,7 @@ import math
 from itertools import groupby
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.limits import LOST_WRITES, limit_amount, limit_name
 from raftfleet.plan.impact import impact_of
 from raftfleet.report.text import aligned, cells, one_line, shortened
 
@@ -33,6 +34,7 @@ def summary_lines(plans: Sequence[DryRun], above: Sequence[str] = ()) -> Iterato
     failures = [line for plan in plans for line in _caveats(plan)]
     by_host = any(action.host_undoes for plan in plans for action in plan.actions)
     last = ["If this run is killed, the hosts undo its faults after 15 s."] if by_host else []
+    last += _limit_lines(plans)
     hashing = dict.fromkeys(plan.hashing for plan in plans if plan.hashing)
     last += [f"{text[0].upper()}{text[1:]}." for text in hashing]
     last.append("Add -v to see each step with its command and worst-case duration.")
@@ -66,8 +68,28 @@ def plan_json(plan: DryRun) -> dict[str, object]:
             {"host": step.host, "action": step.does, "margin": step.margin, "undo": step.undo}
             for step in plan.actions
         ],
+        "limits": [
+            {
+                "name": limit_name(key),
+                "writes" if key == LOST_WRITES else "seconds": amount,
+                "source": source,
+            }
+            for key, amount, source in plan.limits
+        ],
         "caveats": [line.strip() for line in _caveats(plan)],
     }
+
+
+def _limit_lines(plans: Sequence[DryRun]) -> Iterator[str]:
+    """Yield the limits in force. A line names its drills unless it applies to all."""
+    drills: dict[str, list[str]] = {}
+    for plan in plans:
+        limits = (f"{limit_name(key)} {limit_amount(key, most)}" for key, most, _ in plan.limits)
+        drills.setdefault(", ".join(limits), []).append(plan.step.path.stem)
+    for text, names in drills.items():
+        if text:
+            of = f" of {', '.join(dict.fromkeys(names))}" if len(drills) > 1 else ""
+            yield one_line(f"Limits{of}: {text}.")
 
 
 def _title(plan: DryRun) -> str:
@@ -138,6 +160,8 @@ def step_table(plans: Sequence[DryRun], nodes: int) -> Iterator[str]:
             f"  {len(plan.actions)} steps, {sum(action.worst for action in plan.actions):.0f} s in the "
             f"worst case; margin: how many more of the {nodes} nodes can fail without losing quorum"
         )
+        for key, amount, source in plan.limits:
+            yield f"  limit: {limit_name(key)} {limit_amount(key, amount)} ({one_line(source)})"
         yield from _caveats(plan)
 
 

@@ -113,6 +113,8 @@ class Declaration(Record, frozen=True):
     """Whether the standard checks and the usual evidence apply, in addition to ``expects``."""
     disables: tuple[str, ...] = ()
     """The checks that the drill switches off."""
+    misnamed_limits: tuple[str, ...] = ()
+    """The warnings about variables that only resemble a limit, such as `raft_max_outage`."""
 
     @property
     def run_kind(self) -> RunKind:

@@ -11,7 +11,7 @@ from raftfleet.playbook import Scope
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from raftfleet.errors import Mark
     from raftfleet.playbook.extension import PlayInfo
@@ -39,7 +39,8 @@ class DrillExtension:
     a playbook can be validated offline.
 
     ``commanded`` holds the time limits (`max_failover`, `max_outage`) from the command line, and
-    ``project`` holds the limits from raftfleet.toml.
+    ``project`` holds the limits from raftfleet.toml. ``misnamed`` returns the warnings about
+    variable names that only resemble a limit.
     """
 
     forbids: tuple[str, ...] = ("serial", "max_fail_percentage")
@@ -49,7 +50,9 @@ class DrillExtension:
         target: Callable[[], DrillTarget],
         commanded: Mapping[str, TimeLimit] | None = None,
         project: Mapping[str, TimeLimit] | None = None,
+        misnamed: Callable[[Iterable[str]], tuple[str, ...]] = lambda _: (),
     ) -> None:
+        self._misnamed = misnamed
         self._target = target
         self._limits = (commanded or {}, project or {})
 
@@ -87,6 +90,8 @@ class DrillExtension:
         # A template can depend on tasks that have not run yet.
         names = [name for name, value in play.declared.items() if "{" not in str(value)]
         declaration = replace(declaration, variables={name: variables[name] for name in names})
+        defined = (name for host in play.everyone for name in play.variables(host.name))
+        declaration = replace(declaration, misnamed_limits=self._misnamed(defined))
         limited = with_limits(declaration, variables, *self._limits)
         target = self._target()
         return with_sufficient_write_rate(limited, target.system, len(target.nodes), variables)

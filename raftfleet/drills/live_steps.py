@@ -109,6 +109,7 @@ class LiveSteps:
             allow_quorum_loss=drill.allow_quorum_loss,
             keep_data=drill.keep_data,
             stated=dict(drill.stated),
+            misnamed_limits=drill.misnamed_limits,
             observes=drill.observes,
             known_defects=drill.known_defects,
             accepted_defects=drill.accepted_defects,

@@ -25,11 +25,11 @@ from . import known_variables
 from .time_limits import LIMITS
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Callable, Iterable, Iterator, Mapping
 
     from raftfleet.playbook import Playbook
 
-__all__ = ["check_settings", "refuse_misspelt"]
+__all__ = ["MisnamedLimits", "check_settings", "refuse_misspelt"]
 
 _COMMON: Final = (*known_variables.LIMITS, *known_variables.WORKLOAD)
 """Variables that every drill reads."""
@@ -53,6 +53,9 @@ _INVENTORY_PREFIXES: Final = ("ansible_", "api_", "raft_")
 
 _COMPUTED: Final = re.compile(r"""\bvars\[|\bvarnames\b|['"](ansible\.builtin\.)?vars['"]""")
 """Matches templates that look up variables by computed names, which a text search cannot find."""
+
+_MENTION: Final = re.compile(r"(?:^|\s)#[^{\n]*$|`[\w.-]+`", re.MULTILINE)
+"""Matches a comment without a template, and a name that a saved warning quotes."""
 
 _VARIABLES: Final = re.compile(r"^  vars:\n((?:    .*\n)+)", re.MULTILINE)
 _NAME: Final = re.compile(r"^    (\w+):", re.MULTILINE)
@@ -102,7 +105,8 @@ def refuse_misspelt(
         available = f"the drill's variables are `{'`, `'.join(sorted(defined))}`"
         hint = f"did you mean {close}?" if close in known else available
         if mark is not None and mark.file != "-e":
-            yield f"{mark}: nothing in this drill reads `{name}`; {hint}"
+            if not _limit_meant_by(name):  # otherwise `MisnamedLimits` reports it
+                yield f"{mark}: nothing in this drill reads `{name}`; {hint}"
         elif name in elsewhere:
             yield f"nothing in this drill reads `{name}`; {hint}"
         elif not computed:
@@ -138,7 +142,7 @@ def check_settings(
     directories = {playbook.directory for playbook in playbooks} - {shipped("playbooks")}
     texts = [*(_texts({*directories, *folders}) or ()), *map(str, variables.values())]
     for name, close in misspelt.items():
-        if any(re.search(rf"\b{re.escape(name)}\b(?![\"']?\s*[:=](?!=))", text) for text in texts):
+        if _is_read(name, texts):
             continue
         mark = mark_of(name) or mark_of(variables[name])
         mark = None if mark and mark.file == "-e" else mark
@@ -146,6 +150,55 @@ def check_settings(
         if close in LIMITS.values() or (name in extra and mark is None):
             raise SourceError(problem, mark, hint=hint) if mark else UsageError(problem, hint=hint)
         yield f"{mark}: {problem}; {hint}" if mark else f"{problem}; {hint}"
+
+
+class MisnamedLimits:
+    """Finds the variables that name a limit with a prefix or in another letter case.
+
+    Such a name can belong to another tool, so it is never refused. It is not reported if a file
+    under ``folders`` or a template in ``others`` reads it. ``warn`` is called once for each name.
+    """
+
+    def __init__(
+        self,
+        folders: Callable[[], Iterable[Path]],
+        others: Iterable[str],
+        warn: Callable[[str], None],
+    ) -> None:
+        self._folders = folders
+        self._others = list(others)
+        self._warn = warn
+        self._warnings: dict[str, str] = {}
+
+    def __call__(self, names: Iterable[str]) -> tuple[str, ...]:
+        """Return a warning for each of these variable names that sets no limit, but resembles one."""
+        meant = {name: limit for name in dict.fromkeys(names) if (limit := _limit_meant_by(name))}
+        for name, limit in meant.items():
+            if name not in self._warnings:
+                self._warnings[name] = self._report(name, limit)
+        return tuple(filter(None, map(self._warnings.get, meant)))
+
+    def _report(self, name: str, limit: str) -> str:
+        folders = {folder.resolve() for folder in self._folders()}
+        texts = [*self._others, *(text for folder in folders for text in _texts([folder]) or ())]
+        if _is_read(name, (_MENTION.sub("", text) for text in texts)):
+            return ""
+        text, mark = f"`{name}` sets no limit and is ignored; did you mean {limit}?", mark_of(name)
+        self._warn(f"{mark}: {text}" if mark and mark.file != "-e" else text)
+        return text
+
+
+def _limit_meant_by(name: object) -> str:
+    """Return the limit that a name such as `raft_max_outage` or `maxOutage` resembles, or ""."""
+    letters = re.sub(r"[\W_]", "", str(name)).casefold()
+    similar = (limit for limit in LIMITS.values() if letters.endswith(limit.replace("_", "")))
+    return next((limit for limit in similar if limit != name), "")
+
+
+def _is_read(name: str, texts: Iterable[str]) -> bool:
+    """Return whether a text uses a variable other than by defining it."""
+    use = re.compile(rf"\b{re.escape(name)}\b(?![\"']?\s*[:=](?!=))")
+    return any(map(use.search, texts))
 
 
 @cache

@@ -27,7 +27,7 @@ from .other_clusters import DryRunOtherClusters
 from .planned_steps import PlannedSteps
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
     from pathlib import Path
 
     from raftfleet.clock import SystemClock
@@ -115,6 +115,8 @@ class Session(Protocol):
 
     def control(self) -> Control: ...
 
+    def misnamed_limits(self, names: Iterable[str]) -> tuple[str, ...]: ...
+
     def limited_nodes(self) -> tuple[str, ...] | None: ...
 
     def load_stubbed(
@@ -144,6 +146,7 @@ class DryRun(Record, frozen=True):
             product does not support hashing.
         hazards: The restarts, failovers and other events that can turn a finding into damage.
         selects_any: Whether a task selects its target at random, with `node: any`.
+        limits: The limits in force, each as its key, its amount and where it was set.
     """
 
     step: Step
@@ -158,6 +161,7 @@ class DryRun(Record, frozen=True):
     hashing: str = ""
     hazards: Sequence[PlannedHazard] = ()
     selects_any: bool = False
+    limits: Sequence[tuple[str, float, str]] = ()
 
 
 def inspect_cluster(
@@ -275,6 +279,7 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
     failures: list[str] = []
     names: dict[int, str] = {}
     skipped: dict[str, str] = {}
+    limits: list[tuple[str, float, str]] = []
     cluster.inconclusive_reasons, cluster.refused, cluster.upgrades.one_way = [], None, ""
 
     def record(event: Event) -> None:
@@ -290,10 +295,11 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
             failures.append(str(event.result.get("msg", "")))
 
     def steps(drill: Declaration) -> PlannedSteps:
+        limits.extend((key, drill.budget[key], source) for key, source in drill.stated.items())
         return PlannedSteps(drill, cluster, partial(session.features.plan, cluster, drill))
 
     target = DrillTarget(cluster.system, cluster.nodes, steps)
-    extensions = {"drill": DrillExtension(lambda: target, *session.limits)}
+    extensions = {"drill": DrillExtension(lambda: target, *session.limits, session.misnamed_limits)}
     stub = partial(DryRunModules, cluster=cluster)
     engine = Engine(
         session.load_stubbed(step.path, lambda: cluster, extensions, stub),
@@ -319,5 +325,6 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
         side_effects=cluster.supervision.take_effects(),
         hashing=cluster.hashing,
         hazards=tuple(cluster.hazards.events),
+        limits=tuple(dict.fromkeys(limits)),
         selects_any=any(event.result.get("random") for event in results),
     )

@@ -116,6 +116,9 @@ def _declaration(session: Session, settings: ObservationSettings) -> Declaration
         watch=0.0,  # the wait for the recovery includes the observation period
         allow_quorum_loss=True,
         observes=True,
+        misnamed_limits=session.misnamed_limits(
+            name for host in fleet.hosts.values() for name in fleet.variables(host)
+        ),
     )
     drill = with_limits(resolved(drill, lambda value: value, variables), variables, *session.limits)
     drill = replace(

@@ -58,16 +58,17 @@ from .raftfleet_toml import project_settings
 from .related import RelatedClusters
 from .shipped_drills import steps_of
 from .template_view import current_view
-from .variable_checks import check_variables, cluster_settings
+from .variable_checks import check_variables, cluster_settings, misnamed_limits
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
     from types import TracebackType
 
     from raftfleet.checks import Judgement
     from raftfleet.cluster import Control, MissingPrivilege, RaftView, TaskControl
     from raftfleet.cluster.inspection.watchdogs import Watchdog
     from raftfleet.drills.declaration import Declaration
+    from raftfleet.drills.misspelt_variables import MisnamedLimits
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Host
     from raftfleet.journal import ClusterState, Journal
@@ -116,6 +117,7 @@ class Session:
         )
         self.signals = SignalHandler(self.recorder, immediately=options.read_only)
         self._codes: list[ExitCode] = []
+        self._playbook_folders: set[Path] = set()
         self._playing: tuple[Step, Playbook] | None = None
         self._cleanup = ExitStack()
         self.watchdogs: Mapping[str, Watchdog] = {}
@@ -526,11 +528,20 @@ class Session:
 
     def check_variables(self, given: Mapping[str, Any], playbooks: Sequence[Playbook]) -> None:
         """Reject or warn about misspelt and misplaced variables, if the playbooks act on the cluster."""
+        self._playbook_folders.update(playbook.directory for playbook in playbooks)
         check_variables(self.fleet, self.options, lambda: self.features, given, playbooks)
 
     @cached_property
     def _extensions(self) -> dict[str, DrillExtension]:
-        return {"drill": DrillExtension(self._drill_target, *self.limits)}
+        return {"drill": DrillExtension(self._drill_target, *self.limits, self.misnamed_limits)}
+
+    def misnamed_limits(self, names: Iterable[str]) -> tuple[str, ...]:
+        """Warn about the variable names that only resemble a limit, and return the warnings."""
+        return self._misnamed_limits(names)
+
+    @cached_property
+    def _misnamed_limits(self) -> MisnamedLimits:
+        return misnamed_limits(self.options, self._playbook_folders)
 
     def _drill_target(self) -> DrillTarget:
         from raftfleet.drills.live_steps import LiveSteps  # noqa: PLC0415 - only for drills

@@ -10,16 +10,17 @@ from .playbook_kinds import acts_on_cluster, is_drill
 from .raftfleet_toml import project_settings
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Collection, Mapping, Sequence
 
     from raftfleet.drills.misplaced_settings import ClusterSettings
+    from raftfleet.drills.misspelt_variables import MisnamedLimits
     from raftfleet.playbook import Playbook
 
     from .feature_run import FeatureRuns
     from .fleet import Fleet
     from .options import RunOptions
 
-__all__ = ["check_variables", "cluster_settings"]
+__all__ = ["check_variables", "cluster_settings", "misnamed_limits"]
 
 
 def check_variables(
@@ -72,3 +73,24 @@ def cluster_settings(
     hosts = [*fleet.inventory.hosts.values(), fleet.inventory.implicit("localhost")]
     variables = (host.variables for host in hosts)
     return ClusterSettings({**options.extra_vars, **given}, variables)
+
+
+def misnamed_limits(options: RunOptions, playbook_folders: Collection[Path]) -> MisnamedLimits:
+    """Return the check for misnamed limits. ``playbook_folders`` can still grow afterwards."""
+    from raftfleet.drills.misspelt_variables import MisnamedLimits  # noqa: PLC0415 - only for drills
+
+    def folders() -> list[Path]:
+        # The working directory can have too many files to search, so its parts are listed too.
+        homes = [
+            Path(),
+            *(path if path.is_dir() else path.parent for path in map(Path, options.inventories)),
+        ]
+        parts = [home / part for home in homes for part in ("", "group_vars", "host_vars", "roles")]
+        return [
+            *parts,
+            *playbook_folders,
+            *options.ansible.role_paths,
+            *project_settings(Path()).modules,
+        ]
+
+    return MisnamedLimits(folders, map(str, options.extra_vars.values()), warn)

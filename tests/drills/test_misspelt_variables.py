@@ -177,3 +177,35 @@ def test_a_misspelt_variable_in_a_file_is_a_warning(project: FleetProject) -> No
     code, output = plan(project, "own.yml", "-e", "@common.txt")
     assert code == 0, output
     assert re.search(r"warning: common\.txt:1:1: .*vitcim`; did you mean", output)
+
+
+def test_a_misnamed_limit_gets_one_warning_wherever_it_is_set(project: FleetProject) -> None:
+    with_variable(project, "raft_max_failover: 1s")
+    project.write("host_vars/n3.yml", "# MAX_OUTAGE is our RTO\nMAX_OUTAGE: 1s")
+    project.write("own.yml", OWN.replace("vars: {", "vars: {maxDataLoss: 0, "))
+    project.write("extra.yml", "db_max_latency: 1s")
+    project.write("earlier.json", '["`raft_max_failover` sets no limit and is ignored"]')
+    code, output = plan(project, "own.yml", "crash", "-e", "raft_max_exit=1s", "-e", "@extra.yml")
+    assert code == 0, output
+    assert sorted(re.findall(r"`(\w+)`.*did you mean (\w+)", output)) == [
+        ("MAX_OUTAGE", "max_outage"),
+        ("db_max_latency", "max_latency"),
+        ("maxDataLoss", "max_data_loss"),
+        ("raft_max_exit", "max_exit"),
+        ("raft_max_failover", "max_failover"),
+    ]
+    assert "Limits" not in output
+
+
+def test_a_prefixed_limit_that_the_users_files_read_is_accepted(project: FleetProject) -> None:
+    with_variable(project, 'db_max_outage: 9s, max_outage: "{{ db_max_outage }}", lb_max_exit: 1')
+    project.write("roles/lb/templates/lb.cfg.j2", "grace {{ lb_max_exit }}")
+    _, output = plan(project, "crash", "--max-data-loss", "10 writes")
+    assert "did you mean" not in output
+    assert "Limits: max_outage 9 s, max_data_loss 10 writes." in output
+
+
+def test_the_plan_shows_the_limits_of_each_drill(project: FleetProject) -> None:
+    project.write("own.yml", OWN.replace("id: own", "id: own, limits: {exit: 2s}"))
+    assert "Limits of own: max_exit 2 s." in plan(project, "own.yml", "crash")[1]
+    assert "limit: max_exit 2 s (the drill allows 2 s)" in plan(project, "own.yml", "-v")[1]

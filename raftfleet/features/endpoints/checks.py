@@ -12,6 +12,7 @@ from raftfleet.analysis.limits import meets
 from raftfleet.analysis.outages import longest_bounds
 from raftfleet.checks.data_loss_limit import exceeded_loss_limit, has_loss_limit
 from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.checks.selection import enforced_checks, required_checks
 
 from .events import EndpointKeysRemoved
 from .result import Endpoints
@@ -157,13 +158,14 @@ def _outage(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
 
 def _losses(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
     drill, of = window.drill, f"of {endpoint.acknowledged} acknowledged writes"
-    enforced = has_loss_limit(drill) or "writes-survive" in (*drill.expects, *drill.forbids)
+    enforced = has_loss_limit(drill) or "writes-survive" in enforced_checks(window)
+    required = has_loss_limit(drill) or "writes-survive" in required_checks(window)
     if endpoint.lost is None and not _is_cut_off(window):
         text = (
             f"could not be checked for lost writes: {endpoint.read_back_error or 'not read back'}"
         )
         hint = "check that the endpoint serves reads after the faults, and run the drill again"
-        yield _finding(endpoint, Severity.GAP, text, hint, stated=enforced)
+        yield _finding(endpoint, Severity.GAP, text, hint, stated=required)
     if endpoint.lost:
         hint = (
             "check whether the endpoint sent writes to a former leader or reads to a stale replica"

@@ -23,6 +23,7 @@ from raftfleet.record import Record
 from raftfleet.systems.protocol import AccessError
 from raftfleet.workload.participants import Participant
 
+from .events import ApiClientsStarted
 from .result import PERIOD
 
 if TYPE_CHECKING:
@@ -99,6 +100,8 @@ class ApiClients(Participant):
     def observing(self, undo: Callable[[], object]) -> Iterator[str]:
         """Send updates and record their results during the `with` block. Then delete the ConfigMaps."""
         del undo
+        if names := tuple(server.name for server in self._servers):
+            self._control.recorder.record(ApiClientsStarted(servers=names))
         ended = threading.Event()
         # With one client per host, the loss of a host does not interrupt the measurement.
         threads = [

@@ -11,9 +11,11 @@ from raftfleet.analysis.limits import Measurement
 from raftfleet.analysis.outage_meter import Attempt, OutageMeter
 from raftfleet.analysis.spans import longest_of, within
 from raftfleet.analysis.write_paths import unobserved_periods
-from raftfleet.claims import Evidence
+from raftfleet.claims import Evidence, Unknown
 from raftfleet.journal import events as ev
 from raftfleet.record import Record
+
+from .events import ApiClientsStarted
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -57,11 +59,13 @@ class ApiServers(FeatureResult, frozen=True):
     """The results of `kubectl apply` through each Kubernetes API server.
 
     ``limited`` holds the result to which `max_outage` applies. It is that of the cluster-wide
-    address or, without one, that of the API servers of all nodes together.
+    address or, without one, that of the API servers of all nodes together. ``unmeasured`` names
+    the servers for which no host reported a result.
     """
 
     servers: tuple[AppliedChanges, ...] = ()
     limited: tuple[AppliedChanges, ...] = ()
+    unmeasured: tuple[str, ...] = ()
 
     @classmethod
     def of(cls, drill: DrillFacts) -> Self:
@@ -72,13 +76,25 @@ class ApiServers(FeatureResult, frozen=True):
             _measured(drill, name, [request for request in requests if request.server == name])
             for name in sorted(names, key=lambda name: (name in nodes, name))
         )
-        if names and names == nodes.keys():
-            return cls(servers, (_measured(drill, "every API server", requests),))
-        return cls(servers, tuple(server for server in servers if server.of_all))
+        expected = names.union(*(started.servers for started in drill.of(ApiClientsStarted)))
+        limited = tuple(server for server in servers if server.of_all)
+        if names and expected == nodes.keys():
+            limited = (_measured(drill, "every API server", requests),)
+        return cls(servers, limited, tuple(sorted(expected - names)))
+
+    @property
+    def claims(self) -> list[Unknown]:
+        """An unknown claim for each server without any result."""
+        return [
+            Unknown(f"kubectl through {server}", "no host could send a request")
+            for server in self.unmeasured
+        ]
 
     def measurements(self, drill: DrillFacts) -> Iterator[Measurement]:
         """Yield the outage of the control plane."""
         del drill
+        if self.unmeasured and not self.limited:
+            yield Measurement("outage", "api-servers", None, Evidence(0, "request"), "kubectl")
         for changes in self.limited:
             requests = Evidence(changes.requests, "request")
             yield Measurement("outage", "api-servers", changes.counted, requests, "kubectl")
@@ -91,7 +107,7 @@ class ApiServers(FeatureResult, frozen=True):
             known = worst.get(changes.server)
             if known is None or _seconds_failed(changes) > _seconds_failed(known):
                 worst[changes.server] = changes
-        return cls(tuple(worst.values()), tuple(c for result in results for c in result.limited))
+        return cls(tuple(worst.values()))
 
 
 def _seconds_failed(changes: AppliedChanges) -> float:

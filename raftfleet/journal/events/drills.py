@@ -47,6 +47,7 @@ class DrillStarted(Event, frozen=True, kw_only=True, tag="drill.started"):
         standard: Whether the standard checks and the usual evidence apply, in addition to
             ``expects`` and ``evidence``.
         disables: The checks that the drill switches off.
+        misnamed_limits: The warnings about variables that only resemble a limit.
     """
 
     drill: str
@@ -64,6 +65,7 @@ class DrillStarted(Event, frozen=True, kw_only=True, tag="drill.started"):
     accepted_defects: tuple[str, ...] = ()
     standard: bool = False
     disables: tuple[str, ...] = ()
+    misnamed_limits: tuple[str, ...] = ()
 
     @property
     def run_kind(self) -> RunKind:
