@@ -236,6 +236,7 @@ class LeadershipChanges(Record):
         return [failover for failover in self.failovers if failover.outcome is outcome]
 
 
+_UNPLANNED = frozenset({"crash", "gone", HOST_LOSS})
 _NO_VOTE = (-1, 0, "")
 _POLL_GAP = 1.0
 """An election's time is imprecise if the polls before and after it are more seconds apart."""
@@ -296,6 +297,7 @@ class _Tracker:
         self._last_decided: dict[str, _PendingFailover] = {}
         self._leaders: dict[str, tuple[str, int]] = {}
         self._left: set[tuple[str, str]] = set()
+        self._stepped_down: dict[str, float] = {}
         self._holes = [(hole.lo, hole.hi) for hole in window.holes]
 
     @property
@@ -357,12 +359,14 @@ class _Tracker:
     def _leave(self, departure: Departure, cluster_state: ClusterState) -> None:
         node = departure.node
         departure.leads = _led_by(cluster_state, node)
+        vacated = self._vacated_by(departure)
+        departure.leads |= {group: self._leaders[group][1] for group in vacated}
         for group in [g for g in departure.leads if has_no_successor(cluster_state, g)]:
             self._changes.stranded.append((node, group))
             del departure.leads[group]
         for group in cluster_state.fixed_groups:
             status = cluster_state.status(node, group)
-            if status is None or status.role is None:
+            if (status is None or status.role is None) and group not in vacated:
                 self._changes.unknown.append((node, group))
         groups = cluster_state.groups if cluster_state.leaderless else departure.leads
         left = NodeLeft(node, tuple(sorted(groups)), departure.isolated)
@@ -370,7 +374,7 @@ class _Tracker:
         for group, term in departure.leads.items():
             if any((other.departure.node, other.group) == (node, group) for other in self._pending):
                 continue  # an earlier pause or partition already started this failover
-            pending = _PendingFailover(departure, group, term)
+            pending = _PendingFailover(vacated.get(group, departure), group, term)
             for name in cluster_state.nodes:
                 pending.note(name, cluster_state.status(name, group))
             self._pending.append(pending)
@@ -379,6 +383,21 @@ class _Tracker:
         if self._window.drill.run_kind.infers_absences:
             away = {n for n in cluster_state.nodes if self._window.away(n, departure.opens)}
             self._count_voters(cluster_state, away)
+
+    def _vacated_by(self, departure: Departure) -> dict[str, Departure]:
+        """Return the Raft groups whose leader stepped down, and then crashed without a successor.
+
+        If it stepped down long before its exit, the failover began at some time in between.
+        """
+        vacated = {}
+        for group, since in self._stepped_down.items() if departure.cause in _UNPLANNED else ():
+            leader, _ = self._leaders.get(group, ("", 0))
+            if leader == departure.node and (leader, group) not in self._left:
+                vacated[group] = departure
+                if departure.gone.lo - since > _POLL_GAP:
+                    gone = Interval(since, departure.gone.hi)
+                    vacated[group] = replace(departure, gone=gone, host_time=None)
+        return vacated
 
     def _seen(self, event: ev.StatusSeen, before: ClusterState) -> None:
         for group, status in event.groups.items():
@@ -389,6 +408,11 @@ class _Tracker:
                 self._claim(event, group, status.term, before)
             elif status.role is not None and status.term is not None:
                 self._reopen(event, group, status.term)
+            if group in self._leaders and self._leaders[group][0] == event.node:
+                if status.role is Role.LEADER:
+                    self._stepped_down.pop(group, None)
+                else:
+                    self._stepped_down.setdefault(group, event.since)
 
     def _reopen(self, event: ev.StatusSeen, group: str, term: int) -> None:
         """Continue a failover if the successor stepped down at once, before a majority agreed on it."""

@@ -25,6 +25,7 @@ from raftfleet.analysis.rejoins import Rejoin, rejoin_times
 from raftfleet.analysis.roles import faulted_roles
 from raftfleet.analysis.run import Run
 from raftfleet.analysis.spans import longest_of
+from raftfleet.analysis.unchanged_leaders import unchanged_leaders
 from raftfleet.analysis.write_rate import WriteRate, write_rate
 from raftfleet.errors import ExitCode
 from raftfleet.journal.events import ClusterDescribed
@@ -166,6 +167,8 @@ class DrillJudgement(OfOneDrill, frozen=True):
     """Whether each check, limit and comparison holds, is violated or is unknown."""
     limits: tuple[LimitResult, ...] = ()
     """The outcome of each of the user's limits. ``claims`` includes their claims."""
+    unchanged_leaders: Claim | None = None
+    """The claim that no leader was replaced. It is None if the product has no leaders."""
 
     @property
     def ended_by_probe(self) -> bool:
@@ -338,6 +341,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         roles=faulted_roles(window),
         write_rate=write_rate(window, window.outages),
         limits=limits,
+        unchanged_leaders=unchanged_leaders(window),
         lost_contact=window.observation_gaps.lost_contact,
         enforced=enforced_checks(window),
         claims=(

@@ -332,10 +332,14 @@ def _show_result(
     inconclusive = len(trials.tried) - conclusive
     count = f"{len(failures) or 'no'} failing sequence{'' if len(failures) == 1 else 's'}"
     more = f" ({inconclusive} more were inconclusive)" if inconclusive else ""
-    terminal.line(
-        f"{count} found in {conclusive} runs{more}; {len(trials.states)} distinct cluster states seen",
-        "bold red" if failures else "bold",
-    )
+    if conclusive:
+        terminal.line(
+            f"{count} found in {conclusive} runs{more}; {len(trials.states)} distinct cluster states seen",
+            "bold red" if failures else "bold",
+        )
+    else:
+        why = "every run was inconclusive" if inconclusive else "no run was completed"
+        terminal.line(f"no fault sequence was tested: {why}", "bold yellow")
     for failure in failures:
         terminal.line(f"{check_name(failure.check)}: {failure.message}", "red")
         terminal.line(
@@ -344,6 +348,7 @@ def _show_result(
         if failure.persistent:
             terminal.line(f"  {_PERSISTENT}. Reproduce it on a cluster with fresh data.")
         terminal.line(f"  reproduce: {program()} drill {failure.file} {drill_args}")
-    terminal.line(f"measured  {scope}")
+    if conclusive:
+        terminal.line(f"measured  {scope}")
     terminal.line(f"runs      {folder}")
     terminal.line("resume    run the same command with --continue")

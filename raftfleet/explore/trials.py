@@ -155,8 +155,8 @@ class Runs:
             self.series = make_one_more(self._folder, self.series, run)
             if self.series.stopped == "interrupted":
                 raise KeyboardInterrupt
-            if latest().judgement.features.halted:
-                if halting_checks().intersection(_violated(results[-1].judgement)):
+            if (judgement := results[-1].judgement) and judgement.features.halted:
+                if halting_checks().intersection(_violated(judgement)):
                     break
                 why = self.series.stopped  # the probe could not run, or failed before any fault
                 raise TaskError(

@@ -123,7 +123,8 @@ def _drills(cluster_state: ClusterState, progress: DrillProgress, cluster: str) 
 def _groups(cluster_state: ClusterState, cluster: str, now: float) -> Iterator[Sample]:
     if cluster_state.cluster and cluster_state.cluster.dynamic_groups:
         # One series stands for all of them, because every drill creates Raft groups with new names.
-        led = all(
+        states = {cluster_state.process_state(node, now) for node in cluster_state.nodes}
+        led = ProcessState.ALIVE in states and all(
             cluster_state.leader(group, now) or is_changing(cluster_state, group, now)
             for group in cluster_state.dynamic
         )

@@ -113,7 +113,7 @@ def spread(series: Series, what: str) -> Iterator[Spread]:
     if measured:
         worst, run = max(measured, key=lambda pair: (pair[0].hi, pair[0].lo))
         none = len(series.runs) - len(measured)
-        others = f"; {none} runs had none" if none else ""
+        others = f"; none was measured in {none} runs" if none else ""
         yield Spread("worst", seconds(worst), f"in {run.judgement.run}{others}")
         totals = [total for run in series.runs if (total := run.longest(f"total {what}"))]
         longest = max(totals, key=lambda total: (total.hi, total.lo), default=worst)

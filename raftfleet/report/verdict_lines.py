@@ -10,6 +10,7 @@ from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
 from raftfleet.analysis.spans import longest_of
 from raftfleet.checks import ExitClass, Outcome, Severity, Verdict
 from raftfleet.checks.finding import count_of
+from raftfleet.claims import Violated, unknowns
 from raftfleet.errors import ExitCode
 from raftfleet.journal.product_terms import is_whole_cluster
 from raftfleet.journal.values import Interval
@@ -174,7 +175,10 @@ def _failover(summary: VerdictSummary) -> Iterator[ResultRow]:
         yield ResultRow("failover", text, Verdict.INCONCLUSIVE)
         return
     if slowest is None:
-        yield ResultRow("failover", f"none: {_why_none(whole)}")
+        change = _untimed_change(whole)
+        yield ResultRow(
+            "failover", f"not timed: {change}" if change else f"none: {_why_none(whole)}"
+        )
         return
     text = seconds(slowest.elected)
     if whole.only_handovers:
@@ -203,14 +207,24 @@ def _hidden_failover(drill: DrillSummary) -> str:
             return f"an observation gap hides whether another node replaced {failover.victim}"
     if drill.slowest is None and drill.lost_contact:
         return f"{', '.join(drill.lost_contact)} stopped responding before the drill ended"
-    return ""
+    unknown = () if drill.slowest else unknowns(drill.unchanged_leaders)
+    return unknown[0].reason if unknown else ""
+
+
+def _untimed_change(drill: DrillSummary) -> str:
+    """Describe a change of the leader that was not measured as a failover, or return ""."""
+    return next((c.problem for c in drill.unchanged_leaders if isinstance(c, Violated)), "")
 
 
 def _why_none(whole: DrillSummary) -> str:
     if any(operation.kind == SWITCHOVER for operation in whole.operations):
         return "the switchover did not produce a new leader"
     if not whole.not_replaced:
-        return "no leader had to be replaced"
+        return (
+            "no leader had to be replaced"
+            if whole.unchanged_leaders
+            else "the product has no leader"
+        )
     failover = whole.not_replaced[0]
     if failover.outcome is Outcome.NO_QUORUM and failover.cause == "lose-store":
         return "no coordinator was available to choose a new leader"
@@ -426,6 +440,8 @@ def table_cells(drill: DrillSummary) -> dict[str, str]:
         failover = HANDOVER if drill.only_handovers else failover
     elif _hidden_failover(drill):
         failover = "unknown"
+    elif _untimed_change(drill):
+        failover = "not timed"
     cells = {
         "drill": one_line(drill.drill),
         "target": drill.target or "-",

@@ -114,6 +114,8 @@ class DrillSummary(OfSeveralDrills, frozen=True):
     """The longest time without an acknowledged write that overlaps an observation gap."""
     damaged: bool
     """Whether the journal is missing events, so that these results may be incomplete."""
+    unchanged_leaders: tuple[Claim, ...]
+    """The claim that no leader was replaced, for each drill without a failover."""
     lost_contact: tuple[str, ...]
     """The nodes that were in an observation gap when the drill ended."""
     target: str
@@ -295,6 +297,9 @@ def summarize_drill(drill: DrillJudgement, target: str = "") -> DrillSummary:
         all_verified=not drill.stores.unverified,
         lost_in_power_failure=any(not loss.takeover.new for loss in drill.stores.allowed),
         unknown=tuple(unknowns_of_drills([drill])),
+        unchanged_leaders=(claim,)
+        if (claim := drill.unchanged_leaders) and not drill.failovers
+        else (),
         lost_contact=drill.lost_contact,
     )
 
@@ -355,6 +360,7 @@ def _combined(
         all_verified=all(drill.all_verified for drill in drills),
         lost_in_power_failure=any(drill.lost_in_power_failure for drill in drills),
         damaged=any(drill.damaged for drill in drills),
+        unchanged_leaders=tuple(claim for drill in drills for claim in drill.unchanged_leaders),
         lost_contact=tuple(dict.fromkeys(node for drill in drills for node in drill.lost_contact)),
     )
 

@@ -334,6 +334,7 @@ class _Server:
             history_path(),
             {(name, drill): schedules[drill] for drill in schedules},
             self._clock.wall(),
+            self._clock.wall,
         )
         groups = (*cluster.system.groups, *([DYNAMIC] if cluster.system.dynamic_groups else []))
         self._zeros = zeros(name, groups, drills)

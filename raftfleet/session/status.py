@@ -139,7 +139,10 @@ def _lock_and_residue(control: Control) -> Iterator[str]:
         if isinstance(status, LockStatus) and status.token
     }
     yield from (f"cluster lock: {holder}" for holder in holders.values())
-    for residue in control.cluster.find_residue()[0]:
+    residues, unchecked = control.cluster.find_residue()
+    if unchecked:
+        yield f"not checked for faults that are still active: {', '.join(unchecked)}"
+    for residue in residues:
         down = control.recorder.cluster_state.node(residue.node).process is ProcessState.DOWN
         now = "raftfleet heal starts it" if down else "it is up again"
         if residue.fault:

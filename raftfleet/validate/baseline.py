@@ -28,7 +28,15 @@ if TYPE_CHECKING:
 
     from .outcomes import AttemptResult, ClusterResult, DrillResult
 
-__all__ = ["CHANGED", "NOT_COMPARED", "REGRESSED", "RESULT", "changes_since", "read_baseline"]
+__all__ = [
+    "CHANGED",
+    "NOT_COMPARED",
+    "REGRESSED",
+    "RESULT",
+    "changes_since",
+    "comparable_drills",
+    "read_baseline",
+]
 
 RESULT: Final = "result.json"
 """The file in a validation's directory that holds its result."""
@@ -86,6 +94,16 @@ def changes_since(old: Sequence[ClusterResult], new: Sequence[ClusterResult]) ->
     return sorted(changes, key=lambda change: _KINDS.index(change.kind))
 
 
+def comparable_drills(old: Sequence[ClusterResult], new: Sequence[ClusterResult]) -> int:
+    """Return the number of drills that passed or failed on the same cluster in both results."""
+    conclusive = {Outcome.PASSED, Outcome.FAILED}
+    before, after = (
+        {(c.name, drill.drill) for c in side for drill in c.drills if drill.outcome in conclusive}
+        for side in (old, new)
+    )
+    return len(before & after)
+
+
 def _state_changes(old: ClusterResult, new: ClusterResult) -> str:
     """Describe the versions and settings that differ. Return "" if there is nothing to explain."""
     before = {drill.drill: drill.final for drill in old.drills if drill.final and drill.final.state}
@@ -139,7 +157,12 @@ def _figure_changes(old: AttemptResult, new: AttemptResult) -> Iterator[tuple[st
             undecided.append(f"{timing.name} {timing.medians}")
     if undecided:
         yield NOT_COMPARED, f"too few samples to decide: {'; '.join(undecided)}"
-    if old.data_loss and new.data_loss and bool(old.lost_writes) != bool(new.lost_writes):
+    before, after = ({sample.measure for sample in side} for side in sides)
+    if new.outcome is Outcome.FAILED and (missing := sorted(before - after)):
+        yield NOT_COMPARED, f"{', '.join(missing)}: measured only in the baseline"
+    if old.data_loss and not (new.lost_writes or new.is_read_back):
+        yield NOT_COMPARED, "lost writes: the writes were not read back completely"
+    elif old.data_loss and new.data_loss and bool(old.lost_writes) != bool(new.lost_writes):
         text = f"lost writes {new.lost_writes}, was {old.lost_writes}"
         yield REGRESSED if new.lost_writes else IMPROVED, text
 

@@ -74,6 +74,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
         reason: Why the run did not pass.
         failover: The slowest failover, without the time in which the drill left no quorum.
         handover: Whether each failover ended before the old leader had exited.
+        untimed_failover: Whether a leader was replaced, or may have been, without a measured failover.
         expected_failover: The longest failover that the cluster's election timeouts predict.
         outage: The longest write outage, without the time in which the drill left no quorum.
         exit: The longest exit latency after a request to shut down.
@@ -84,7 +85,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
         time_to_redundancy: The longest time from a crash or reboot until full redundancy.
         time_to_detection: The longest time from a fault until an alert fired.
         lost_writes: The number of acknowledged writes that were lost, even if the cluster's
-            configuration allows the loss.
+            configuration allows the loss. It is only a lower bound unless ``is_read_back``.
         endpoints: The client endpoints whose measurements ``outage``, ``data_loss`` and
             ``lost_writes`` include. It is empty if the run measured only directly on the nodes.
         messaging: The messaging clients whose stalls and lost messages these three include, and
@@ -107,6 +108,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     seconds: float = 0.0
     failover: Bounds | None = None
     handover: bool = False
+    untimed_failover: bool = False
     expected_failover: float | None = None
     outage: Bounds | None = None
     exit: Bounds | None = None
@@ -128,6 +130,11 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     refused: bool = False
     roles: tuple[str, ...] = ()
     undecided_limits: tuple[str, ...] = ()
+
+    @property
+    def is_read_back(self) -> bool:
+        """Whether the writes were read back completely, so that ``lost_writes`` of 0 means no loss."""
+        return self.data_loss is not None and self.data_loss[1] is not None
 
     @property
     def violated(self) -> set[str]:
@@ -234,6 +241,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True):
         started: The start time as Unix time.
         needs_opt_in: For each drill that was left out as risky, the `--allow` values that it needs.
         baseline: The name of the earlier result (`--baseline`) that ``changes`` refers to, or "".
+        compared: The number of drills that are conclusive both here and in the baseline.
     """
 
     name: str
@@ -245,6 +253,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True):
     needs_opt_in: dict[str, tuple[str, ...]] = {}
     baseline: str = ""
     changes: tuple[Change, ...] = ()
+    compared: int = 0
 
     @property
     def exit_code(self) -> ExitCode:

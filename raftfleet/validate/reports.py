@@ -104,9 +104,7 @@ def _markdown_lines(result: Result) -> Iterator[str]:
         yield f"| {escaped(name)} | {' | '.join(map(_markdown_cell, drills))} |"
     yield ""
     if result.baseline:
-        yield f"#### Compared with {escaped(result.baseline)}\n"
-        if not any(change.kind == REGRESSED for change in result.changes):
-            yield "No regressions.\n"
+        yield f"#### Compared with {escaped(wording.baseline_text(result))}\n"
         for change in result.changes:
             kind = f"**{change.kind}**" if change.kind == REGRESSED else change.kind
             yield f"- {kind}: {escaped(wording.change_text(change))}"

@@ -10,6 +10,7 @@ from raftfleet.analysis.roles import SERVING
 from raftfleet.analysis.scope import combined_scope
 from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.checks.recommendations import distinct
+from raftfleet.claims import Holds
 from raftfleet.errors import ExitCode, JournalError
 from raftfleet.history.extract import entries_of
 from raftfleet.journal import read_journal
@@ -20,7 +21,7 @@ from raftfleet.report.verdict_lines import result_rows
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.suggestions import runnable
 
-from .baseline import changes_since
+from .baseline import changes_since, comparable_drills
 from .outcomes import (
     AttemptResult,
     ClusterResult,
@@ -130,6 +131,7 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         seconds=round(journal.events[-1].t - journal.events[0].t, 3) if journal.events else 0.0,
         failover=_worst([_bounds(drill.longest.get("failover")) for drill in drills]),
         handover=summary.only_handovers,
+        untimed_failover=not all(isinstance(c, Holds) for c in summary.unchanged_leaders),
         expected_failover=max(filter(math.isfinite, expected), default=None),
         outage=_worst([_bounds(drill.longest.get("worst outage")) for drill in drills]),
         undecided_limits=tuple(limit.key for limit in summary.limits if limit.is_undecided),
@@ -225,6 +227,7 @@ def result_of(
         needs_opt_in=validation.needs_opt_in,
         baseline=baseline.name if baseline else "",
         changes=tuple(changes_since(baseline.clusters, clusters)) if baseline else (),
+        compared=comparable_drills(baseline.clusters, clusters) if baseline else 0,
     )
 
 

@@ -16,7 +16,6 @@ from raftfleet.report.text import aligned, one_line
 from raftfleet.suggestions import program
 
 from . import wording
-from .baseline import REGRESSED
 from .outcomes import Outcome
 from .screen import STYLES, show_by_reason, show_cluster_audit, show_recommendations, show_wrapped
 
@@ -72,9 +71,7 @@ def _show(terminal: Terminal, result: Result, folder: Path, layout: _Layout) -> 
         _show_cluster(terminal, cluster, layout)
     terminal.line()
     if result.baseline:
-        regressed = any(change.kind == REGRESSED for change in result.changes)
-        title = f"compared with {result.baseline}{'' if regressed else ': no regressions'}"
-        show_wrapped(terminal, title, style="bold")
+        show_wrapped(terminal, f"compared with {wording.baseline_text(result)}", style="bold")
         for change in result.changes:
             text = f"{change.kind}: {wording.change_text(change)}"
             show_wrapped(terminal, text, 2, STYLES.get(change.kind, ""))

@@ -15,7 +15,7 @@ from raftfleet.report.scope_text import scope_text
 from raftfleet.report.text import duration_range, precise_range
 from raftfleet.report.verdict_lines import HANDOVER
 
-from .baseline import REGRESSED
+from .baseline import NOT_COMPARED, REGRESSED
 from .outcomes import Outcome, tally
 
 if TYPE_CHECKING:
@@ -37,6 +37,7 @@ if TYPE_CHECKING:
 __all__ = [
     "assistance",
     "audit_findings",
+    "baseline_text",
     "change_text",
     "cluster_verdict",
     "duration",
@@ -94,11 +95,10 @@ def figures(attempt: AttemptResult | None) -> tuple[str, str, str, str]:
     """Return a run's slowest failover, longest outage, number of lost writes and slowest exit."""
     if attempt is None:
         return "", "", "", ""
-    verified = attempt.data_loss is not None and attempt.data_loss[1] is not None
-    lost = str(attempt.lost_writes) if attempt.lost_writes or verified else "-"
+    lost = str(attempt.lost_writes) if attempt.lost_writes or attempt.is_read_back else "-"
     failover = HANDOVER if attempt.handover else measured(attempt.failover)
     if attempt.failover is None and attempt.outcome is Outcome.PASSED:
-        failover = "none"
+        failover = "not timed" if attempt.untimed_failover else "none"
     exit_ = precise_range(_interval(attempt.exit)) if attempt.exit else "-"
     return failover, measured(attempt.outage), lost, exit_
 
@@ -248,6 +248,16 @@ def assistance(cluster: ClusterResult) -> str:
     first, *others = sorted(assisted, key=lambda drill: -len(assisted[drill]))
     also = f"; it also assisted in {', '.join(others)}" if others else ""
     return f"assisted: in {first}, {assisted[first]}{also}"
+
+
+def baseline_text(result: Result) -> str:
+    """Return the baseline's name, followed by the conclusion unless a regression is listed."""
+    kinds = {change.kind for change in result.changes}
+    if REGRESSED in kinds:
+        return result.baseline
+    if not result.compared:
+        return f"{result.baseline}: unknown, because no drill is conclusive in both"
+    return f"{result.baseline}: no regressions{' in what was compared' * (NOT_COMPARED in kinds)}"
 
 
 def change_text(change: Change) -> str:

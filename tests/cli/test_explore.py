@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import click
 import pytest
+from msgspec.structs import replace
 
 from raftfleet.checks import judge
 from raftfleet.checks.evidence import EVIDENCE
@@ -106,6 +107,19 @@ def test_it_ends_when_a_node_stays_down(
     assert run(words) not in {ExitCode.PASSED, ExitCode.INTERRUPTED}
     assert "only 2 of its 3 nodes responded" in capsys.readouterr().err
     assert runs.made == 2
+
+
+def test_a_first_run_that_cannot_start_is_a_refusal(words, monkeypatch, capsys) -> None:
+    monkeypatch.setattr("raftfleet.cli.run_and_show.run_live", Runs(interrupted=9))
+    monkeypatch.setattr(
+        "raftfleet.session.series._with",
+        lambda series, _: replace(series, stopped="n3 not running"),
+    )
+    assert run(words) == ExitCode.TASK_FAILED
+    out, err = capsys.readouterr()
+    assert "not healthy: n3 not running" in err
+    assert "no fault sequence was tested" in out
+    assert "no failing sequences" not in out
 
 
 def test_fault_kinds_are_accepted_under_both_names() -> None:

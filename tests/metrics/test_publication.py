@@ -143,9 +143,9 @@ def test_a_weekday_schedule_is_due_on_monday(tmp_path: Path) -> None:
     schedules = {drill: [Schedule("nightly", (), Cron("15 3 * * 1-5", ZoneInfo("UTC")))]}
     state = MetricsState(state_path(tmp_path, "raft"))
 
-    def due(loaded: float) -> float | None:
+    def due(loaded: float, now: float = friday + 31 * DAY) -> float | None:
         return (
-            PastDrills(state, history_path(), schedules, loaded)
+            PastDrills(state, history_path(), schedules, loaded, lambda: now)
             .metric_values(None)
             .value(DUE, *drill)
         )
@@ -154,6 +154,7 @@ def test_a_weekday_schedule_is_due_on_monday(tmp_path: Path) -> None:
     run = renamed(night(0), "friday", friday + 1 - night(0).events[0].wall)
     state.record_run(judge(run), run, [Sample("raftfleet_drill_stale_after_seconds", drill, 1)])
     assert due(friday - 60) == due(friday + 30 * DAY) == friday + 3 * DAY + GRACE
+    assert due(friday, now=friday - 7 * DAY - 60) == friday - 7 * DAY + GRACE, "the clock was ahead"
 
 
 def failed(*entries: KnownFailure) -> Journal:

@@ -206,6 +206,13 @@ def test_a_baseline_with_other_clusters_is_not_a_regression(project: Project) ->
     assert "no regressions" in project.unwrapped
 
 
+def test_a_baseline_without_a_common_drill_proves_nothing(project: Project) -> None:
+    project.validate("--json", "before.json", "--cluster", "west")
+    assert project.validate("--baseline", "before.json", "--cluster", "east") == 0
+    assert "no regressions" not in project.unwrapped
+    assert "no drill is conclusive in both" in project.unwrapped
+
+
 def test_the_runs_of_a_validation_are_listed_by_cluster(mixed: Project) -> None:
     for journal in (mixed.folder / "runs/latest").glob("2*/journal.jsonl"):
         write_summary(journal.parent, judgement_json(judge(read_journal(journal))))
