@@ -47,7 +47,7 @@ from .exits_graceful import slowest_exit
 from .explained_by_faults import explained_by_faults
 from .failover_in_interval import slowest_failover
 from .finding import Finding, Severity
-from .limits import LimitResult, judge_limits, limit_findings, worst_outage
+from .limits import LimitResult, judge_limits, limit_findings, misnamed_limits, worst_outage
 from .log_hints import log_hints
 from .parallel import can_fork, in_parallel
 from .progress import longest_outage
@@ -279,6 +279,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
     checked = run_checks(window, CHECKS.values())
     coverage = tuple(coverage_gaps(window))
     findings = (
+        *misnamed_limits(window),
         *unconfirmed_fault_findings(window),
         *evidence_gaps(window, counts),
         *nothing_to_check(window),
