@@ -39,6 +39,7 @@ nav:
       - concepts/drills.md
       - concepts/verdicts.md
       - concepts/cluster-state.md
+      - concepts/replicas.md
       - concepts/next-start.md
       - concepts/timing.md
       - concepts/safety.md

@@ -144,6 +144,7 @@ rules:
       for {{ items | map(attribute='name') | join(', ') }}, make another node the leader. Remove the replica with the product's own tools,
       and add it again without its data. Then repeat the audit{% endif %}
     refuses: [failover, restart, restart-all]
+    fix_restarts: Replicas.can_replace(items, keeps_quorum)
 
   node-down:
     about: A node is not running, so the cluster has less redundancy than it was given.

@@ -298,4 +298,3 @@ rules:
       {{ Replicas.precautions(items, keeps_quorum) }} {% if Replicas.can_replace(items, keeps_quorum) %}
       run `etcdctl snapshot save FILE` and `etcdctl member remove ID` on another member. Stop the removed member and rename its data
       directory. Run `etcdctl member add NAME --peer-urls URL`, start the member with the printed settings, and repeat the audit{% endif %}
-    fix_restarts: Replicas.can_replace(items, keeps_quorum)

@@ -604,4 +604,3 @@ rules:
       stop that server, and wait until the Sentinels report another server as master. Rename its snapshot and its append-only files.
       Set `replicaof` to that master and `replica-read-only yes` in its configuration, and start it. It then gets a full
       synchronization. Repeat the audit{% endif %}
-    fix_restarts: Replicas.can_replace(items, keeps_quorum)

@@ -324,4 +324,3 @@ rules:
       {{ Replicas.precautions(items, keeps_quorum) }} {% if Replicas.can_replace(items, keeps_quorum) %}
       stop that server, and wait until `srvr` reports another server as leader. Rename its directories `version-2` in `dataDir` and
       `dataLogDir`, keep its `myid`, and start it. It then loads a snapshot from the leader. Repeat the audit{% endif %}
-    fix_restarts: Replicas.can_replace(items, keeps_quorum)
