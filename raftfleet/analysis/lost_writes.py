@@ -162,7 +162,7 @@ def check_stores(
         if more := {(write.key, write.value) for write in writes} - counted:
             counted |= more
             hidden += len(more)
-            checked.defects.append(_overwritten_defect(takeover, len(more)))
+            checked.defects.append(_overwritten_defect(takeover, len(more), read[-1].ended))
     checked.failovers = list(failover_losses(window, history, losses, allowed, recovered, counted))
     hidden += sum(loss.count for loss in checked.beyond_limit)
     if hidden:
@@ -197,12 +197,12 @@ def _stale_defect(node: str, keys: list[str], t: float) -> StoreDefect:
     return StoreDefect(node, "stale", text, t, 0)
 
 
-def _overwritten_defect(takeover: Takeover, count: int) -> StoreDefect:
+def _overwritten_defect(takeover: Takeover, count: int, t: float) -> StoreDefect:
     text = (
         f"{count} more acknowledged writes were discarded when {takeover.new} replaced"
         f" {takeover.old} as leader; their keys were written again later"
     )
-    return StoreDefect(takeover.new, "overwritten", text, takeover.t, count)
+    return StoreDefect(takeover.new, "overwritten", text, t, count)
 
 
 def _digests_skipped(read: list[ReadRound]) -> str:

@@ -54,12 +54,13 @@ from .progress import longest_outage
 from .recommendations import Recommendation, distinct, from_drill
 from .released_attributes import OfOneDrill
 from .required_evidence import required_evidence
+from .selection import enforced_checks
 from .similar_findings import merge_similar
 from .trigger_timing import trigger_findings
 from .unconfirmed_faults import unconfirmed_fault_findings
 from .unread_data import unread_data
 from .unseen_paths import arbitrator_notes, incomplete_partitions
-from .weighing import enforced_checks, run_checks
+from .weighing import run_checks
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from .finding import Check
 
-__all__ = ["enforced_checks", "protects_data", "run_checks", "untested_checks"]
+__all__ = ["protects_data", "run_checks", "untested_checks"]
 
 
 def protects_data(check: Check) -> bool:
@@ -149,13 +149,8 @@ def _may_replay_log(window: DrillFacts, finding: Finding) -> bool:
     A status near such a restart can be attributed to the wrong process. An index can also stay
     lower if the configuration allows the loss of entries.
     """
-    if not window.drill.standard and window.after.is_dynamic(finding.group or ""):
-        # The replica of a queue can restart inside a running node. It then reports no leader.
-        place = (finding.node, finding.group, finding.t)
-        if any(
-            (v.node, v.group, v.t) == place and not v.status.leader for v in window.status_changes
-        ):
-            return True
+    if not window.drill.standard and _restarted_unnoticed(window, finding):
+        return True
     if not (is_unassisted(window) or has_fault(window, "power-off")):
         return False
     may_lose = window.cluster and (window.cluster.may_lose or window.cluster.may_forget)
@@ -163,4 +158,17 @@ def _may_replay_log(window: DrillFacts, finding: Finding) -> bool:
     return bool(may_lose) or any(
         absence.node == finding.node and absence.lo <= t < min(absence.hi + SETTLES, window.end)
         for absence in window.absences
+    )
+
+
+def _restarted_unnoticed(window: DrillFacts, finding: Finding) -> bool:
+    """Return whether a user's task or a watchdog restarted a node, or a node one of its replicas."""
+    processes = window.processes.get(finding.node or "", [])[1:]
+    if any(process.started is None and window.inside(process.index) for process in processes):
+        return True
+    # The restarted replica of a queue reports no leader at first.
+    place = (finding.node, finding.group, finding.t)
+    return window.after.is_dynamic(finding.group or "") and any(
+        (view.node, view.group, view.t) == place and not view.status.leader
+        for view in window.status_changes
     )

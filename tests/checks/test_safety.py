@@ -15,7 +15,7 @@ from raftfleet.checks.selection import OF_DATA, STANDARD
 from raftfleet.checks.weighing import run_checks
 from raftfleet.claims import Unknown
 from raftfleet.journal import events as ev
-from raftfleet.journal.values import MissingKeys, Role
+from raftfleet.journal.values import Incarnation, MissingKeys, Role
 from raftfleet.testing.journal import Story
 
 if TYPE_CHECKING:
@@ -143,6 +143,12 @@ def test_a_lower_index_is_tolerated_only_near_a_power_failure(
 ) -> None:
     story = written().fault("power-off", "n2").let(1).undo("power-off", "n2").let(after)
     assert "applied-monotonic" in checks(judged(story.say("n2", last_applied=9)), severity)
+
+
+def test_a_node_that_a_shell_task_restarted_is_allowed_to_replay_its_log() -> None:
+    story = written("terms-monotonic").say("n2", last_applied=3).let(1).say("n2", last_applied=10)
+    story.lives["n2"] = Incarnation(200, 2, 2)
+    assert judged(story).verdict is Verdict.PASS
 
 
 @pytest.mark.parametrize(

@@ -129,6 +129,8 @@ WITH_PINNED_WATCHES = {"etcd-endpoints", "etcd-probes"}
 """Journals with watch clients that stay on a partitioned node. 1.0.0 counts their wait as a stall."""
 WITH_LATE_STATUSES = {"etcd-endpoints", "nats-messaging"}
 """Journals from a busy machine. 1.0.0 reports an observation gap for every late status."""
+WITH_UNLISTED_VIOLATION = {"rabbitmq-lost-messages": "applied-monotonic"}
+"""1.0.0 reports the violation of a check that the drill does not list as a note, not a warning."""
 QUOTED_LINES = re.compile(r'check="logs-clean".*severity="warning"')
 LATE_STATUS = re.compile(r"gave no status response|responded slowly|check=.evidence")
 
@@ -144,6 +146,9 @@ def comparable(name: str, derived: dict[str, Any]) -> dict[str, Any]:
     derived["metrics"] = {k: v for k, v in derived["metrics"].items() if not QUOTED_LINES.search(k)}
     for drill in summary["drills"] if name in WITH_PINNED_WATCHES else ():
         del drill["watches"]["longest_stall"], drill["watches"]["stalled_on"]
+    if unlisted := WITH_UNLISTED_VIOLATION.get(name):
+        summary["findings"] = [f for f in summary["findings"] if f["check"] != unlisted]
+        derived["metrics"] = {k: v for k, v in derived["metrics"].items() if unlisted not in k}
     if name in WITH_LATE_STATUSES:
         findings, metrics = summary["findings"], derived["metrics"]
         summary["findings"] = [f for f in findings if not LATE_STATUS.search(f["message"])]

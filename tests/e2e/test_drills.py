@@ -29,6 +29,9 @@ DRILL = """
     watch: 0.5
   tasks:
 """
+WITHOUT_WRITES = DRILL.replace(
+    "    watch:", "    disables: [writes-survive, replicas-equal]\n    watch:"
+)
 
 
 def events(run: Path) -> list[dict[str, Any]]:

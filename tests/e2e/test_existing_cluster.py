@@ -125,7 +125,8 @@ def test_a_stopped_unit_is_restarted_by_its_host_when_the_controller_is_killed(
     before = run_names(existing)
     drill = existing.write(
         "hold.yml",
-        "- hosts: etcd\n  gather_facts: false\n  drill: {id: hold, expects: [starts]}\n"
+        "- hosts: etcd\n  gather_facts: false\n"
+        "  drill: {id: hold, disables: [writes-survive, replicas-equal]}\n"
         "  tasks:\n    - raft_kill: {node: n2}\n    - pause: {seconds: 60}\n",
     )
     process = existing.start("drill", str(drill), "-i", str(existing.inventory))

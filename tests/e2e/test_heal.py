@@ -13,7 +13,7 @@ import pytest
 
 from raftfleet.sandbox import state
 from tests.e2e.test_cut_deploy import eventually, processes
-from tests.e2e.test_drills import DRILL, events, new_run, run_names, until_event
+from tests.e2e.test_drills import DRILL, WITHOUT_WRITES, events, new_run, run_names, until_event
 
 from .conftest import only_in_soak
 
@@ -50,10 +50,9 @@ def killed_drill(
     With ``deadman``, the host's deadman timer survives and will restart the node.
     """
     before = run_names(cluster)
-    text = (
-        DRILL.format(expects=expects)
-        + f"    - raft_stop: {{node: {target}}}\n    - pause: {{seconds: 60}}\n"
-    )
+    text = (DRILL if expects == "writes-survive" else WITHOUT_WRITES).format(
+        expects=expects
+    ) + f"    - raft_stop: {{node: {target}}}\n    - pause: {{seconds: 60}}\n"
     drill = cluster.write("killed.yml", text)
     process = cluster.start("drill", str(drill), "-i", str(cluster.inventory), *more)
     run = new_run(cluster, before)
@@ -159,7 +158,7 @@ exec /usr/sbin/nft "$@"
 
 def test_a_drill_whose_heal_failed_does_not_pass(cluster: Fleet) -> None:
     drill = cluster.write(
-        "stuck.yml", DRILL.format(expects="starts") + "    - raft_partition: {node: n2}\n"
+        "stuck.yml", WITHOUT_WRITES.format(expects="starts") + "    - raft_partition: {node: n2}\n"
     )
     program = hosts_of(cluster)[1].root / "usr/local/bin/nft"
     program.write_text(REFUSING_NFT)
@@ -252,7 +251,7 @@ def test_read_only_commands_need_no_lock(cluster: Fleet) -> None:
 def test_a_controller_suspended_beyond_its_lock_changes_nothing_after_resuming(
     cluster: Fleet,
 ) -> None:
-    text = DRILL.format(expects="starts") + (
+    text = WITHOUT_WRITES.format(expects="starts") + (
         "    - pause: {seconds: 1}\n    - raft_stop: {node: n1}\n    - raft_start: {node: n1}\n"
     )
     before = run_names(cluster)

@@ -18,7 +18,7 @@ from raftfleet.systems import MARKER
 from raftfleet.transport import Command
 
 from .conftest import only_in_soak
-from .test_drills import DRILL, events, new_run, run_names, until_event
+from .test_drills import DRILL, WITHOUT_WRITES, events, new_run, run_names, until_event
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -172,7 +172,8 @@ def test_a_node_that_hangs_does_not_hang_the_drill(cluster: Fleet) -> None:
     """The node is not stopped: its process is paused, and every request to it has a deadline."""
     play = cluster.write(
         "hang.yml",
-        DRILL.format(expects="bystanders-alive").replace("watch: 0.5", "watch: 2") + HANGING,
+        WITHOUT_WRITES.format(expects="bystanders-alive").replace("watch: 0.5", "watch: 2")
+        + HANGING,
     )
     output = cluster.run("drill", play, "-i", cluster.inventory, timeout=60)
     assert output.code == 6, output.text

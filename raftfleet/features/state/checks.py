@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.analysis.data_changes import HEALTH, Effect
 from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.checks.selection import enforced_checks
 
 from .comparison import new_findings
 from .result import WHOLE_STATE, StateChanges, first_and_last, in_one_line
@@ -38,7 +39,7 @@ def _findings(
 def _restored(drill: DrillFacts) -> Iterator[Finding]:
     result = drill.result(StateChanges)
     is_reported = result.down and any(
-        checks <= {*drill.drill.expects} for checks in _REPORT_NODES_DOWN
+        checks <= {*enforced_checks(drill)} for checks in _REPORT_NODES_DOWN
     )
     if is_reported and not result.stopped_by:
         return
