@@ -20,7 +20,7 @@ from .many_failovers import describe_groups
 from .rows import ResultRow, Rows, with_limit
 from .scope_text import scope_text
 from .text import duration_range, one_line, precise_range, seconds
-from .unknown_claims import unknown_rows
+from .unknown_claims import UNKNOWN, describe_unknowns
 from .verdict_limits import limit_rows
 from .verdict_load import describe_write_rate
 
@@ -109,7 +109,7 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
         *_known_defects(summary),
         *_simulated(summary),
         *(map(_unconfirmed, answers) if whole.damaged else answers),
-        *unknown_rows(whole.unknown),
+        *_unknown(whole),
         scope,
     ]
 
@@ -135,6 +135,12 @@ def _known_defects(summary: VerdictSummary) -> Iterator[ResultRow]:
     if accepted:
         text = f"the known defect {', '.join(accepted)} occurred. It would fail this run without `accepted_defects`"
         yield ResultRow("accepted", text, Verdict.INCONCLUSIVE, urgent=rest is not Verdict.FAIL)
+
+
+def _unknown(whole: DrillSummary) -> Iterator[ResultRow]:
+    if claims := whole.unknown:
+        brief = describe_unknowns(claims, with_reasons=False)
+        yield ResultRow(UNKNOWN, describe_unknowns(claims), Verdict.INCONCLUSIVE, brief=brief)
 
 
 def _unconfirmed(answer: ResultRow) -> ResultRow:
