@@ -7,6 +7,8 @@ restart_procedure: >-
 recommendations_with_restart: [suspect-timeout]
 
 facts:
+  stored_membership: none    # a node that leaves no longer counts towards the quorum
+  tls_ports: "[]"    # `served_expiry` reads the served certificate
   peer_addresses:
     about: The hosts in `wsrep_cluster_address`, and the IST and SST addresses of the other nodes.
     function: peers.galera

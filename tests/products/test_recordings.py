@@ -63,7 +63,7 @@ def test_every_fact_and_rule_is_tested(file) -> None:
     marks = marks_in(DIRECTORY / product / "test_rules.py", "covers")
     covered = {name for mark in marks for name in mark.args}
     if not is_general:
-        covered |= {name for name, fact in defined["facts"].items() if fact == "none"}
+        covered |= {name for name, fact in defined["facts"].items() if fact in ("none", "[]")}
         covered.add("peer_tls")  # tests/audit/test_peer_tls.py tests it for all products
     untested = {
         "facts without a value": defined["facts"].keys() - answered - covered,

@@ -100,7 +100,7 @@ def test_a_cluster_with_tls_and_sasl(tmp_path: Path) -> None:
             "audit", "-i", hosts.fleet.inventory, "--json", tmp_path / "a.json"
         )
         audit = stored_audits(tmp_path / "a.json")["kafka"]
-        assert (output.code, audit.unchecked) == (0, ()), output.text
+        assert (output.code, audit.unchecked_in_scope) == (0, ()), output.text
         assert len(audit.findings) <= 3, output.text
         assert "certificate-expiry" in audit.passed
         assert PASSWORD not in (tmp_path / "a.json").read_text()
