@@ -30,13 +30,17 @@ _CLOCK_ERROR: Final = 3600
 
 def read_health(exchange: Exchange, node: str) -> str:
     """Return why a broker cannot serve its partitions, or ""."""
+    directories, _ = requests.log_directories(exchange, ())
     problems = [
         f"the log directory {path} is offline ({requests.error_name(error)})"
-        for path, error in requests.log_directories(exchange, ())[0].items()
+        for path, error in directories.items()
         if error
     ]
     if node not in requests.metadata(exchange).racks:
         problems.append("the broker is fenced")
+    if not (problems or directories):  # a denied request returns an empty list
+        needs = "Describe on the cluster for `kafka_user`"
+        raise UnknownFactError("the broker does not list its log directories", needs)
     return ", and ".join(problems)
 
 

@@ -288,3 +288,9 @@ def test_the_password_in_the_jaas_file_has_to_be_accepted() -> None:
 
     assert finding(JAAS) is None
     assert "SASL password" in finding(JAAS.replace("//c", "c", 1)).observations[0]
+
+
+def test_a_broker_that_hides_its_log_directories_is_not_healthy() -> None:
+    denied = {"log_directories": lambda *_: ({}, {}), "metadata": lambda _: Mock(racks={"1": ""})}
+    with patch.multiple(requests, **denied), pytest.raises(UnknownFactError, match="does not list"):
+        read_health(Mock(), "1")
