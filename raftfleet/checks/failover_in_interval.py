@@ -42,7 +42,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(
             _NAME,
             Severity.NOTE,
-            "no Raft group lost its leader, so there was no failover to measure",
+            "no leader was seen to exit or lose contact, so there was no failover to measure",
         )
 
 

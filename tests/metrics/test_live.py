@@ -282,7 +282,9 @@ def test_every_defined_metric_is_exported() -> None:
         metric_values = run_metrics(judge(journal), journal)
         cluster |= {*metric_values.values, *metric_values.histograms}
     ours = {metric.name for heading in HEADINGS for metric in TABLE[heading]}
-    assert ours - cluster == {  # test_publication.py covers these
+    assert ours - cluster == {  # test_publication.py and test_wrong_clocks.py cover these
+        "raftfleet_drill_position_seconds",
+        "raftfleet_run_position_seconds",
         "raftfleet_compact_omitted_series",
         "raftfleet_drill_accepted_until_timestamp_seconds",
         "raftfleet_drill_censored_failovers",
