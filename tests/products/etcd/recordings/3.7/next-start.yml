@@ -1,27 +1,32 @@
 etcd:
-  absent-voter:
-    critical: 10.77.63.11, 10.77.63.12, 10.77.63.13
-    evidence:
-    - 'member c83b8c4189d3f5d6 (http://10.77.63.11:2391) has never started: 3 of 4 voters are connected, and 3 are needed'
-    blocks_restarts: true
+  quorum-on-one-host: unchecked
+  replicas-differ: unchecked
+  node-down: unchecked
+  peer-unreachable: unchecked
+  cannot-rejoin: unchecked
+  not-started-at-boot: unchecked
+  not-restarted-after-crash: unchecked
+  data-lost-at-stop: unchecked
+  data-lost-at-reboot: unchecked
+  file-lost-at-reboot: unchecked
+  data-not-mounted-at-boot: unchecked
+  data-mount-not-awaited: unchecked
+  unit-cannot-start: unchecked
+  start-would-fail: unchecked
+  start-at-risk: unchecked
+  start-at-risk-after-reboot: unchecked
+  start-conflicts-with-state: unchecked
+  unit-changed: unchecked
+  binary-replaced: unchecked
+  missing-configuration: unchecked
+  data-not-writable: unchecked
+  missing-file: unchecked
   invalid-configuration:
     critical: 10.77.63.11, 10.77.63.12, 10.77.63.13
     evidence:
     - '10.77.63.11: flag provided but not defined: -prevote'
     - '10.77.63.12: invalid value in /etc/default/etcd: election-timeout=1s'
     - '10.77.63.13: --pre-vote is set both as a flag and as an environment variable'
-    refuses: restart
-    blocks_restarts: true
-  quota-exceeded-after-restart:
-    critical: 10.77.63.11
-    evidence:
-    - the database has 20.00 KB, but /etc/default/etcd gives a quota of 1000.00 Bytes
-    refuses: restart
-    blocks_restarts: true
-  force-new-cluster:
-    critical: 10.77.63.13
-    evidence:
-    - '`force-new-cluster` is set in /etc/default/etcd'
     refuses: restart
     blocks_restarts: true
   pending-changes:
@@ -34,6 +39,7 @@ etcd:
     - '10.77.63.12: election-timeout is 1s in /etc/default/etcd, but 1000 in the running process'
     - '10.77.63.13, 10.77.63.11: version is not set in /etc/default/etcd, but false in the running process'
     fix_restarts: true
+  certificate-expiry: unchecked
   settings-differ:
     warning: 10.77.63.11, 10.77.63.12, 10.77.63.13
     evidence:
@@ -41,11 +47,31 @@ etcd:
     - election-timeout is 1000 on 10.77.63.11, 10.77.63.13; 1s on 10.77.63.12
     - quota-backend-bytes is 1000 on 10.77.63.11; 0 on 10.77.63.12, 10.77.63.13
     fix_restarts: true
+  versions-differ: unchecked
+  clocks-differ: unchecked
+  open-files: unchecked
+  disk-inodes: unchecked
+  disk-space: unchecked
+  known-defects: unchecked
+  alarm-active: unchecked
+  backend-quota: unchecked
+  quota-exceeded-after-restart:
+    critical: 10.77.63.11
+    evidence:
+    - the database has 20.00 KB, but /etc/default/etcd gives a quota of 1000.00 Bytes
+    refuses: restart
+    blocks_restarts: true
   no-compaction:
     warning: 10.77.63.13
     evidence:
     - '`auto-compaction-retention` is 0, and the history has never been compacted'
     fix_restarts: true
+  force-new-cluster:
+    critical: 10.77.63.13
+    evidence:
+    - '`force-new-cluster` is set in /etc/default/etcd'
+    refuses: restart
+    blocks_restarts: true
   data-not-found-at-restart:
     warning: 10.77.63.12
     evidence:
@@ -53,6 +79,11 @@ etcd:
     - /var/lib/etcd/other/member/snap/db does not exist
     refuses: restart
     fix_restarts: true
+    blocks_restarts: true
+  absent-voter:
+    critical: 10.77.63.11, 10.77.63.12, 10.77.63.13
+    evidence:
+    - 'member c83b8c4189d3f5d6 (http://10.77.63.11:2391) has never started: 3 of 4 voters are connected, and 3 are needed'
     blocks_restarts: true
   learner-not-promoted:
     warning: 10.77.63.11, 10.77.63.12, 10.77.63.13

@@ -1,9 +1,23 @@
 galera:
+  peer-unreachable:
+    warning: 10.77.244.11
+    evidence:
+    - 'from 10.77.244.11 to 10.77.244.13:4567 (group communication): new connections are refused, because 10.77.244.13 does not listen on that
+      port'
+    fix_restarts: true
+    blocks_restarts: true
+  cannot-rejoin: unchecked
+  data-lost-at-stop: unchecked
   data-lost-at-reboot: unchecked
   file-lost-at-reboot: unchecked
   data-not-mounted-at-boot: unchecked
   data-mount-not-awaited: unchecked
   data-in-container: unchecked
+  start-would-fail: unchecked
+  start-at-risk: unchecked
+  start-at-risk-after-reboot: unchecked
+  start-conflicts-with-state: unchecked
+  binary-replaced: unchecked
   data-not-writable: unchecked
   missing-file: unchecked
   invalid-configuration: unchecked
@@ -21,6 +35,7 @@ galera:
     - gcs.fc_limit is 16 on 10.77.244.11; not set on 10.77.244.13
     fix_restarts: true
   versions-differ: unchecked
+  open-files: unchecked
   disk-inodes: unchecked
   disk-space: unchecked
   bootstrap-left-on: unchecked
@@ -56,13 +71,6 @@ galera:
     evidence:
     - the table weak.carts uses MEMORY
     refuses: restart
-    blocks_restarts: true
-  peer-unreachable:
-    warning: 10.77.244.11
-    evidence:
-    - 'from 10.77.244.11 to 10.77.244.13:4567 (group communication): new connections are refused, because 10.77.244.13 does not listen on that
-      port'
-    fix_restarts: true
     blocks_restarts: true
   table-without-primary-key:
     warning: 10.77.244.11, 10.77.244.12, 10.77.244.13

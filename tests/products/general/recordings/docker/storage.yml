@@ -1,4 +1,5 @@
 etcd:
+  start-at-risk-after-reboot: unchecked
   data-lost-at-stop:
     critical: 10.77.248.12, 10.77.248.13
     evidence:

@@ -1,4 +1,5 @@
 etcd:
+  start-at-risk-after-reboot: unchecked
   known-defects:
     warning: 10.77.138.11, 10.77.138.12, 10.77.138.13
     evidence:

@@ -1,13 +1,24 @@
 nats:
   quorum-in-one-zone: unchecked
+  replicas-differ: unchecked
+  absent-voter: unchecked
+  peer-unreachable: unchecked
+  cannot-rejoin: unchecked
+  data-lost-at-stop: unchecked
   data-lost-at-reboot: unchecked
   data-not-mounted-at-boot: unchecked
   data-mount-not-awaited: unchecked
   data-in-container: unchecked
+  start-would-fail: unchecked
+  start-at-risk: unchecked
+  start-at-risk-after-reboot: unchecked
+  start-conflicts-with-state: unchecked
+  binary-replaced: unchecked
   data-not-writable: unchecked
   certificate-expiry: unchecked
   settings-differ: unchecked
   versions-differ: unchecked
+  open-files: unchecked
   disk-inodes: unchecked
   disk-space: unchecked
   known-defects:

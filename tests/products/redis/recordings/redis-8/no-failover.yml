@@ -1,4 +1,5 @@
 redis:
+  replicas-differ: unchecked
   replica-not-promotable:
     critical: 10.77.53.12, 10.77.53.13
     evidence:

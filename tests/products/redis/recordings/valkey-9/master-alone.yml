@@ -1,10 +1,18 @@
 redis:
+  replicas-differ: unchecked
+  peer-unreachable: unchecked
+  cannot-rejoin: unchecked
   data-lost-at-stop: unchecked
   data-lost-at-reboot: unchecked
   file-lost-at-reboot: unchecked
   data-not-mounted-at-boot: unchecked
   data-mount-not-awaited: unchecked
   data-in-container: unchecked
+  start-would-fail: unchecked
+  start-at-risk: unchecked
+  start-at-risk-after-reboot: unchecked
+  start-conflicts-with-state: unchecked
+  binary-replaced: unchecked
   data-not-writable: unchecked
   missing-file: unchecked
   invalid-configuration: unchecked
@@ -12,6 +20,7 @@ redis:
   certificate-expiry: unchecked
   settings-differ: unchecked
   versions-differ: unchecked
+  open-files: unchecked
   disk-inodes: unchecked
   disk-space: unchecked
   only-copy-in-memory:
@@ -46,21 +55,31 @@ redis:
   sentinel-monitors-loopback: unchecked
   maxmemory: unchecked
   host-memory: unchecked
+  min-replicas: unchecked
   node-down:
     critical: 10.77.61.12, 10.77.61.13
     evidence:
     - the node's process is not running
     blocks_restarts: true
 redis-sentinel:
+  peer-unreachable: unchecked
+  cannot-rejoin: unchecked
+  data-lost-at-stop: unchecked
   data-lost-at-reboot: unchecked
   data-not-mounted-at-boot: unchecked
   data-mount-not-awaited: unchecked
   data-in-container: unchecked
+  start-would-fail: unchecked
+  start-at-risk: unchecked
+  start-at-risk-after-reboot: unchecked
+  start-conflicts-with-state: unchecked
+  binary-replaced: unchecked
   data-not-writable: unchecked
   pending-changes: unchecked
   certificate-expiry: unchecked
   settings-differ: unchecked
   versions-differ: unchecked
+  open-files: unchecked
   disk-inodes: unchecked
   disk-space: unchecked
   sentinel-directory-not-writable: unchecked

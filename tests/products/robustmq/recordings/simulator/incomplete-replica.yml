@@ -2,8 +2,9 @@ robustmq:
   versions-differ: unchecked
   known-defects: unchecked
   incomplete-replica:
-    warning: 10.77.47.13
+    critical: 10.77.47.13
     evidence:
-    - the node stores 12 tenants, but 10.77.47.11 stores 21
-    - the node stores 12 tenants, but 10.77.47.12 stores 21
+    - 10.77.47.13 has 11 tenants in the metadata, but 10.77.47.11 and 10.77.47.12 have 20 tenants at the same applied index 77 of the voters 1,
+      2, 3
+    refuses: failover, restart, restart-all
     blocks_restarts: true

@@ -1,6 +1,7 @@
 robustmq:
   versions-differ: unchecked
   known-defects: unchecked
+  incomplete-replica: unchecked
   quorum-on-one-host:
     critical: 10.77.47.11, 10.77.47.12
     evidence:

@@ -1,4 +1,5 @@
 vault:
+  quorum-in-one-zone: unchecked
   start-would-fail: unchecked
   start-at-risk: unchecked
   start-at-risk-after-reboot: unchecked

@@ -1,4 +1,6 @@
 zookeeper:
+  peer-unreachable: unchecked
+  cannot-rejoin: unchecked
   absent-voter:
     critical: 10.77.126.13
     evidence:

@@ -1,5 +1,21 @@
 zookeeper:
+  replicas-differ: unchecked
   absent-voter: unchecked
+  peer-unreachable:
+    warning: 10.77.126.13
+    evidence:
+    - 'from 10.77.126.13 to 10.77.126.11:3888 (election): new connections are refused, because 10.77.126.11 does not listen on that port'
+    fix_restarts: true
+    blocks_restarts: true
+  cannot-rejoin: unchecked
+  data-lost-at-stop: unchecked
+  file-lost-at-reboot: unchecked
+  start-would-fail: unchecked
+  start-at-risk: unchecked
+  start-at-risk-after-reboot: unchecked
+  start-conflicts-with-state: unchecked
+  binary-replaced: unchecked
+  invalid-configuration: unchecked
   pending-changes:
     warning: 10.77.126.11
     evidence:
@@ -7,7 +23,9 @@ zookeeper:
     - serverId is 1 in /etc/zk/zoo.cfg, but 0 in the running process
     - syncLimit is 4 in /etc/zk/zoo.cfg, but not set in the running process
     fix_restarts: true
+  certificate-expiry: unchecked
   versions-differ: unchecked
+  open-files: unchecked
   known-defects: unchecked
   standalone-server:
     critical: 10.77.126.11
@@ -15,18 +33,15 @@ zookeeper:
     - the server runs standalone
     refuses: restart
     blocks_restarts: true
+  unresolvable-server: unchecked
   quorum-port-in-use: unchecked
+  data-files-rejected: unchecked
   config-file-changed: unchecked
+  init-limit-too-short: unchecked
   node-down:
     critical: 10.77.126.12
     evidence:
     - the node's process is not running
-    blocks_restarts: true
-  peer-unreachable:
-    warning: 10.77.126.13
-    evidence:
-    - 'from 10.77.126.13 to 10.77.126.11:3888 (election): new connections are refused, because 10.77.126.11 does not listen on that port'
-    fix_restarts: true
     blocks_restarts: true
   server-lists-differ:
     warning: 10.77.126.11
