@@ -79,6 +79,7 @@ class Circumstances(Record, frozen=True, kw_only=True):
         absent: The nodes that have left the cluster on purpose.
         strict: Whether a procedure has run, which unlike a drill can delete part of an object.
         restored: Whether the second state is of another cluster, restored from an older backup.
+        wiped: Whether the drill has deleted the data of every node on purpose.
     """
 
     elapsed: float = 0.0
@@ -88,6 +89,7 @@ class Circumstances(Record, frozen=True, kw_only=True):
     absent: Collection[str] = ()
     strict: bool = False
     restored: bool = False
+    wiped: bool = False
 
 
 def compare_data(
@@ -244,6 +246,9 @@ class _Comparison:
         return bool(holders - self._unlisted.keys()) or not self._unlisted
 
     def _unless_expected(self, old: DataObject, change: DataChange) -> DataChange:
+        if self._given.wiped and change.effect is Effect.LOST:
+            reason = "the drill wiped every node"
+            return _gap(OBJECTS, f"{change.text}: {reason}", reason)
         names = [old.name]
         while (entry := self._by_name.get(names[-1])) and entry.parent not in {"", *names}:
             names.append(entry.parent)

@@ -46,6 +46,7 @@ class StateRecorded(Event, frozen=True, kw_only=True, tag="history.state"):
         failing_rules: The rules of which a new finding is a violation.
         expected_losses: The value of `raft_expected_losses`.
         compares: The value of `raft_compare_state`.
+        wiped: Whether the drill has wiped every node since its first state.
     """
 
     state: dict[str, dict[str, dict[str, str | None]]]
@@ -60,6 +61,7 @@ class StateRecorded(Event, frozen=True, kw_only=True, tag="history.state"):
     failing_rules: tuple[str, ...] = ()
     expected_losses: tuple[str, ...] = ()
     compares: bool = True
+    wiped: bool = False
 
 
 class HistoryUnavailable(Event, frozen=True, kw_only=True, tag="history.unavailable"):

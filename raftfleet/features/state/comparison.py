@@ -48,6 +48,7 @@ def compare_states(
         absent=after.absent,
         strict=not kind.records_changes,
         restored=after.moment is Moment.RESTORED,
+        wiped=after.wiped,
     )
     changes, claims = compare_with_claims(before.data, after.data, circumstances)
     down = [DataChange(Effect.DEGRADED, f"{node} is not running", node) for node in after.down]

@@ -75,7 +75,7 @@ class StateGate(Participant):
         self._running = {*control.view.up}
         self._first: list[tuple[float, DataState]] = []
         self._touched: set[str] = set()
-        self._has_begun = self._overlaps = self._has_timed_out = False
+        self._has_begun = self._overlaps = self._has_timed_out = self._is_wiped = False
         self._absent: tuple[str, ...] = ()
         self._restored_cluster = ""
         self._restored_keys: ev.RestoreRead | None = None
@@ -101,6 +101,8 @@ class StateGate(Participant):
             self._has_timed_out = not event.met
         elif isinstance(event, ev.RecoveryAwaited):
             self._absent = tuple(n for n in self._control.cluster.names if n not in event.members)
+        elif isinstance(event, ev.ClusterGeneration):
+            self._is_wiped = True
         elif isinstance(event, ev.ProcedureStarted):
             self._restored_cluster = event.read_from
         elif isinstance(event, ev.RestoreRead) and not event.problem:
@@ -238,6 +240,7 @@ class StateGate(Participant):
             activity=activity_in(readings) if len(readings) > 1 else (),
             down=tuple(down),
             absent=self._absent,
+            wiped=self._is_wiped,
         )
 
     def _with_configuration(self, state: StateRecorded) -> StateRecorded:

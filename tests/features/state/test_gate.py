@@ -15,6 +15,7 @@ from raftfleet.features.state.comparison import new_findings
 from raftfleet.features.state.settings import StateSettings
 from raftfleet.journal import fold
 from raftfleet.journal.audit import AuditFinding
+from raftfleet.journal.events import ClusterGeneration
 from raftfleet.journal.history_events import StateRecorded
 from raftfleet.journal.user_data import DataState
 from raftfleet.report.verdict_lines import result_rows, table_cells
@@ -37,9 +38,7 @@ class Drill:
         self.recorder = self.waits = self
         self.cluster, self.view = SimpleNamespace(names=NODES), SimpleNamespace(up=NODES)
         self.other_clusters = self.triggers = SimpleNamespace(has_faults=False, armed=())
-        self.subscribe = self.unsubscribe = self.raise_if_interrupted = self.is_set = lambda *_: (
-            None
-        )
+        self.unsubscribe = self.raise_if_interrupted = self.is_set = lambda *_: None
         self.gate = participant.StateGate(
             self, Declaration("", ()), self, StateSettings(timeout=5, **settings), self
         )
@@ -52,6 +51,9 @@ class Drill:
 
     def data(self, **_):
         return self.readings.pop(0) if self.readings[1:] else self.readings[0]
+
+    def subscribe(self, listener):
+        self.notify = listener
 
     def configuration(self, **_):
         return StateRecorded(state={})
@@ -143,6 +145,14 @@ def test_lost_data_after_the_last_step_fails_and_prevents_further_drills(drill) 
     assert table_cells(drill.summary.whole)["lost"] == "user data"
     with drill.gate.observing(list) as obstacle:
         assert "shop.orders is gone" in obstacle
+
+
+def test_a_wipe_of_every_node_is_no_loss(drill) -> None:
+    drill.notify(ClusterGeneration(generation=1))
+    drill.readings = [state()]
+    drill.gate.before_fault(["n2"])
+    assert drill.end() is Verdict.PASS
+    assert "your objects (the drill wiped every node)" in drill.rows["unknown"]
 
 
 def test_a_node_that_is_left_down_fails_a_drill_without_other_checks(drill) -> None:
