@@ -143,28 +143,30 @@ rules:
       {{ Replicas.precautions(items, keeps_quorum) }} {% if Replicas.can_replace(items, keeps_quorum) %}
       for {{ items | map(attribute='name') | join(', ') }}, make another node the leader. Remove the replica with the product's own tools,
       and add it again without its data. Then repeat the audit{% endif %}
-    refuses: [failover, restart, restart-all]
+    refuses: [node-loss, failover]
     fix_restarts: Replicas.can_replace(items, keeps_quorum)
 
   node-down:
     about: A node is not running, so the cluster has less redundancy than it was given.
     kind: placement
     when: not running
-    critical: voters | difference(affected) | length <= quorum
+    critical: voters | difference(voters_out) | length <= quorum or loses_quorum
     evidence: the node's process is not running
     consequence: >-
       {{ voters | difference(affected) | length }} of {{ voters | length }} voters are running, and {{ quorum }} are needed
     fix: >-
       find the cause in the node's log, correct it, and start the node with its existing data. If it cannot return, replace it, and keep
       its disks until the replacement has caught up
-    blocks_restarts: true
+    refuses:
+      node-loss: voters | difference(affected) | length <= quorum
+    out_now: true
 
   absent-voter:
     about: The stored membership has a voter that is neither connected nor in the inventory. It still counts towards the quorum.
     kind: placement
     applies: stored_membership
     when: stored_membership.absent and stored_membership.voters > voters | intersect(nodes | map(attribute='node')) | length
-    critical: &no_spare_voter stored_membership.needs_majority | default(true) and General.spare_voters(stored_membership) < 1
+    critical: stored_membership.needs_majority | default(true) and General.spare_voters(stored_membership) < (voters_at_risk | length or 1)
     evidence: >-
       {{ stored_membership.group }} has {{ stored_membership.voters }} voters and a quorum of {{ stored_membership.voters // 2 + 1 }},
       but these are absent: {{ stored_membership.absent | join(', ') }}
@@ -172,23 +174,27 @@ rules:
     fix: >-
       start the absent voter. If it will never return, make sure that it cannot start and that all its data has current replicas on
       other nodes. Then remove it from the membership while all other nodes are running
-    blocks_restarts: *no_spare_voter
+    refuses:
+      node-loss: stored_membership.needs_majority | default(true) and General.spare_voters(stored_membership) < 1
 
   peer-unreachable:
-    about: A node cannot resolve or connect to an address that an election, a rejoin or a resynchronization would use.
+    about: A node cannot resolve or connect to an address that an election, a rejoin or a resynchronization would use. That is critical if no quorum can connect.
     kind: restart
     applies: broken_links is not none
     for_each: broken_links
     nodes: items | map(attribute='source')
+    critical: General.vital_links(items) and General.connected_voters(General.vital_links(items), voters, voters_out + voters_at_risk) < quorum
     evidence: "from {{ item.source }} to {{ item.name }} ({{ item.purpose }}): {{ item.problem }}"
     consequence: >-
-      open connections keep working, but these cannot be opened again. {{ General.describe_margin(items, voters, quorum) }}
+      open connections keep working, but these cannot be opened again. {{ General.describe_margin(items, voters, quorum, voters_out + voters_at_risk) }}
     fix: &open_path >-
       correct the firewall, the route, the name or the certificate, and repeat the audit. Allow only the cluster's own hosts, and do not flush the
       firewall's connection table meanwhile. If the address is wrong or obsolete, correct the configuration that names it. If a node has
       stopped listening, find the cause in its log and its other findings before you restart it, because it can have data that the others do not
     fix_restarts: not items | rejectattr('unbound') | list
-    blocks_restarts: items | selectattr('target') | selectattr('needed') | list
+    refuses:
+      node-loss: General.vital_links(items)
+      failover: General.vital_links(items)
 
   cannot-rejoin:
     about: New connections fail between a node and all its peers, or a service that its start needs. Only open connections keep it in the cluster.
@@ -196,20 +202,21 @@ rules:
     applies: stranded_nodes is not none
     for_each: stranded_nodes
     nodes: items | map(attribute='name')
-    critical: not keeps_quorum
+    critical: loses_quorum
     evidence: "{{ item.text }}"
     consequence: >-
       the node does not rejoin after a crash, a restart or a reboot. {{ voters | difference(affected) | length }} of
       {{ voters | length }} voters could rejoin, and {{ quorum }} are needed
     fix: *open_path
-    refuses: [restart]
+    refuses: [restart, partition]
+    out_after_restart: true
 
   not-started-at-boot:
     about: A node does not start when its host boots. That is critical if rebooting each host in turn would end the quorum.
     kind: return
     applies: not deployed
     when: not starts_at_boot
-    critical: not keeps_quorum
+    critical: loses_quorum
     evidence: "{{ boot_unit or service }} does not start at boot (it {{ 'is' if boot_unit else 'has' }} {{ boot_state }})"
     consequence: after a reboot, the node stays down until someone starts it
     fix: >-
@@ -218,6 +225,7 @@ rules:
       {% elif '.' not in boot_unit %}enable the init script {{ boot_unit }} with `update-rc.d`, `chkconfig` or `rc-update`
       {% elif boot_state == 'disabled' %}run `systemctl enable {{ boot_unit }}`
       {% else %}install {{ boot_unit }} unmasked and with `WantedBy=multi-user.target`, and run `systemctl enable {{ boot_unit }}`{% endif %}
+    out_after_restart: true
 
   not-restarted-after-crash:
     about: The supervisor does not restart a node that has crashed.
@@ -256,6 +264,7 @@ rules:
       {% else %}End the processes with `kill -KILL`, and start the {{ 'kubelet' if supervisor == 'pod' else 'node' }}{% endif %}
     fix_restarts: true
     refuses: [restart]
+    out_after_restart: true
 
   data-lost-at-reboot:
     about: A data directory is in memory or under /tmp. That is critical if rebooting each host in turn would end the quorum.
@@ -264,13 +273,15 @@ rules:
     for_each: disks
     item: item.path
     when: item.type in ['tmpfs', 'ramfs', 'devtmpfs'] or item.place == 'tmp'
-    critical: not keeps_quorum
+    critical: loses_quorum
     evidence: "{{ item.path }} is {{ 'under /tmp, which the system cleans' if item.place == 'tmp' else 'in memory (' ~ item.type ~ ')' }}"
     consequence: after a reboot, the node has lost its data
     fix: >-
-      do not reboot yet. Move the data during a restart: while the node is stopped, copy the directory to a persistent disk with `cp -a`,
+      move the data during a restart: while the node is stopped, copy the directory to a persistent disk with `cp -a`,
       compare the two with `diff -r`, and configure the new path. Keep the original until the node has rejoined
     fix_restarts: true
+    out_after_restart: true
+    refuses: [reboot]
 
   file-lost-at-reboot:
     about: A configuration file, or another file that the next start needs, is under /tmp or /dev/shm.
@@ -280,6 +291,7 @@ rules:
     evidence: "{{ item }} is in a directory that the system cleans"
     consequence: after a reboot, the node cannot start unless something creates the file again
     fix: copy the file to a persistent directory with `cp -a`, and configure the new path for the next start. Keep the original, which the running node can still read
+    refuses: [reboot]
 
   data-not-mounted-at-boot:
     about: A data directory is on a file system that the next boot does not mount. That is critical if rebooting each host in turn would end the quorum.
@@ -288,12 +300,14 @@ rules:
     for_each: data_mounts
     item: item.mount
     when: item.mounted_at_boot == 'no'
-    critical: not keeps_quorum
+    critical: loses_quorum
     evidence: "{{ item.mount }} has no enabled mount unit, and its entry in /etc/fstab is missing, has `noauto` or names a source that does not exist"
     consequence: after a reboot, the node fails to start or starts without its data
     fix: >-
       add or correct the entry in /etc/fstab, and check it with `findmnt --verify`, because a wrong entry stops the boot. Then set
       `RequiresMountsFor=` in the node's unit. Do not unmount or mount anything under the running node
+    out_after_restart: true
+    refuses: [reboot]
 
   data-mount-not-awaited:
     about: A data directory is mounted with `nofail`, and the node's unit does not wait for the mount.
@@ -328,18 +342,19 @@ rules:
     kind: restart
     applies: not deployed and supervisor in ['systemd', 'commands']
     for_each: start_errors
-    critical: not keeps_quorum
+    critical: loses_quorum
     evidence: "{{ item }}"
     consequence: the node cannot start again after a crash, a restart or a reboot
     fix: restore the file or correct the unit, and run `systemctl daemon-reload`
     refuses: [restart]
+    out_after_restart: true
 
   start-would-fail:
     about: The next start cannot obtain a binary, library, account, file, address or credential that it needs.
     kind: restart
     applies: start_problems is not none
     for_each: start_problems | selectattr('effect', 'eq', 'fails')
-    critical: not keeps_quorum
+    critical: loses_quorum
     evidence: "{{ item.text }}"
     consequence: the node cannot start again after a crash, a restart or a reboot
     fix: &meet_requirement >-
@@ -347,6 +362,7 @@ rules:
       Do not delete or edit the product's own files in a data directory. If they are missing or damaged, verify that the other nodes have
       all data, and then replace one node at a time
     refuses: [restart]
+    out_after_restart: true
 
   start-at-risk:
     about: A requirement of the next start is not met, but a start script could provide it, or the product could start without it.
@@ -356,7 +372,7 @@ rules:
     evidence: "{{ item.text }}"
     consequence: after a crash, a restart or a reboot, the node can fail to start or to load a part of its data
     fix: *meet_requirement
-    blocks_restarts: true
+    refuses: [restart]
 
   start-at-risk-after-reboot:
     about: The next start needs a directory, a binary or a host name that a reboot removes, or the next boot starts a competing unit, closes a port or misses a device.
@@ -373,16 +389,19 @@ rules:
       install a binary or a drop-in in a persistent directory, or write the current host name to /etc/hostname. Disable a competing unit if it is not
       meant to run. Add a missing rule for the cluster's hosts to the saved firewall rules. Correct /etc/fstab, and check it with
       `findmnt --verify`
+    refuses: [reboot]
 
   start-conflicts-with-state:
     about: The next start would read or compute a value that conflicts with the stored state or with the other nodes.
     kind: restart
     applies: start_conflicts is not none
     for_each: start_conflicts
+    critical: loses_quorum
     evidence: "{{ item }}"
     consequence: after a crash, a restart or a reboot, the node can fail to rejoin or to load a part of its data
     fix: keep the node running, and set the value that the running node uses explicitly in its configuration
-    blocks_restarts: true
+    refuses: [restart]
+    out_after_restart: true
 
   unit-changed:
     about: The files of the node's unit have changed since systemd loaded them.
@@ -410,11 +429,12 @@ rules:
     kind: restart
     applies: not deployed
     for_each: missing_configuration
-    critical: not keeps_quorum
+    critical: loses_quorum
     evidence: "{{ item }} does not exist"
     consequence: the node cannot start again after a crash, a restart or a reboot
     fix: restore the file, or correct the command line or the environment
     refuses: [restart]
+    out_after_restart: true
 
   data-not-writable:
     about: The node's user cannot write to a data directory.
@@ -423,11 +443,12 @@ rules:
     for_each: data_paths
     item: item.path
     when: item.exists and not item.writable
-    critical: not keeps_quorum
+    critical: loses_quorum
     evidence: "{{ item.path }} is not writable for {{ user }}"
     consequence: the node cannot start again after a crash, a restart or a reboot
     fix: correct the owner and the mode of the directory. If its file system is read-only, rule out disk errors in the kernel's log before you remount it
     refuses: [restart]
+    out_after_restart: true
 
   missing-file:
     about: A file that the next start needs is missing, or the node's user cannot read it.
@@ -435,22 +456,24 @@ rules:
     for_each: needed_files
     item: item.path
     when: not item.readable
-    critical: not keeps_quorum
+    critical: loses_quorum
     evidence: "{{ item.path }} {{ 'is not readable for ' ~ user if item.exists else 'does not exist' }}"
     consequence: the node cannot start again after a crash, a restart or a reboot
     fix: restore the file and its permissions, or correct the configuration that names it
     refuses: [restart]
+    out_after_restart: true
 
   invalid-configuration:
     about: The product's own check rejects the configuration that the next start would read.
     kind: restart
     applies: config_error is not none
     when: config_error
-    critical: not keeps_quorum
+    critical: loses_quorum
     evidence: "{{ config_error }}"
     consequence: the node cannot start again after a crash, a restart or a reboot
     fix: correct the configuration while the node keeps running, and repeat the audit
     refuses: [restart]
+    out_after_restart: true
 
   pending-changes:
     about: The configuration differs from the settings of the running process.
@@ -481,6 +504,9 @@ rules:
       renew the certificate with the same names. If its CA changes, first make all nodes and clients trust both CAs. Then reload one
       node at a time, and restart only if the product cannot reload certificates. Remove an old CA only after nothing uses its certificates
     fix_restarts: true
+    refuses:
+      restart: &expired items | map(attribute='expires') | min < now
+      partition: *expired
 
   settings-differ:
     about: A setting that all nodes should share differs between them.

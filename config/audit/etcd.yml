@@ -146,10 +146,11 @@ rules:
       of all keys, and cancels watches that lag behind. Run `etcdctl defrag` on one member at a time, the leader last. It blocks the
       member until it returns, and needs disk space for a copy of the database. If a database is still near its quota, apply the fix
       for backend-quota. {% endif %}Finally, run `etcdctl alarm disarm`
-    blocks_restarts: >-
-      'CORRUPT' in items
     fix_restarts: >-
       'CORRUPT' in items
+    refuses:
+      node-loss: &corrupt items is contains('CORRUPT')
+      failover: *corrupt
 
   backend-quota:
     about: A member's database has reached 80% of its quota.
@@ -213,6 +214,7 @@ rules:
       replaces the member's container{% else %}The member does not have to be restarted{% endif %}
     refuses: [restart]
     fix_restarts: supervisor in ['container', 'pod']
+    out_after_restart: true
 
   data-not-found-at-restart:
     about: The next start would not find the member's data, or could not write to it.
@@ -221,7 +223,7 @@ rules:
     for_each: next_data
     item: item.path
     when: not item.writable
-    critical: not keeps_quorum
+    critical: loses_quorum
     evidence: "{{ item.path }} {{ 'is not writable for ' ~ user if item.exists else 'does not exist' }}"
     consequence: the member cannot rejoin after a crash, a restart or a reboot, because the cluster expects it to have its data
     fix: >-
@@ -234,6 +236,7 @@ rules:
       copy. That command runs until you stop it, and copies no users, roles or leases{% endif %}
     refuses: [restart]
     fix_restarts: keeps_quorum and items | rejectattr('exists') | list
+    out_after_restart: true
 
   config-file-changed:
     about: The file of `--config-file` was modified after the member started. etcd reads it only when it starts.
@@ -253,14 +256,15 @@ rules:
     for_each: members | rejectattr('learner') | rejectattr('id', 'in', connected_members)
     item: item.name or item.id
     when: not item.name or item.name in voters | difference(nodes | map(attribute='node'))
-    critical: connected_voters <= quorum
+    critical: connected_voters - (voters_at_risk | length or 1) < quorum
     evidence: >-
       member {{ item.id }} ({{ item.peer_urls | join(', ') }}) {{ 'is not connected' if item.name else 'has never started' }}:
       {{ connected_voters }} of {{ voters | length }} voters are connected, and {{ quorum }} are needed
     consequence: >-
       {{ 'the loss of one more member stops the cluster' if connected_voters <= quorum else 'the cluster tolerates fewer failures than its size suggests' }}
     fix: start the member. If it will never return, run `etcdctl member remove ID`. A removed member cannot rejoin with its data
-    blocks_restarts: connected_voters <= quorum
+    refuses:
+      node-loss: connected_voters <= quorum
 
   member-not-in-inventory:
     about: A connected voting member is missing from the inventory.

@@ -199,7 +199,7 @@ rules:
       stop the writes to the table, and dump it on every node, because each node has different rows. Merge the rows into a new
       InnoDB table through one node, and swap the tables with `RENAME TABLE`. Keep the dumps until you have verified the rows on all
       nodes. Do not use `ALTER TABLE ... ENGINE=InnoDB`, which leaves the nodes inconsistent
-    blocks_restarts: true    # a state snapshot transfer replaces the node's rows
+    refuses: [restart, partition]    # a state snapshot transfer replaces the node's rows
 
   # The rows are not counted, because opening a MEMORY table for the first time writes to the binary log.
   memory-tables:
@@ -229,7 +229,7 @@ rules:
     kind: restart
     applies: cluster_size > 1
     when: bootstrap_setting
-    critical: not keeps_quorum
+    critical: loses_quorum
     evidence: "{{ bootstrap_setting }}"
     consequence: >-
       after a crash or restart, the node refuses to start because bootstrapping is not safe. If grastate.dat marks it as safe, it
@@ -238,6 +238,7 @@ rules:
       list all nodes in `wsrep_cluster_address` in the option files, and remove `wsrep_new_cluster` from them and from the unit. No
       restart is needed. Do not use `SET GLOBAL wsrep_cluster_address`, which disconnects the node
     refuses: [restart]
+    out_after_restart: true
 
   incomplete-cluster-address:
     about: "`wsrep_cluster_address` omits members of the cluster."
@@ -247,7 +248,8 @@ rules:
     consequence: the node may not find the cluster when it restarts while the members that it names are down
     fix: >-
       list all nodes in `wsrep_cluster_address` in the option files. Do not use `SET GLOBAL`, which disconnects the node
-    blocks_restarts: seeds[0] == 0
+    refuses:
+      restart: seeds[0] == 0
 
   weight-on-one-node:
     about: Because of `pc.weight`, one node holds at least half of the cluster's weight.
@@ -290,7 +292,8 @@ rules:
       wait for a state transfer, a backup or a schema change to end. Only then turn `wsrep_desync` off, which can stall all writes
       until the node has caught up, and reset `wsrep_reject_queries`. For a node outside the primary component, see its log. Do not
       bootstrap it while another node is Primary
-    blocks_restarts: true
+    refuses: [node-loss]
+    transient: true
 
   quorum-ignored:
     about: "`pc.ignore_sb` or `pc.ignore_quorum` lets a node accept writes without a quorum."
@@ -304,6 +307,7 @@ rules:
       `SET GLOBAL wsrep_provider_options = '{{ items | join('=false; ') }}=false'` on each affected node, and remove the option from
       its option files. A node without a quorum then refuses queries. If the plugin wsrep-provider rejects the statement, set its
       variable for the option, such as `wsrep_provider_pc_ignore_sb`
+    refuses: [partition]
 
   no-automatic-recovery:
     about: "`pc.recovery` is off, so the nodes do not store the primary component."
@@ -336,7 +340,7 @@ rules:
       install the method's programs on every node, in the server's version, because a package upgrade restarts the server. Correct
       `wsrep_sst_auth` in the option files and with `SET GLOBAL`, and give its user the privileges that mariadb-backup needs. Do not
       change that user's password, because the other nodes use it
-    blocks_restarts: true
+    refuses: [node-loss]
 
   single-sst-donor:
     about: "`wsrep_sst_donor` names one node, without the trailing comma that allows other donors."
@@ -373,7 +377,10 @@ rules:
       option files, and do not restart before that. The node would not rejoin the cluster{% else %}make the option files match the
       running process, or restart the node to apply the change{% endif %}
     fix_restarts: not items | intersect(['wsrep_on', 'wsrep_cluster_name'])
-    blocks_restarts: items | intersect(['wsrep_on', 'wsrep_cluster_name'])
+    critical: loses_quorum and items | intersect(['wsrep_on', 'wsrep_cluster_name'])
+    refuses:
+      restart: &changes_identity items | intersect(['wsrep_on', 'wsrep_cluster_name'])
+    out_after_restart: *changes_identity
 
   settings-differ:
     extends: true

@@ -169,7 +169,8 @@ rules:
     fix: >-
       list them with `kafka-topics.sh --describe --under-replicated-partitions`. Start or repair the brokers that are behind, and wait
       until the list is empty. Keep the in-sync replicas running meanwhile
-    blocks_restarts: true
+    refuses: [node-loss]
+    transient: true
 
   unclean-leader-election:
     about: A topic allows a replica that is not in sync to become leader.

@@ -119,7 +119,9 @@ rules:
       start all servers, and check that `nats stream info NAME` shows every remaining peer as current. Run
       `nats stream edit NAME --replicas PEERS` with the number of those peers, including the leader. Then run
       `nats stream edit NAME --replicas REPLICAS` with the original number, and wait until the new replica is current
-    blocks_restarts: *no_spare_peer
+    refuses:
+      node-loss: *no_spare_peer
+    transient: true
 
   consumer-not-replicated:
     about: A durable consumer of a replicated stream has fewer than three replicas.
@@ -144,7 +146,8 @@ rules:
       start the server, and wait until `nats stream info NAME` shows its replica as current. If the server is lost for good, first add a
       server that matches the stream's placement and has room for it. Only then run `nats stream cluster peer-remove NAME SERVER`, because
       without a spare server NATS removes the replica and does not replace it
-    blocks_restarts: true
+    refuses: [node-loss]
+    transient: true
 
   stream-in-memory:
     about: A replicated stream, or a durable consumer of a stream on disk, is stored only in memory.
@@ -234,7 +237,9 @@ rules:
     fix: >-
       add the missing servers to `cluster.routes`, and check that their cluster ports are reachable. Reload one server at a time with
       SIGHUP. Leave the existing entries unchanged, because a reload closes the routes that were removed
-    blocks_restarts: routed_servers < cluster_size - 1
+    refuses:
+      node-loss: routed_servers < cluster_size - 1
+    transient: true
 
   configuration-not-loaded:
     about: A configuration file was modified after the server last loaded it.

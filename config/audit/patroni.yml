@@ -364,6 +364,7 @@ rules:
     fix: >-
       run `patronictl edit-config -p fsync=on -p full_page_writes=on`, and remove local overrides. No restart is needed. Once the
       settings are in effect, run `sync` on each host, because earlier writes can still be in its cache. Commits become slower
+    refuses: [reboot]
 
   failover-paused:
     about: The cluster is in maintenance mode, in which Patroni neither promotes a replica nor starts PostgreSQL.
@@ -375,7 +376,7 @@ rules:
     fix: >-
       check that the maintenance has ended, and that the leader in `patronictl list` is the only primary. Then run
       `patronictl resume`. Patroni then starts every stopped PostgreSQL, and demotes a primary that does not hold the leader lock
-    blocks_restarts: true
+    refuses: [node-loss]
 
   no-failover-candidate:
     about: No replica can be promoted, because of its tags, its lag, its watchdog or the synchronous mode.
@@ -391,7 +392,8 @@ rules:
     fix: >-
       repair a replica's replication or watchdog. If a tag is the cause, choose a replica that is not delayed on purpose and can
       carry the primary's load. Remove its tag `nofailover` or `nosync`, and reload its Patroni
-    blocks_restarts: true
+    refuses: [failover]
+    transient: true
 
   no-spare-synchronous-standby:
     about: "`synchronous_standby_names` is set outside Patroni's synchronous mode, and commits need every standby that it lists."
@@ -408,7 +410,8 @@ rules:
       synchronous_node_count={{ fixed_standbys.required }}`, and then remove `synchronous_standby_names` from Patroni's
       configuration and from postgresql.auto.conf. While no standby is available, commits are then not replicated, unless
       `synchronous_mode_strict` is set
-    blocks_restarts: true
+    refuses: [node-loss]
+    transient: true
 
   replica-not-streaming:
     about: A replica is not receiving or not replaying the primary's WAL.
@@ -420,7 +423,8 @@ rules:
       find the cause in PostgreSQL's log on the replica. `patronictl reinit` is the last resort, because it deletes the replica's
       data. First verify that the primary accepts writes and has all the data, and keep a copy of the replica's data directory.
       Reinitialize one replica at a time, and wait until it streams
-    blocks_restarts: true
+    refuses: [failover]
+    transient: true
 
   no-watchdog:
     about: Patroni has no watchdog device, so nothing stops a primary whose Patroni has died or hangs.
@@ -517,7 +521,8 @@ rules:
       the script fails when the node changes its role. A failed `pre_promote` cancels the promotion, and a failed callback
       can leave a virtual address or a proxy on the old primary
     fix: install the program on every node, and make it executable for Patroni's user
-    blocks_restarts: items | selectattr(0, 'match', 'pre_promote|on_(start|stop|restart|role_change)') | list
+    refuses:
+      failover: items | selectattr(0, 'match', 'pre_promote|on_(start|stop|restart|role_change)') | list
 
   missing-library:
     about: A node does not have the library of an installed extension, or the output plugin of a logical slot.
@@ -533,7 +538,7 @@ rules:
     fix: >-
       install the version of the extension's package that the other nodes have. Check that the package manager does not also upgrade
       PostgreSQL
-    blocks_restarts: true
+    refuses: [failover]
 
   cannot-rewind:
     about: A former primary could not discard the WAL that no replica received.
@@ -547,6 +552,7 @@ rules:
       {% if 'wal_log_hints' in rewind_problem %}Also turn `wal_log_hints` on, which needs a restart. {% endif %}A former primary
       then discards the writes that no replica received. Accept the finding instead if you want to recover such writes by hand
     fix_restarts: "'wal_log_hints' in rewind_problem"
+    refuses: [leader-crash]
 
   peer-login-fails:
     about: >-
@@ -560,7 +566,12 @@ rules:
     fix: >-
       correct `postgresql.authentication` on this node, or add an entry for this role and address to the existing `pg_hba` of every
       member. Then reload Patroni. Do not change the role's password, because the other members use it
-    blocks_restarts: items | selectattr(0, 'equalto', 'replication') | list
+    refuses:
+      failover: &cannot_replicate items | selectattr(0, 'equalto', 'replication') | list
+      restart: *cannot_replicate
+      partition: *cannot_replicate
+      leader-crash: true
+    transient: true
 
   configuration-not-reloadable:
     about: postgresql.conf or pg_hba.conf has an error that Patroni will overwrite when it next writes the file.
@@ -583,6 +594,7 @@ rules:
     fix: >-
       disable the unit, but do not stop it or use `--now`, because that can stop Patroni's PostgreSQL. On Debian, also write
       `manual` to the cluster's start.conf
+    refuses: [reboot]
 
   wal-not-retained:
     about: "`use_slots` is off and there is no `restore_command`, so only `wal_keep_size` retains WAL for a replica that is down."
@@ -618,7 +630,10 @@ rules:
       `postgresql.connect_address` and in the clients' settings. After lowering a limit such as `max_connections`, restart any node
       that still shows a pending restart again{% endif %}
     fix_restarts: not items | intersect(['scope', 'postgresql.data_dir'])
-    blocks_restarts: items | intersect(['scope', 'postgresql.data_dir'])
+    critical: loses_quorum and items | intersect(['scope', 'postgresql.data_dir'])
+    refuses:
+      restart: &changes_identity items | intersect(['scope', 'postgresql.data_dir'])
+    out_after_restart: *changes_identity
 
   settings-differ:
     extends: true

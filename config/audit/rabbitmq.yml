@@ -187,7 +187,8 @@ rules:
       `rabbitmq-queues quorum_status --vhost VHOST QUEUE` shows the member as a voter. For a stream, run
       `rabbitmq-streams add_replica --vhost VHOST STREAM NODE`, and wait until `rabbitmq-streams stream_status --vhost VHOST STREAM` shows
       that the replica has caught up
-    blocks_restarts: true
+    refuses: [restart]
+    transient: true
 
   queue-majority-in-one-zone:
     about: The cluster survives the loss of a zone, but a quorum queue or a stream has half of its members or more there.
@@ -285,11 +286,12 @@ rules:
     about: The cookie file is missing, has changed, or has permissions that Erlang rejects.
     kind: restart
     when: broker.start_problem
-    critical: not keeps_quorum
+    critical: loses_quorum
     evidence: "{{ broker.cookie_path }} {{ broker.start_problem }}"
     consequence: the node cannot start again, or cannot rejoin the cluster, after a crash, a restart or a reboot
     fix: restore the cookie of the running nodes in that file, owned by the node's user and with mode 400. That needs no restart
     refuses: [restart]
+    out_after_restart: true
 
   maintenance-mode:
     about: A node was left in maintenance mode.
@@ -299,7 +301,7 @@ rules:
     consequence: it accepts no clients, so it cannot take over those of a failed node
     fix: >-
       once the maintenance has ended, run `rabbitmq-upgrade revive` on the node
-    blocks_restarts: true
+    refuses: [node-loss]
 
   feature-flags-disabled:
     about: Stable feature flags are disabled.

@@ -77,12 +77,12 @@ rules:
       when: running_settings is none
       reason: the audit cannot locate the Sentinel's configuration file
     fix: >-
-      keep the Sentinel running, because its file can name a former master. Copy {{ settings_source }}, and run `SENTINEL FLUSHCONFIG`
+      copy {{ settings_source }}, and run `SENTINEL FLUSHCONFIG`
       to replace its values with the running values. If the Sentinel cannot write the file, correct it by hand. Then apply any
       intended change with `SENTINEL SET`
     fix_restarts: false
-    blocks_restarts: >-
-      'master' in items
+    refuses:
+      restart: items is contains('master')
 
   settings-differ:
     extends: true

@@ -283,6 +283,7 @@ rules:
     evidence: "`appendonly` is off, snapshots are up to {{ snapshot_interval }} s apart, and {{ service }} has {{ restart_policy }}"
     consequence: after a crash, the master returns with its last snapshot. All replicas copy it, and lose the later writes too
     fix: *enable_aof
+    refuses: [quick-restart]
 
   appendonly-not-saved:
     about: >-
@@ -313,7 +314,7 @@ rules:
     critical: returns_as_master
     evidence: "`{{ item }}` is {{ next_settings[item] }} in {{ settings_source }}, but {{ running_settings[item] }} in the running server"
     consequence: the server restarts with old data or none. If it is still the master, all replicas copy that
-    fix: restore the value of the running server in {{ settings_source }}, and keep the server running
+    fix: restore the value of the running server in {{ settings_source }}. That needs no restart
     refuses: [quick-restart, restart-all]
 
   persistence-fails:
@@ -323,7 +324,7 @@ rules:
     evidence: "{{ item }} is err"
     consequence: the files on disk are out of date. By default, a server refuses writes while it cannot save or append
     fix: keep the server running, and find the cause in its log. Common causes are a full disk, permissions and a fork that fails
-    blocks_restarts: true
+    refuses: [restart]
 
   failover-unavailable:
     about: Too few Sentinels are running to authorize a failover.
@@ -335,7 +336,8 @@ rules:
     fix: >-
       start the Sentinels. If some will never return, run `SENTINEL RESET {{ redis_sentinel_name }}` on one Sentinel at a time, 30 s
       apart. Do that only while the master is up, because a reset also discards the list of replicas
-    blocks_restarts: true
+    refuses: [failover]
+    transient: true
 
   sentinel-quorum:
     about: >-
@@ -368,7 +370,9 @@ rules:
       check that the server's `bind` address and password let the Sentinels connect. If it is suitable as a master, give it a
       `replica-priority` above 0 with `CONFIG SET`, and run `CONFIG REWRITE`. If it is not a replica, first copy any keys that only
       this server has to the master, and verify the copy. `REPLICAOF` replaces all its data
-    blocks_restarts: affected | length >= cluster_size - 1
+    refuses:
+      failover: affected | length >= cluster_size - 1
+    transient: true
 
   promotion-command-unavailable:
     about: >-
@@ -387,7 +391,7 @@ rules:
       `ACL SETUSER {{ sentinel_user | quote }} +{{ items | join(' +') | replace('config', 'config|rewrite') | replace('client', 'client|kill') }}`
       on every server. Then run `ACL SAVE` if the server has an `aclfile`, and otherwise `CONFIG REWRITE`{% endif %}
     fix_restarts: unknown_to_sentinels
-    blocks_restarts: true
+    refuses: [failover]
 
   replication-down:
     about: A replica is not connected to the master.
@@ -396,7 +400,8 @@ rules:
     evidence: the server is not replicating from the master
     consequence: the server has old data, and a failover to it loses the writes since then
     fix: find the cause in the server's log. Check `masterauth`, and the master's `client-output-buffer-limit` for replicas
-    blocks_restarts: true
+    refuses: [failover]
+    transient: true
 
   replication-login:
     about: A server's `masteruser` and `masterauth` would not be accepted. The master needs them too, after a failover.
@@ -407,32 +412,35 @@ rules:
     fix: >-
       check with `AUTH` that the master accepts the login for replication. Then set it as `masteruser` and `masterauth` on every
       server with `CONFIG SET`, and run `CONFIG REWRITE`
-    blocks_restarts: true
+    refuses: [failover, restart, partition]
 
   acl-users-differ:
     about: >-
       An ACL user of the master is missing or different on a replica, because Redis does not replicate users. That is critical if
-      a client is connected as that user and could not log in after a failover.
+      the user could not log in after a failover. Every enabled user counts as in use, because a client can connect briefly or rarely.
     kind: role
     for_each: unusable_users + other_permissions if priority > 0 else []
     item: item[0]
-    critical: not promotion_obstacle and unusable_users | map('first') | intersect(connected_users)
+    critical: not promotion_obstacle and unusable_users
     evidence: the user {{ item[0] }} {{ item[1] }}
-    consequence: if this server becomes the master, the clients of that user are refused
+    consequence: >-
+      if this server becomes the master, the clients of that user are refused
+      {{- '. Such a client is connected now' if items | map('first') | intersect(connected_users) else '' }}
     fix: >-
       copy the user's rules from `ACL LIST` on the master to each replica with `ACL SETUSER`. Remove a password or a permission from a
-      replica only if none of its clients uses it. Then run `ACL SAVE` if the server has an `aclfile`, and otherwise `CONFIG REWRITE`
-    blocks_restarts: items | map('first') | intersect(connected_users)
+      replica only if none of its clients uses it. Then run `ACL SAVE` if the server has an `aclfile`, and otherwise `CONFIG REWRITE`.
+      If no application needs the user, disable it on the master instead
+    refuses: [failover]
 
   acl-users-not-saved:
     about: >-
-      An ACL user exists only in a server's memory. That is critical if a client is connected as that user, and the master is
+      An ACL user exists only in a server's memory. That is critical if it affects all servers, or if the master is
       restarted before the Sentinels have replaced it.
     kind: restart
     applies: next_start_is_known
     out_of_scope: *wrapper
     for_each: unsaved_users
-    critical: returns_as_master and items | intersect(connected_users)
+    critical: returns_as_master or affected | length == cluster_size
     evidence: the user {{ item }} is in neither the configuration nor the `aclfile`
     consequence: the next restart deletes the user, and its clients are refused
     fix: >-
@@ -497,7 +505,7 @@ rules:
       because the Sentinels would then start a failover. When all have the new address, run
       `SENTINEL RESET {{ redis_sentinel_name }}` on one Sentinel at a time, 30 s apart. Otherwise a Sentinel can keep counting itself
       as a peer at the loopback address
-    blocks_restarts: true
+    refuses: [failover]
 
   maxmemory:
     about: >-
@@ -512,7 +520,8 @@ rules:
       check that each host has about twice the new limit as memory, for forks. Then run `CONFIG SET maxmemory BYTES` and
       `CONFIG REWRITE` on every server, replicas first. Use the same value everywhere, well above the memory in use, and lower no
       server's limit
-    blocks_restarts: memory.used > memory.limit
+    refuses:
+      failover: memory.used > memory.limit
 
   host-memory:
     about: A server uses more than half of its host's memory.
@@ -565,13 +574,16 @@ rules:
     extends: true
     out_of_scope: *wrapper
     fix: >-
-      keep the server running, because a restart with other settings can empty it and its replicas. Copy {{ settings_source }}, and
+      this fix needs no restart. Copy {{ settings_source }}, and
       run `CONFIG REWRITE` to replace its values with the running values. Correct read-only files, included files and command-line
       options by hand. Then apply any intended change with `CONFIG SET`, replicas first, and save it in the same way. Leave
       `replicaof` to the Sentinels. A lower `maxmemory` evicts keys or refuses writes, another `maxmemory-policy` can evict keys, and
       `min-replicas-to-write` has to stay below the number of replicas
     fix_restarts: false
-    blocks_restarts: true
+    refuses:
+      restart: items | select('match', '(requirepass|master(auth|user)|maxmemory(-policy)?|databases|port|bind|protected-mode|min-replicas-to-write)$') | list
+      quick-restart: &changes_data items | intersect(['save', 'replicaof'])
+      restart-all: *changes_data
 
   settings-differ:
     extends: true

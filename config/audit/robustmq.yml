@@ -80,7 +80,8 @@ rules:
       the copy. Then stop only the nodes outside that cluster, and keep their directories. Add them again one at a time, with new data
       directories, while one node is leader of all Raft groups. With 0.4.11, do that only if `purged` is null for all Raft groups in
       `/api/info`, because a new node otherwise stays incomplete
-    blocks_restarts: true
+    refuses: [node-loss]
+    transient: true
 
   voter-not-in-inventory:
     about: A voter is not in the inventory. It counts towards the quorum even if it no longer exists.
@@ -105,7 +106,7 @@ rules:
     fix: >-
       back up the data directory of every node with a file system snapshot, and
       keep all nodes running. Do not empty an incomplete node, because it would install a snapshot again
-    refuses: [failover, restart, restart-all]
+    refuses: [node-loss, failover]
 
   unreplicated-topics:
     about: New topics have only one replica.
@@ -131,6 +132,7 @@ rules:
     consequence: the node starts without its data, and the snapshot that it then receives does not restore it
     fix: restore the value of the running process in {{ settings_source }}. The node does not have to be restarted
     refuses: [restart]
+    out_after_restart: true
 
   unknown-setting:
     about: server.toml has a key that the running version does not support. RobustMQ ignores such keys without a message.
@@ -153,7 +155,6 @@ rules:
     fix: >-
       add the port to the existing list in the sysctl `net.ipv4.ip_local_reserved_ports`, and save the list in /etc/sysctl.d. The node
       does not have to be restarted
-    blocks_restarts: true
 
   # --- the fixes of general rules ----------------------------------------------------------------------------------------
   pending-changes:
@@ -162,7 +163,10 @@ rules:
       restore the running values of `cluster_name`, `broker_id`, `roles`, `grpc_port`, `meta_addrs`, the data paths and the numbers of
       Raft groups, because the stored data depends on them. Restart the nodes only to apply other changes
     fix_restarts: items | reject('match', 'cluster_name|broker_id|roles|grpc_port|meta_addrs|.*(data_path|group_num)') | list
-    blocks_restarts: items | select('match', 'cluster_name|broker_id|roles|grpc_port|meta_addrs|.*(data_path|group_num)') | list
+    critical: loses_quorum and items | select('match', 'cluster_name|broker_id|roles|grpc_port|meta_addrs|.*(data_path|group_num)') | list
+    refuses:
+      restart: &changes_identity items | select('match', 'cluster_name|broker_id|roles|grpc_port|meta_addrs|.*(data_path|group_num)') | list
+    out_after_restart: *changes_identity
 
   settings-differ:
     extends: true

@@ -132,12 +132,13 @@ rules:
     kind: return
     applies: running
     when: seal.sealed
-    critical: voters | difference(affected) | length <= quorum
+    critical: voters | difference(voters_out) | length <= quorum or loses_quorum
     evidence: the node is sealed
     consequence: the node does not vote or replicate, although its unit is active
     fix: >-
       unless it was sealed on purpose, run `vault operator unseal` on the node. With auto-unseal, find the cause in its log
-    blocks_restarts: true
+    refuses: [node-loss]
+    out_now: true
 
   autopilot-unhealthy:
     about: >-
@@ -145,13 +146,14 @@ rules:
       tolerance is 0.
     kind: placement
     for_each: autopilot.unhealthy
-    critical: autopilot.tolerance < 1
+    critical: autopilot.tolerance < (voters_at_risk | length or 1)
     evidence: "the server {{ item }} is unhealthy, and the failure tolerance of the {{ autopilot.voters }} voters is {{ autopilot.tolerance }}"
     consequence: the cluster loses its quorum if {{ 'more than ' ~ autopilot.tolerance ~ ' further voters fail' if autopilot.tolerance else 'one more voter fails' }}
     fix: >-
       start and unseal the server, and wait until it has caught up. Run `vault operator raft remove-peer ID` only for a server that is
       lost for good, and join a replacement unless three healthy voters remain. A removed server cannot rejoin with its data
-    blocks_restarts: true
+    refuses: [node-loss]
+    transient: true
 
   seal-changed:
     about: The configuration has another kind of seal than the running node.
@@ -161,12 +163,14 @@ rules:
       when: next_seal is none
       reason: the audit cannot locate the node's configuration files
     when: next_seal != seal.kind
+    critical: loses_quorum
     evidence: the node runs with {{ seal.kind }}, but its configuration selects {{ next_seal }}
     consequence: after its next start, the node cannot be unsealed without a seal migration
     fix: >-
       restore the seal configuration with which the node was started. If a seal migration is in progress, complete it as Vault's guide
       describes
     refuses: [restart]
+    out_after_restart: true
 
   mlock-not-configured:
     about: The configuration does not set `disable_mlock`, which Vault 1.20 and later require with integrated storage.
@@ -174,11 +178,12 @@ rules:
     applies: sets_mlock is not none
     out_of_scope: *no_files
     when: not sets_mlock and version is not match('v?1[.]1?[0-9][.]')
-    critical: not keeps_quorum
+    critical: loses_quorum
     evidence: the configuration does not set `disable_mlock`
     consequence: the node cannot start again after a crash, a restart or a reboot
     fix: set `disable_mlock = true`, and check that the host's swap is disabled or encrypted
     refuses: [restart]
+    out_after_restart: true
 
   node-id-changed:
     about: The configured `node_id` is not in the Raft configuration.
@@ -190,6 +195,7 @@ rules:
     consequence: after its next start, the node is not a member under that id and cannot become the active node
     fix: restore the `node_id` that `vault operator raft list-peers` shows for the node's address
     refuses: [restart]
+    out_after_restart: true
 
   configuration-changed:
     about: A configuration file is newer than the node's process. Vault reloads only a few settings on SIGHUP.
@@ -225,7 +231,8 @@ rules:
     evidence: "{{ user }} cannot create or write {{ item }}"
     consequence: without a working audit device, this node cannot serve requests as the active node
     fix: create the directory on every node, and give Vault's user write and execute permission on it
-    blocks_restarts: has_no_audit_device
+    refuses:
+      failover: has_no_audit_device
 
   single-audit-device:
     about: Only one audit device is enabled, and Vault refuses every request that it cannot log.

@@ -152,8 +152,11 @@ rules:
       verify the copy. Then stop that server, rename its directories `version-2` and start it. It then has only the leader's data
       {% else %}The ensemble has no leader to copy data from, so stop no server and delete nothing. Set up a new ensemble, copy the
       znodes of every server to it, verify the copy and move the clients{% endif %}{% endif %}
-    refuses: [restart]
+    refuses:
+      restart: true
+      node-loss: mode == 'standalone'
     fix_restarts: mode == 'standalone' and nodes | selectattr('mode', 'eq', 'leader') | list
+    out_after_restart: true
 
   absent-voter:
     about: The configuration lists more voters than the inventory, and they are not all connected. They still count towards the quorum.
@@ -164,7 +167,7 @@ rules:
       when: supervisor == 'pod'
       reason: the audit runs no command inside a pod
     when: quorum_sockets.connected - (cluster_size - voters | length) + 1 < participants | length
-    critical: quorum_sockets.connected - (cluster_size - voters | length) <= participants | length // 2
+    critical: quorum_sockets.connected - (cluster_size - voters | length) - (voters_at_risk | length or 1) < participants | length // 2
     evidence: >-
       {{ settings_source }} lists {{ participants | length }} voters, of which {{ participants | length // 2 + 1 }} are needed,
       but only {{ quorum_sockets.connected }} servers are connected to the leader
@@ -174,7 +177,8 @@ rules:
       `reconfig -remove ID`. Without dynamic reconfiguration, remove its `server.ID` entry on all servers and restart them. Finish the
       removal of one server before you begin the next
     fix_restarts: true
-    blocks_restarts: quorum_sockets.connected - (cluster_size - voters | length) <= participants | length // 2
+    refuses:
+      node-loss: quorum_sockets.connected - (cluster_size - voters | length) <= participants | length // 2
 
   server-lists-differ:
     about: The servers' lists of `server.ID` entries differ. A server's entry for itself is not compared, because it can be a wildcard.
@@ -188,7 +192,7 @@ rules:
       give all servers the entries that the running leader uses, which `zkCli.sh config` prints. Do not edit a `dynamicConfigFile`,
       but use `reconfig`. Stop no server while the lists differ, because two sets of servers could each elect a leader. Then repeat
       the audit
-    blocks_restarts: true
+    refuses: [node-loss, failover]
 
   duplicate-server-id:
     about: Two servers have the same ID in their file `myid`.
@@ -196,10 +200,12 @@ rules:
     when: >-
       server_id and nodes | selectattr('server_id', 'eq', server_id) | list | length > 1
       and not servers.get(server_id, '').startswith(address ~ ':')
+    critical: loses_quorum
     evidence: "{{ data_dir }}/myid has the ID {{ server_id }}, which another server has too"
     consequence: after its next start, the server with the wrong ID cannot rejoin
     fix: write the ID of the server's own `server.ID` entry to `myid`. A server that is part of the ensemble needs no restart
     refuses: [restart]
+    out_after_restart: true
 
   unresolvable-server:
     about: The host name in a `server.ID` entry does not resolve.
@@ -210,7 +216,7 @@ rules:
     evidence: "{{ item }} does not resolve"
     consequence: the server cannot connect to that peer after an election or a restart
     fix: correct the name, or add it to DNS or /etc/hosts
-    blocks_restarts: true
+    refuses: [node-loss, failover]
 
   quorum-port-in-use:
     about: Another process listens on a follower's quorum port, which the server opens only when it becomes leader.
@@ -233,7 +239,7 @@ rules:
     when: >-
       Zookeeper.has_misplaced_files(data_files)
       or not data_files.snapshots and (not trusts_empty_snapshot if data_files.logs else server_id)
-    critical: not keeps_quorum
+    critical: loses_quorum
     evidence: >-
       {% if not data_files.snapshots %}{{ data_dir }}/version-2 has no snapshot{{ ', but there are transaction logs' if data_files.logs else '' }}
       {% elif data_files.logs_in_data_dir %}`dataLogDir` is {{ log_dir }}, but {{ data_dir }}/version-2 has transaction logs
@@ -251,6 +257,7 @@ rules:
       a snapshot file. Stopping the servers together loses all data{% endif %}{% endif %}
     refuses: [restart]
     fix_restarts: not data_files.snapshots and voters | length > 2
+    out_after_restart: true
 
   config-file-changed:
     about: zoo.cfg was modified after the server started. ZooKeeper reads it only when it starts.

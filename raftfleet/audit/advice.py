@@ -34,9 +34,9 @@ def with_safe_restarts(
         first = [b for b in blockers if not (b.fix_restarts and finding.blocks_restarts)]
         fix = f"{finding.fix.removesuffix('.')}. {procedure}"
         if first:
-            fix = f"do not stop any node yet. Resolve {_names(first)} first, and repeat the audit to get this fix"
+            fix = f"do not apply this fix yet, because it restarts nodes. Resolve {_names(first)} first, and repeat the audit to get this fix"
         elif blockers:
-            fix = f"stop no node before you have also prepared the fix for {_names(blockers)}, and apply them together: {fix}"
+            fix = f"first prepare the fix for {_names(blockers)}, and apply them together: {fix}"
         yield replace(finding, fix=fix)
 
 

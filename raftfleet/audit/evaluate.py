@@ -12,6 +12,7 @@ from raftfleet.journal.audit import Audit, AuditFinding, Evidence, Gap, Unchecke
 
 from .advice import with_safe_restarts
 from .derived import with_derived
+from .margin import QuorumMargin
 from .rule_check import RuleCheck
 
 if TYPE_CHECKING:
@@ -27,14 +28,12 @@ __all__ = ["evaluate"]
 def evaluate(facts: ClusterFacts, rules: RuleSet) -> Audit:
     """Return the findings for a cluster, and the outcome of every rule."""
     shared = with_derived(facts)
-    findings, unchecked, evidence = [], [], {}
-    for rule in rules.rules.values():
-        check = RuleCheck(rule, rules, shared, facts.nodes)
-        if finding := check.run():
-            findings.append(finding)
-        unchecked += check.unchecked
-        if check.evidence.count:
-            evidence[rule.name] = check.evidence
+    checks = {n: RuleCheck(rule, rules, shared, facts.nodes) for n, rule in rules.rules.items()}
+    findings = _findings(
+        facts, rules, {name: check for name, check in checks.items() if check.run()}
+    )
+    unchecked = [entry for check in checks.values() for entry in check.unchecked]
+    evidence = {name: check.evidence for name, check in checks.items() if check.evidence.count}
     recommended = shared.values.get("recommendations", ())
     findings += _from_recommendations(recommended, rules)
     unchecked += _unchecked_recommendations(facts, rules)
@@ -51,6 +50,25 @@ def evaluate(facts: ClusterFacts, rules: RuleSet) -> Audit:
         claims=(*outcomes.values(),),
         not_applicable=tuple(name for name in rules.rules if name not in outcomes),
     )
+
+
+def _findings(
+    facts: ClusterFacts, rules: RuleSet, matched: Mapping[str, RuleCheck]
+) -> list[AuditFinding]:
+    """Return the findings of the matched rules. Their severity depends on their combined margin."""
+    if not matched:
+        return []
+    serving = (
+        name for name, node in facts.nodes.items() if node.values.get("serves_clients", True)
+    )
+    voters, quorum = (facts.shared.values[name] for name in ("voters", "quorum"))
+    margin = QuorumMargin(voters=frozenset(voters), quorum=quorum, serving=frozenset(serving))
+    now, later = {}, {}
+    for name, check in matched.items():
+        now[name] = check.nodes_with(rules.rules[name].out_now, margin)
+        later[name] = check.nodes_with(rules.rules[name].out_after_restart, margin)
+    margin = replace(margin, out_now=now, out_after_restart=later)
+    return [check.finding(margin) for check in matched.values()]
 
 
 def _claims(

@@ -81,6 +81,9 @@ SOURCES: Final = ("ask", "http", "adapter", "command", "function", "paths", "cer
 OF_FINDING: Final = ("items", "affected", "keeps_quorum")
 """The variables that describe a finding to the templates of its rule."""
 
+OF_MARGIN: Final = ("loses_quorum", "voters_out", "voters_at_risk")
+"""The variables that combine all findings. `refuses` cannot use them, because a drill evaluates only some rules."""
+
 RULE: Final = {
     "about": "One sentence that describes the weakness. Required.",
     "kind": "The category. Required.",
@@ -90,14 +93,17 @@ RULE: Final = {
     "item": "An expression for the name of an object. The default is `item.name`, or the object itself if it is not a mapping.",
     "when": "The condition for a finding. It is required without `for_each`.",
     "nodes": "An expression for the names of the affected nodes. The default is each node on which `when` is true.",
-    "critical": "`true`, or a condition under which the finding is critical. It can also use `items` (the affected objects), `affected` (the names of the affected nodes) and `keeps_quorum` (whether the other nodes have a quorum).",
+    "critical": "`true`, or a condition under which the finding is critical. It can also use `items` (the affected objects), `affected` (the names of the affected nodes) and `keeps_quorum` (whether the other nodes have a quorum). This key and `consequence` can use the margin of all findings together: `voters_out` (see `out_now`), `voters_at_risk` (the other voters with `out_after_restart`) and `loses_quorum` (whether there is no quorum without all those and the affected nodes).",
     "evidence": "A template for the observation. Required.",
     "consequence": "A template that describes what would happen. Required.",
     "fix": "A template that describes the fix. Required.",
     "fix_restarts": "`true`, or a condition under which the fix stops or restarts nodes. The fix then ends with `restart_procedure`. It is withheld while another finding blocks restarts.",
-    "blocks_restarts": "`true`, or a condition under which no other fix is allowed to restart a node. The default is true if `refuses` has `restart`, `quick-restart` or `failover`.",
+    "blocks_restarts": "A condition under which no other fix is allowed to restart a node. It refuses no drill, so prefer `refuses`. By default it is true if the finding refuses `restart`, `quick-restart`, `failover` or `node-loss`.",
     "extends": "`true` to replace only the given keys of the earlier rule with this name.",
-    "refuses": "The events with which a drill would cause lasting damage: `restart`, `quick-restart`, `restart-all`, `reboot` or `failover`.",
+    "refuses": "The [events](../concepts/safety.md#drills-that-would-cause-lasting-damage) that the finding makes harmful, as a list, or as a mapping from each event to a condition. The audit advises against them, and refuses drills that can cause them. A condition that cannot be evaluated counts as true.",
+    "transient": "`true` if a healthy cluster can have the finding while it recovers from a fault. It then refuses a drill only if it persists for 30 s.",
+    "out_now": "`true`, or a condition under which the affected nodes do not count towards the quorum now.",
+    "out_after_restart": "`true`, or a condition under which the affected nodes would not return with their data after a restart or a reboot.",
     "after_drill": "`true` if the result depends on the nodes' roles. A drill then fails if the finding is new after it.",
 }
 

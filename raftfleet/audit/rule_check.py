@@ -21,6 +21,7 @@ from .expressions import value_of
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+    from .margin import QuorumMargin
     from .rules import Rule, RuleSet
 
 __all__ = ["RuleCheck"]
@@ -49,6 +50,7 @@ class RuleCheck:
         self._unknown: dict[Unknown, list[str]] = {}
         self._examined: list[str] = []
         self._items = 0
+        self._matches: list[_Match] = []
         # Each use of `nodes` is searched for secrets, so it holds only the facts that the rule reads.
         used = {"node", "address", *rules.through_nodes(*rule.texts)}
         self._listed = {
@@ -71,9 +73,9 @@ class RuleCheck:
             return claims.Evidence(self._items, "item")
         return claims.Evidence(len(self._examined), "node" if any(self._examined) else "cluster")
 
-    def run(self) -> AuditFinding | None:
-        """Evaluate the rule, and return its finding if there is one."""
-        rule, matches = self._rule, []
+    def run(self) -> bool:
+        """Evaluate the rule's condition, and return whether there is a finding."""
+        rule, matches = self._rule, self._matches
         names = self._rules.direct(rule.applies, *rule.conditions, rule.evidence)
         for node in self._places(names):
             try:
@@ -83,7 +85,7 @@ class RuleCheck:
                 self._skip(node, error)
         self._note_out_of_scope()
         self._note_missing_nodes()
-        return self._finding(matches) if matches else None
+        return bool(matches)
 
     def _places(self, names: Iterable[str]) -> Iterable[str]:
         return self._nodes if any(map(self._is_of_node, names)) else [""]
@@ -191,13 +193,36 @@ class RuleCheck:
             items = [item for item, flag in zip(items, flags, strict=True) if flag == "y"]
         return _Match(node, items) if items else None
 
-    def _finding(self, matches: Sequence[_Match]) -> AuditFinding:
-        rule = self._rule
-        affected = self._affected(matches)
-        general = {"affected": affected, "keeps_quorum": self._keeps_quorum(affected)}
+    def nodes_with(self, condition: str, margin: QuorumMargin) -> list[str]:
+        """Return the affected nodes on which a further condition of the rule is true."""
+        general = self._variables(margin)
+        matches = [m for m in self._matches if self._optional(m, condition, general)]
+        return self._affected(matches) if matches else []
+
+    def _variables(self, margin: QuorumMargin) -> dict[str, Any]:
+        affected = self._affected(self._matches)
+        # A user's fact can have one of these names.
+        combined = {
+            k: v for k, v in margin.variables(affected).items() if k not in self._rules.facts
+        }
+        return {"affected": affected, "keeps_quorum": margin.survives(affected), **combined}
+
+    def finding(self, margin: QuorumMargin) -> AuditFinding:
+        """Return the finding, after `run` has returned True."""
+        rule, matches, general = self._rule, self._matches, self._variables(margin)
+        affected = general["affected"]
         critical = [m for m in matches if self._optional(m, rule.critical, general)]
         worst = (critical or matches)[0]
         names = (self._name(match, item) for match in matches for item in match.items)
+        consequence = _text(self._optional(worst, rule.consequence, general) or rule.about)
+        is_out = margin.out_now.get(rule.name) or margin.out_after_restart.get(rule.name)
+        if is_out and (together := margin.describe(affected)):
+            consequence += f". {together}"
+        refuses = tuple(
+            event
+            for event, condition in rule.refuses.items()
+            if not condition or self._is_possible(matches, condition, general)
+        )
         return AuditFinding(
             rule=rule.name,
             kind=rule.kind,
@@ -205,13 +230,13 @@ class RuleCheck:
             nodes=tuple(affected),
             items=tuple(dict.fromkeys(names)),
             evidence=self._evidence(matches),
-            consequence=_text(self._optional(worst, rule.consequence, general) or rule.about),
+            consequence=consequence,
             fix=_text(self._optional(worst, rule.fix, general) or "see the rule's reference"),
-            refuses=rule.refuses,
+            refuses=refuses,
             fix_restarts=self._is_possible(matches, rule.fix_restarts, general),
             blocks_restarts=self._is_possible(matches, rule.blocks_restarts, general)
             if rule.blocks_restarts
-            else rule.refuses_restarts,
+            else any(event.is_in_rolling_restart for event in refuses),
         )
 
     def _is_possible(
@@ -219,14 +244,6 @@ class RuleCheck:
     ) -> bool:
         """Return whether a condition is true or unknown on any affected node."""
         return any(self._optional(match, condition, more, if_unknown=True) for match in matches)
-
-    def _keeps_quorum(self, affected: Sequence[str]) -> bool:
-        """Return whether the other nodes have a quorum, and include a node that serves clients."""
-        voters, quorum = (self._shared.values[name] for name in ("voters", "quorum"))
-        serving = {
-            name for name, facts in self._nodes.items() if facts.values.get("serves_clients", True)
-        }
-        return len({*voters} - {*affected}) >= quorum and bool(serving - {*affected})
 
     def _optional(
         self, match: _Match, template: str, more: Mapping[str, Any], *, if_unknown: Any = None

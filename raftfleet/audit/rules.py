@@ -50,6 +50,7 @@ _COMPUTED_FROM: Final = {
 """The facts that the readers of built-in facts use."""
 _READ_WITH: Final = dict.fromkeys(_COMPUTED_FROM, frozenset[str]().union(*_COMPUTED_FROM.values()))
 """One request reads all those built-in facts, so each requires the inputs of all."""
+_USE_SERVING_NODES: Final = frozenset({"keeps_quorum", "loses_quorum"})
 _FROM_CONFIGURATION: Final = ("files", "missing_files", "text", "config")
 
 
@@ -75,16 +76,20 @@ class Rule(Record, frozen=True, kw_only=True):
     evidence: str
     consequence: str
     fix: str
-    refuses: tuple[Hazard, ...]
+    refuses: Mapping[Hazard, str]
+    """The condition under which each event is harmful, or "" if it always is."""
     after_drill: bool
     fix_restarts: str = ""
     blocks_restarts: str = ""
+    out_now: str = ""
+    out_after_restart: str = ""
+    transient: bool = False
     out_of_scope: OutOfScope = OutOfScope()
 
     @property
     def refuses_restarts(self) -> bool:
         """Whether a rolling restart includes an event that the rule refuses."""
-        return bool({*self.refuses} & {Hazard.RESTART, Hazard.QUICK_RESTART, Hazard.FAILOVER})
+        return any(event.is_in_rolling_restart for event in self.refuses)
 
     @property
     def compares_replicas(self) -> bool:
@@ -101,7 +106,8 @@ class Rule(Record, frozen=True, kw_only=True):
         """All expressions and templates of the rule."""
         parts = (self.applies, *self.conditions, self.item, self.nodes, self.critical)
         advice = (self.fix, self.fix_restarts, self.blocks_restarts)
-        return (*parts, self.out_of_scope.when, self.evidence, self.consequence, *advice)
+        harms = (*self.refuses.values(), self.out_now, self.out_after_restart)
+        return (*parts, self.out_of_scope.when, self.evidence, self.consequence, *advice, *harms)
 
 
 class RuleSet(Record, frozen=True):
@@ -174,7 +180,7 @@ class RuleSet(Record, frozen=True):
         """The facts that the rules use. Only these are stored."""
         names = {name for rule in self.rules.values() for name in self.used_by(*rule.texts)}
         names.update(*(sources for name, sources in _DERIVED_FROM.items() if name in names))
-        if any("keeps_quorum" in names_in_all(*rule.texts) for rule in self.rules.values()):
+        if any(_USE_SERVING_NODES & names_in_all(*rule.texts) for rule in self.rules.values()):
             names.add("serves_clients")
         names |= {"running"} & self.sources_of(names)
         return frozenset(names - _DERIVED_FROM.keys())
@@ -276,11 +282,14 @@ def _rule(rules: Section, name: str, names: Collection[str], earlier: Rule | Non
         item=rule.expression("item", of_item),
         when=rule.expression("when", of_item),
         nodes=rule.expression("nodes", (*names, "items")),
-        critical=rule.expression("critical", of_finding),
+        critical=rule.expression("critical", (*of_finding, *keys.OF_MARGIN)),
         evidence=rule.template("evidence", of_item),
-        consequence=rule.template("consequence", of_finding),
+        consequence=rule.template("consequence", (*of_finding, *keys.OF_MARGIN)),
         fix=rule.template("fix", of_finding),
-        refuses=tuple(_hazard(rule, word) for word in rule.texts("refuses")),
+        refuses=_refuses(rule, of_finding),
+        out_now=rule.expression("out_now", of_finding),
+        out_after_restart=rule.expression("out_after_restart", of_finding),
+        transient=rule.switch("transient"),
         after_drill=rule.switch("after_drill"),
         fix_restarts=rule.expression("fix_restarts", of_finding),
         blocks_restarts=rule.expression("blocks_restarts", of_finding),
@@ -291,6 +300,13 @@ def _rule(rules: Section, name: str, names: Collection[str], earlier: Rule | Non
     if earlier:
         return replace(earlier, **{key: getattr(parsed, key) for key in rule if key != "extends"})
     return parsed
+
+
+def _refuses(rule: Section, names: Collection[str]) -> dict[Hazard, str]:
+    if not isinstance(rule.given.get("refuses"), dict):
+        return {_hazard(rule, word): "" for word in rule.texts("refuses")}
+    events = rule.names("refuses")
+    return {_hazard(rule, word): events.expression(word, names) for word in events}
 
 
 def _hazard(rule: Section, word: str) -> Hazard:

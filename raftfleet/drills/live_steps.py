@@ -37,6 +37,7 @@ __all__ = ["LiveSteps"]
 class LiveSteps:
     """Carries out the `DrillSteps` of one drill.
 
+    ``admit`` is called once the cluster is healthy, and can raise an error to refuse the drill.
     ``precheck`` is called with the cluster state before the tasks run, and can raise an error to
     prevent the drill. ``join`` returns the parts that features take in the drill.
     """
@@ -47,10 +48,11 @@ class LiveSteps:
         control: Control,
         precheck: Callable[[RaftView], None] | None = None,
         join: Callable[[], Participants] = Participants,
+        admit: Callable[[], None] | None = None,
     ) -> None:
         self.drill = drill
         self._control = control
-        self._precheck = precheck
+        self._precheck, self._admit = precheck, admit
         self._join = join
         self._kept_faults: Collection[tuple[str, str]] = ()
 
@@ -75,6 +77,8 @@ class LiveSteps:
         with set_up(control, keep=drill.keep_data), control.cluster.observing():
             control.inconclusive_reason = ""
             unsteady = control.await_steady(self._precheck)
+            if self._admit and not unsteady:
+                self._admit()
             if not unsteady and control.cluster.settings.unknown:
                 control.cluster.settings.compare_running()  # the nodes may have been starting before
                 control.cluster.describe()

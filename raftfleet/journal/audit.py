@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import datetime as dt
 import enum
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
@@ -12,6 +12,9 @@ from raftfleet.claims import Claim
 
 from .replicas import ReplicaReadings
 from .user_data import DataState
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
 
 __all__ = [
     "AcceptedFinding",
@@ -137,6 +140,9 @@ class Hazard(enum.StrEnum):
         RESTART_ALL: All nodes are down at the same time.
         REBOOT: The host of an affected node is reset, or loses power.
         FAILOVER: Another node becomes leader.
+        LEADER_CRASH: An affected node fails without a clean shutdown while it is leader.
+        PARTITION: An affected node loses its connections, because it is partitioned or paused.
+        NODE_LOSS: Any node is stopped, partitioned, paused or removed, even an unaffected node.
     """
 
     RESTART = "restart"
@@ -144,6 +150,40 @@ class Hazard(enum.StrEnum):
     RESTART_ALL = "restart-all"
     REBOOT = "reboot"
     FAILOVER = "failover"
+    LEADER_CRASH = "leader-crash"
+    PARTITION = "partition"
+    NODE_LOSS = "node-loss"
+
+    @property
+    def causes(self) -> tuple[Hazard, ...]:
+        """The events of a drill that count as this event."""
+        return (self, Hazard.RESTART, Hazard.PARTITION) if self is Hazard.NODE_LOSS else (self,)
+
+    @property
+    def is_cluster_wide(self) -> bool:
+        """Whether the event is harmful on any node, and not only on the affected nodes."""
+        return self in {Hazard.RESTART_ALL, Hazard.FAILOVER, Hazard.NODE_LOSS}
+
+    @property
+    def is_in_rolling_restart(self) -> bool:
+        """Whether a graceful restart of each node in turn can include the event."""
+        return self in {Hazard.RESTART, Hazard.QUICK_RESTART, Hazard.FAILOVER, Hazard.NODE_LOSS}
+
+    def action(self, nodes: Iterable[str]) -> str:
+        """Return the event as a verb phrase for advice and refusals, such as "stop n1"."""
+        return _ACTIONS[self].format(" or ".join(nodes))
+
+
+_ACTIONS: Final = {
+    Hazard.RESTART: "stop {}",
+    Hazard.QUICK_RESTART: "restart {} before another node has become leader",
+    Hazard.RESTART_ALL: "stop all nodes at the same time",
+    Hazard.REBOOT: "reboot or power off the host of {}",
+    Hazard.FAILOVER: "cause a failover",
+    Hazard.LEADER_CRASH: "kill or disconnect {} while it is leader",
+    Hazard.PARTITION: "partition or pause {}",
+    Hazard.NODE_LOSS: "stop or disconnect any node",
+}
 
 
 class Evidence(msgspec.Struct, frozen=True):
@@ -164,7 +204,7 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
         items: The names of all affected objects, such as topics or files.
         evidence: The observations. For a long list of ``items``, only the first are described.
         consequence: What would happen.
-        refuses: The events with which a drill would cause lasting damage.
+        refuses: The events that the finding makes harmful. Advice and refusals derive from them.
         fix_restarts: Whether the fix stops or restarts nodes.
         blocks_restarts: Whether a restart is unsafe until this finding is resolved.
         accepted: The valid entry of `accepted_findings` that covers this finding, if any.
@@ -217,7 +257,9 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
     def details(self) -> list[tuple[str, str]]:
         """The (label, text) rows that explain the finding in a report."""
         rows = [("evidence", line) for line in self.observations]
-        rows += [("effect", self.consequence), ("fix", self.fix)]
+        rows.append(("effect", self.consequence))
+        rows += [("caution", f"do not {event.action(self.nodes)}") for event in self.refuses]
+        rows.append(("fix", self.fix))
         if self.accepted:
             rows.append(("accepted", f"until {self.accepted.expires}: {self.accepted.reason}"))
         return [*rows, ("note", self.note)] if self.note else rows

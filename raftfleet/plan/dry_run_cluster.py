@@ -360,6 +360,8 @@ class DryRunCluster:
         """
         with self._noting_refusal():
             units = self.supervision.before_stop(name, signal, undo_later=undo_later)
+        if signal == "KILL" and self.view.led_by(name):
+            self.hazards.add(Hazard.LEADER_CRASH, name)
         outage = self.end_process(name)
         undo = f"{name} is {_HEAL}" if undo_later else _STAYS
         if self.unassisted.is_active:
@@ -612,6 +614,7 @@ class DryRunCluster:
         undo = harm = ""
         if to is MemberState.ABSENT:
             harm = "remove from the cluster"
+            self.hazards.add(Hazard.NODE_LOSS, name)
             if self.view.led_by(name):
                 self.hazards.add(Hazard.FAILOVER, name)
             undo = f"{name} is added again at the end, or when the run is interrupted"

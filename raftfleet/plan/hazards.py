@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal.audit import Hazard
+from raftfleet.journal.cluster_state import ISOLATING
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
@@ -61,10 +62,17 @@ class DryRunHazards:
         leads = bool(view.led_by(node))
         if leads:
             self.add(Hazard.FAILOVER, node)
-        if plan.shown in {"power-off", "reboot"}:
+        loses_host = plan.shown in {"power-off", "reboot"}
+        if plan.shown in ISOLATING and not loses_host:
+            self.add(Hazard.PARTITION, node)
+        if loses_host:
             self.add(Hazard.REBOOT, node)
             self.stopped(node, view)
         elif killable or plan.shown in _CAN_END_PROCESS:
             self.add(Hazard.RESTART, node)
+        elif plan.shown not in ISOLATING:
+            return
+        if leads and plan.kind != "reboot":
+            self.add(Hazard.LEADER_CRASH, node)
         if leads and plan.kind == "kill-process":
             self.add(Hazard.QUICK_RESTART, node)

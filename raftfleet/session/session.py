@@ -72,6 +72,7 @@ if TYPE_CHECKING:
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Host
     from raftfleet.journal import ClusterState, Journal
+    from raftfleet.plan.dry_run import DryRun
     from raftfleet.playbook import Playbook, PlayExtension
     from raftfleet.playbook.module import Module
     from raftfleet.systems import Node
@@ -119,6 +120,7 @@ class Session:
         self._codes: list[ExitCode] = []
         self._playbook_folders: set[Path] = set()
         self._playing: tuple[Step, Playbook] | None = None
+        self._predict: Callable[[], DryRun]
         self._cleanup = ExitStack()
         self.watchdogs: Mapping[str, Watchdog] = {}
         self._unsupported: Mapping[tuple[str, str], str] = {}
@@ -550,7 +552,7 @@ class Session:
 
         def steps(drill: Declaration) -> LiveSteps:
             join = partial(self.features.join, control, drill)
-            return LiveSteps(drill, control, self._fail_early, join)
+            return LiveSteps(drill, control, self._fail_early, join, self._admit)
 
         return DrillTarget(control.system, control.nodes, steps)
 
@@ -559,10 +561,13 @@ class Session:
 
         if self._playing is not None:
             step, playbook = self._playing
-            predict = dry_run_first(
+            self._predict = dry_run_first(
                 self, step, playbook, view, check_support=bool(self._unsupported)
             )
-            self.features.admit(self.control(), playbook, predict)
+
+    def _admit(self) -> None:
+        if self._playing is not None:
+            self.features.admit(self.control(), self._playing[1], self._predict)
 
     @cached_property
     def limits(self) -> tuple[Mapping[str, TimeLimit], Mapping[str, TimeLimit]]:

@@ -57,7 +57,9 @@ def test_no_restart_is_advised_while_it_would_cause_damage(
     tmp_path: Path, blocker: dict[str, Any]
 ) -> None:
     findings = findings_of(audited(tmp_path, change=RESTARTS, broken=blocker))
-    assert findings["change"].fix.startswith("do not stop any node yet. Resolve broken (n2) first")
+    assert findings["change"].fix.startswith(
+        "do not apply this fix yet, because it restarts nodes. Resolve broken (n2) first"
+    )
     assert "set it" not in findings["change"].fix
     assert "do not stop" not in findings["broken"].fix
 

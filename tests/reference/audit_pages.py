@@ -40,7 +40,8 @@ def severity(rule: Rule) -> str:
 
 def _rules(rules: Iterable[Rule]) -> str:
     def description(rule: Rule) -> str:
-        refuses = f" Refuses drills with: {names(rule.refuses)}." if rule.refuses else ""
+        verb = "Can refuse" if any(rule.refuses.values()) else "Refuses"
+        refuses = f" {verb} drills with: {names(rule.refuses)}." if rule.refuses else ""
         after = " Also checked after a drill." if rule.after_drill else ""
         return sentence(rule.about) + refuses + after
 

@@ -25,14 +25,18 @@ ANY_NODE: Final = ""
 
 _FAILOVER: Final = (Hazard.FAILOVER,)
 _RESTART: Final = (Hazard.RESTART, *_FAILOVER)
-_REBOOT: Final = (Hazard.REBOOT, *_RESTART)
+_CRASH: Final = (Hazard.LEADER_CRASH, *_RESTART)
+_REBOOT: Final = (Hazard.REBOOT, *_CRASH)
+_PARTITION: Final = (Hazard.PARTITION, Hazard.LEADER_CRASH, *_FAILOVER)
 _EVENTS: Final = {
-    **dict.fromkeys(("raft_stop", "raft_kill", "raft_kill_process", "raft_gather"), _RESTART),
-    **dict.fromkeys(("raft_crash", "raft_upgrade", "raft_disk", "raft_fill_disk"), _RESTART),
+    **dict.fromkeys(("raft_stop", "raft_gather", "raft_upgrade"), _RESTART),
+    **dict.fromkeys(("raft_kill", "raft_kill_process", "raft_crash"), _CRASH),
+    **dict.fromkeys(("raft_disk", "raft_fill_disk"), _CRASH),
     **dict.fromkeys(("raft_power_off", "raft_reboot", "raft_reset_host"), _REBOOT),
-    **dict.fromkeys(("raft_pause", "raft_partition", "raft_slow_link"), _FAILOVER),
-    **dict.fromkeys(("raft_cpu_load", "raft_clock_jump", "raft_member"), _FAILOVER),
-    **dict.fromkeys(("raft_switchover", "raft_lose_store", "raft_stop_store"), _FAILOVER),
+    **dict.fromkeys(("raft_pause", "raft_partition", "raft_lose_store"), _PARTITION),
+    **dict.fromkeys(("raft_slow_link", "raft_cpu_load", "raft_clock_jump"), _FAILOVER),
+    **dict.fromkeys(("raft_switchover", "raft_stop_store"), _FAILOVER),
+    "raft_member": (Hazard.NODE_LOSS, *_FAILOVER),
 }
 """The events that each task module can cause, whichever node it selects."""
 _RANDOM: Final = re.compile(r"\|\s*(random|shuffle)\b")
@@ -46,7 +50,7 @@ def possible_events(playbook: Playbook, *, killable: bool) -> set[Hazard]:
     """
     events = {event for module in playbook.modules for event in _EVENTS.get(module, ())}
     if Hazard.RESTART in events or (events and killable):
-        events |= {Hazard.RESTART, Hazard.QUICK_RESTART, Hazard.RESTART_ALL}
+        events |= {*_CRASH, Hazard.QUICK_RESTART, Hazard.RESTART_ALL}
     return events
 
 

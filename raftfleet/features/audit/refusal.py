@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from raftfleet.errors import TaskError
-from raftfleet.journal.audit import Hazard
 from raftfleet.reasons import Cause, Reason
 
 from .hazards import ANY_NODE
@@ -17,15 +16,6 @@ if TYPE_CHECKING:
     from raftfleet.plan.hazards import PlannedHazard
 
 __all__ = ["refusal"]
-
-_ACTIONS: Final = {
-    Hazard.RESTART: "can stop {}",
-    Hazard.QUICK_RESTART: "can restart {} before another node has become leader",
-    Hazard.RESTART_ALL: "stops all nodes",
-    Hazard.REBOOT: "can reset the host of {}, or cut its power",
-    Hazard.FAILOVER: "can cause a failover",
-}
-_OF_WHOLE_CLUSTER: Final = (Hazard.RESTART_ALL, Hazard.FAILOVER)
 
 
 def refusal(
@@ -42,7 +32,7 @@ def refusal(
             if action := _action(finding, [h for h in hazards if h.cluster == cluster]):
                 refusing.append(finding)
                 reasons.append(
-                    f"it {action}{place}, and the audit reports {finding.rule} on "
+                    f"it can {action}{place}, and the audit reports {finding.rule} on "
                     f"{', '.join(finding.nodes)}: {'; '.join(finding.observations)}. "
                     f"Effect: {finding.consequence}"
                 )
@@ -62,8 +52,8 @@ def refusal(
 def _action(finding: AuditFinding, hazards: Collection[PlannedHazard]) -> str:
     """Return what the drill would do to turn a finding into damage, or "" if it does nothing."""
     for event in finding.refuses:
-        targets = {hazard.node for hazard in hazards if hazard.event is event}
-        everywhere = ANY_NODE in targets or (targets and event in _OF_WHOLE_CLUSTER)
+        targets = {hazard.node for hazard in hazards if hazard.event in event.causes}
+        everywhere = ANY_NODE in targets or (targets and event.is_cluster_wide)
         if nodes := [node for node in finding.nodes if everywhere or node in targets]:
-            return _ACTIONS[event].format(", ".join(nodes))
+            return event.action(nodes)
     return ""

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
 from raftfleet.audit import Target, collect, evaluate
 from raftfleet.drills.declaration import Declaration, with_limits
 from raftfleet.errors import UsageError, nearest
+from raftfleet.journal.audit import Hazard
+from raftfleet.playbook.engine.interrupt import pause
 from raftfleet.session.audit import is_audit_enabled
 from raftfleet.session.cluster_variables import cluster_names
 from raftfleet.session.feature_run import FeatureRun
@@ -22,8 +24,9 @@ if TYPE_CHECKING:
 
     from raftfleet.audit import Rule
     from raftfleet.audit.defects import Defect
+    from raftfleet.audit.rules import RuleSet
     from raftfleet.cluster import Control
-    from raftfleet.journal.audit import Audit, AuditFinding, Hazard
+    from raftfleet.journal.audit import Audit, AuditFinding
     from raftfleet.journal.events import Event
     from raftfleet.plan.dry_run import DryRun
     from raftfleet.plan.hazards import PlannedHazard
@@ -32,6 +35,10 @@ if TYPE_CHECKING:
 
 __all__ = ["AuditRun"]
 
+_RECOVERY_TIMEOUT: Final = 30.0
+"""The seconds for which a transient finding has to persist before it refuses a drill."""
+_RECOVERY_PERIOD: Final = 2.0
+
 
 class AuditRun(FeatureRun):
     """Refuses drills that would cause lasting damage, and names the known defects for the others."""
@@ -39,6 +46,7 @@ class AuditRun(FeatureRun):
     def __init__(self, run: RunContext) -> None:
         super().__init__(run)
         self._events: list[Event] = []
+        self._persistent: set[tuple[str, str]] = set()
 
     def check(self) -> None:
         """Raise an error for an invalid audit file, or if an ignored finding names no rule."""
@@ -89,6 +97,7 @@ class AuditRun(FeatureRun):
     def join(self, control: Control, drill: Declaration) -> None:
         """Record the known defects and the unchecked rules that `admit` has found."""
         del control
+        self._persistent.clear()
         events, self._events = self._events, []
         for event in events if drill.leaves != "down" else ():
             self.run.recorder.record(event)
@@ -112,7 +121,8 @@ class AuditRun(FeatureRun):
 
     def _refusing(self, events: Collection[Hazard]) -> Callable[[Rule], bool]:
         ignored = self._ignored
-        return lambda rule: rule.name not in ignored and any(e in events for e in rule.refuses)
+        harmful = {event for event in Hazard if any(cause in events for cause in event.causes)}
+        return lambda rule: rule.name not in ignored and not harmful.isdisjoint(rule.refuses)
 
     def _not_ignored(self, audit: Audit) -> list[AuditFinding]:
         return [f for f in audit.findings if f.refuses and f.rule not in self._ignored]
@@ -129,10 +139,26 @@ class AuditRun(FeatureRun):
             objectives={} if name else limits,
         )
         rules = self.run.audit_rules(control.system).only(only)
-        audit = evaluate(collect(target, rules), rules)
+        if control.stopped:  # the quorum guard accounts for the nodes that this run has stopped
+            rules = rules.only(lambda rule: not (rule.out_now or rule.transient))
+        audit = self._after_recovery(target, rules)
         if risks := {e.rule: e.cause for e in audit.unchecked if rules.rules[e.rule].refuses}:
             self._events.append(RisksUnchecked(cluster=name, rules=risks))
         return audit
+
+    def _after_recovery(self, target: Target, rules: RuleSet) -> Audit:
+        """Repeat an audit while it has transient findings, as it can just after another drill."""
+        clock = target.cluster.clock
+        deadline = clock.monotonic() + _RECOVERY_TIMEOUT
+        while True:
+            is_last = clock.monotonic() >= deadline
+            audit = evaluate(collect(target, rules), rules)
+            refusing = (rules.rules[finding.rule] for finding in self._not_ignored(audit))
+            transient = {(target.name, rule.name) for rule in refusing if rule.transient}
+            if is_last or transient <= self._persistent:
+                self._persistent |= transient  # a suite of refused drills waits only once
+                return audit
+            pause(_RECOVERY_PERIOD, clock, self.run.signals.stop)
 
 
 def _suspected(audit: Audit, defects: Collection[Defect]) -> Iterator[DefectSuspected]:

@@ -11,12 +11,14 @@ if TYPE_CHECKING:
 
 __all__ = [
     "clock_skew",
+    "connected_voters",
     "data_mounts",
     "describe_by_node",
     "describe_margin",
     "describe_values",
     "is_partly_set",
     "spare_voters",
+    "vital_links",
 ]
 
 
@@ -52,15 +54,39 @@ def spare_voters(membership: Mapping[str, Any]) -> int:
     return max(0, (int(membership["voters"]) - 1) // 2 - len(membership["absent"]))
 
 
-def describe_margin(links: Iterable[Mapping[str, Any]], voters: Sequence[str], quorum: int) -> str:
-    """Describe how many voters remain if those with the most broken links are left out."""
+def vital_links(links: Iterable[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+    """Return the broken links that nodes need among themselves. A slow resolver is no evidence."""
+    return [
+        link
+        for link in links
+        if link["target"] and link["needed"] and link["result"] != "lookup-failed"
+    ]
+
+
+def connected_voters(
+    links: Iterable[Mapping[str, Any]], voters: Sequence[str], lost: Sequence[str] = ()
+) -> int:
+    """Return the size of the largest set of voters that has no broken link and no ``lost`` node."""
     pairs = {frozenset((link["source"], link["target"])) for link in links if link["needed"]}
-    remaining = [*voters]
-    while ends := [node for pair in pairs if pair <= {*remaining} for node in pair]:
-        remaining.remove(max(remaining, key=ends.count))
-    if len(remaining) == len(voters):
+
+    def largest(nodes: set[str]) -> int:
+        if not (broken := [pair for pair in pairs if pair <= nodes]):
+            return len(nodes)
+        node = min(broken[0])
+        unreachable = (pair for pair in broken if node in pair)
+        return max(largest(nodes - {node}), 1 + largest(nodes.difference(*unreachable)))
+
+    return largest({*voters} - {*lost})
+
+
+def describe_margin(
+    links: Sequence[Mapping[str, Any]], voters: Sequence[str], quorum: int, lost: Sequence[str] = ()
+) -> str:
+    """Describe how many voters remain connected, without those that other findings report as ``lost``."""
+    if connected_voters(links, voters) == len(voters):
         return "The connections that the inventory's voters need among themselves are not affected"
-    return f"{len(remaining)} of {len(voters)} voters can still connect to each other in both directions, and {quorum} are needed"
+    without = f"Without {', '.join(lost)} (see the other findings), " if lost else ""
+    return f"{without}{connected_voters(links, voters, lost)} of {len(voters)} voters can still connect to each other in both directions, and {quorum} are needed"
 
 
 def describe_values(values: Iterable[tuple[str, Sequence[str]]]) -> str:

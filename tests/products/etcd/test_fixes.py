@@ -91,7 +91,7 @@ def test_a_member_without_its_files_is_replaced(cluster, option: str) -> None:
     cluster.configure("n2", "ETCD_ELECTION_TIMEOUT=1500")
     findings = findings_of(cluster.audit())
     cluster.configure("n2")
-    assert findings["pending-changes"].fix.startswith("do not stop any node yet")
+    assert findings["pending-changes"].fix.startswith("do not apply this fix yet")
     fix = findings["data-not-found-at-restart"].fix
     cluster.run("n1", quoted(fix, "etcdctl snapshot save", FILE=BACKUP))
     remove_member(cluster, "n3", fix)

@@ -27,7 +27,7 @@ def plant_and_fix_tables(cluster: Cluster) -> None:
         for host in cluster.hosts:
             cluster.sql(host, f"INSERT shop.{engine} VALUES ({host[1]})")
     findings = cluster.findings()
-    assert findings["no-automatic-recovery"].fix.startswith("do not stop any node yet")
+    assert findings["no-automatic-recovery"].fix.startswith("do not apply this fix yet")
     add_key = quoted(findings["table-without-primary-key"].fix, "ALTER")
     cluster.sql("n1", add_key.replace("...", "shop.log") + " (id)")
     for table in (*findings["unreplicated-tables"].items, *findings["memory-tables"].items):

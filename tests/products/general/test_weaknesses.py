@@ -111,7 +111,7 @@ def check_containers(cluster: Cluster) -> None:
         "not-restarted-after-crash": "warning n2",
     }
     findings = assert_findings(cluster, "storage", expected)
-    assert findings["data-in-container"].fix.startswith("do not stop any node yet")
+    assert findings["data-in-container"].fix.startswith("do not apply this fix yet")
 
     pause, source, copy, compare, kill = commands_in(findings["data-lost-at-stop"].fix)
     pid = f"$({engine} container inspect --format {{{{.State.Pid}}}} etcd)"

@@ -86,7 +86,7 @@ def test_messages_survive_the_fixes_that_restart_servers_or_move_streams(tmp_pat
 
         cluster.create_stream("sessions", 1, storage="memory")
         findings = cluster.findings()
-        assert "do not stop any node yet" in findings["stream-in-one-zone"].fix
+        assert "do not apply this fix yet" in findings["stream-in-one-zone"].fix
         follow(cluster, findings["stream-lost-at-restart"], "edit", NAME="sessions")
         cluster.check_stream("sessions")
 

@@ -135,7 +135,7 @@ def test_a_slot_and_a_table_survive_the_fixes_of_settings_and_a_restart(cluster:
     cluster.configure(ttl=30, retry_timeout=15, postgresql=weak, ignore_slots=[{"name": "cdc"}])
     cluster.sql(primary, "CREATE UNLOGGED TABLE orders AS SELECT 1 AS id", CREATE_SLOT)
     findings = cluster.findings("", "-e", "max_data_loss=0")
-    assert findings["no-watchdog"].fix.startswith("do not stop any node yet")
+    assert findings["no-watchdog"].fix.startswith("do not apply this fix yet")
     set_logged = quoted(findings["unlogged-tables"].fix, "ALTER").replace("...", "orders")
     cluster.sql(primary, set_logged, "INSERT INTO orders VALUES (2)")
     rules = ("wal-not-retained", "fsync-off", "cannot-rewind", "ttl-too-short")

@@ -80,7 +80,7 @@ def test_messages_survive_new_members_new_limits_and_a_rolling_restart(cluster: 
         cluster.configure(host, "quorum_queue.initial_cluster_size = 1")
 
     findings = findings_of(cluster.audit())
-    assert "do not stop any node yet" in findings["new-queues-not-replicated"].fix
+    assert "do not apply this fix yet" in findings["new-queues-not-replicated"].fix
     for voters, host in ((2, "n2"), (3, "n3")):
         finding = findings["too-few-queue-members"]
         add_member(cluster, finding, host, voters)

@@ -41,7 +41,7 @@ def test_a_removed_node_rejoins_with_new_directories(cluster) -> None:
     hosts.until("n3", f"{API}/info", 30)
     findings = findings_of(cluster.audit("removed-node"))
     assert findings["membership-differs"].fix.startswith("delete no data")
-    assert findings["unreplicated-topics"].fix.startswith("do not stop any node yet")
+    assert findings["unreplicated-topics"].fix.startswith("do not apply this fix yet")
 
     assert cluster.leaders() == {"n1"}
     assert all(group["purged"] is None for group in cluster.raft_groups().values())

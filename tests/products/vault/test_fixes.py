@@ -24,7 +24,7 @@ def test_secrets_survive_the_fixes_that_restart_nodes(cluster: Cluster) -> None:
     assert findings["mlock-not-configured"].critical
     assert "single-audit-device" in findings
     for rule in ("configuration-changed", "api-address-loopback", "settings-differ"):
-        assert "do not stop any node yet" in findings[rule].fix
+        assert "do not apply this fix yet" in findings[rule].fix
     hosts.on(first, "! systemctl restart vault")
     hosts.until(first, "journalctl -u vault | grep 'disable_mlock must be configured'", 20)
 

@@ -54,7 +54,7 @@ def test_a_sealed_standby(cluster: Cluster) -> None:
     findings = cluster.findings("sealed-standby")
     assert cluster.affected(findings["node-sealed"]) == [standby]
     assert findings["autopilot-unhealthy"].items == (f"vault-{standby}",)
-    assert "do not stop any node yet" in findings["manual-unseal"].fix
+    assert "do not apply this fix yet" in findings["manual-unseal"].fix
     cluster.unseal(standby)
     cluster.check_user_data()
 

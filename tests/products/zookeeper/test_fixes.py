@@ -53,7 +53,7 @@ def test_deleted_snapshots_are_restored_one_server_at_a_time(cluster: Cluster) -
     findings = cluster.findings("deleted-snapshots")
     assert len(findings["data-files-rejected"].nodes) == 3
     assert "repair one server at a time" in findings["data-files-rejected"].fix
-    assert findings["no-autopurge"].fix.startswith("do not stop any node yet")
+    assert findings["no-autopurge"].fix.startswith("do not apply this fix yet")
     rolling_restart(cluster, RENAME_DATA)
     assert_data_is_on_disk(cluster)
 
