@@ -44,7 +44,7 @@ def fault_periods(window: Window) -> list[FaultPeriod]:
         for op in window.operations
     ]
     if window.procedure and not faults:
-        return [FaultPeriod("the procedure", *window.procedure)]
+        return [FaultPeriod("procedure", *window.procedure)]
     periods: list[FaultPeriod] = []
     targets: dict[str, set[str]] = {}
     for start, end, kind, nodes in sorted(faults):
