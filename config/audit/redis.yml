@@ -505,7 +505,8 @@ rules:
       because the Sentinels would then start a failover. When all have the new address, run
       `SENTINEL RESET {{ redis_sentinel_name }}` on one Sentinel at a time, 30 s apart. Otherwise a Sentinel can keep counting itself
       as a peer at the loopback address
-    refuses: [failover]
+    refuses:
+      failover: nodes | map(attribute='machine') | unique | length > 1
 
   maxmemory:
     about: >-

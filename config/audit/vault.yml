@@ -191,6 +191,7 @@ rules:
     applies: next_node_id
     out_of_scope: *no_files
     when: next_node_id not in node_ids
+    critical: loses_quorum
     evidence: "`node_id` is {{ next_node_id }}, but the cluster's servers are {{ node_ids | join(', ') }}"
     consequence: after its next start, the node is not a member under that id and cannot become the active node
     fix: restore the `node_id` that `vault operator raft list-peers` shows for the node's address

@@ -29,6 +29,7 @@ def assert_fit_for_production(fleet: Fleet, system: str = "") -> Audit:
     result = audit(fleet, system=system)
     assert (result.unchecked_in_scope, result.facts.errors) == ((), ())
     assert not result.fails
+    assert [finding.rule for finding in result.findings if finding.refuses] == []
     assert not [f for f in result.findings if f.rule.startswith(("start-", "peer-", "cannot-"))]
     assert len(result.findings) <= MOST_WARNINGS
     return result

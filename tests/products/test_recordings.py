@@ -8,6 +8,7 @@ import pytest
 
 from raftfleet.inventory import load_yaml
 from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.audit.test_harms import permitted_despite
 from tests.products import DIRECTORY, GENERAL, PRODUCTS, recorder
 from tests.products.cluster import cluster_class
 from tests.products.marks import marks_in
@@ -31,6 +32,16 @@ def test_a_recording_gives_the_expected_facts_and_findings(path) -> None:
     hint = "Record a changed request with `make recordings`. Accept another intended change with `python -m tests.products.replay`."
     lines = [*differences(path, replays)]
     assert not lines, "\n".join([*lines, hint])
+
+
+@pytest.mark.parametrize("product", PRODUCTS)
+def test_advice_and_refusals_agree_and_a_healthy_cluster_is_not_refused(product: str) -> None:
+    for path in recordings_of(product):
+        for finding in (f for result in replays_of(path) for f in result.audit.findings):
+            assert not (finding.refuses and path.name == "healthy.json.xz"), finding
+            assert (
+                permitted_despite(finding.fix.partition("How to restart")[0], finding.refuses) == []
+            )
 
 
 @pytest.mark.parametrize("product", PRODUCTS)

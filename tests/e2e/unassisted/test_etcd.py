@@ -104,8 +104,9 @@ def test_a_reboot_finds_a_unit_that_is_not_enabled(hosts: Hosts) -> None:
 def test_a_reboot_finds_a_data_mount_that_fstab_lacks(hosts: Hosts) -> None:
     move = f"mv {DATA} /opt/disk; install -d -o etcd {DATA}; mount --bind /opt/disk {DATA}"
     hosts.on("n2", f"systemctl stop etcd; {move}; systemctl start etcd")
+    options = (*victim(hosts), "--ignore-finding", "data-not-mounted-at-boot")
     repairs = fails(
-        hosts.fleet, "reboot", *victim(hosts), cause=f"the boot did not mount {DATA}", timeout=2
+        hosts.fleet, "reboot", *options, cause=f"the boot did not mount {DATA}", timeout=2
     )
     assert f"mounted {DATA} on {hosts.addresses['n2']}" in repairs
     hosts.on("n2", f"mountpoint {DATA} && echo /opt/disk {DATA} none bind >>/etc/fstab")

@@ -74,6 +74,17 @@ def finding(event: Hazard, node: str) -> AuditFinding:
         ("crash", "follower", Hazard.FAILOVER, "n1", False),
         ("isolate-follower", "", Hazard.FAILOVER, "n1", False),
         ("isolate-leader", "", Hazard.FAILOVER, "n3", True),
+        ("crash", "n3", Hazard.NODE_LOSS, "n2", True),
+        ("isolate-follower", "", Hazard.NODE_LOSS, "n1", True),
+        ("slow-link", "", Hazard.NODE_LOSS, "n1", False),
+        ("isolate-leader", "", Hazard.PARTITION, "n1", True),
+        ("freeze-leader", "", Hazard.PARTITION, "n1", True),
+        ("isolate-leader", "", Hazard.PARTITION, "n2", False),
+        ("crash", "leader", Hazard.PARTITION, "n1", False),
+        ("crash", "leader", Hazard.LEADER_CRASH, "n1", True),
+        ("isolate-leader", "", Hazard.LEADER_CRASH, "n1", True),
+        ("a-remove", "leader", Hazard.LEADER_CRASH, "n1", False),
+        ("crash", "n2", Hazard.LEADER_CRASH, "n2", False),
     ],
 )
 def test_a_drill_is_refused_only_if_it_can_cause_the_event(

@@ -27,7 +27,7 @@ def test_edits_for_the_next_start_and_members_that_never_started(cluster) -> Non
     assert {rule: (finding.severity, *finding.nodes) for rule, finding in findings.items()} == {
         "invalid-configuration": ("critical", n1, n2, n3),
         "quota-exceeded-after-restart": ("critical", n1),
-        "data-not-found-at-restart": ("warning", n2),
+        "data-not-found-at-restart": ("critical", n2),
         "force-new-cluster": ("critical", n3),
         "no-compaction": ("warning", n3),
         "pending-changes": ("warning", n1, n2, n3),

@@ -114,7 +114,7 @@ def test_a_fully_stopped_cluster_restarts_with_all_its_data(cluster: Cluster, en
 def test_a_node_that_takes_writes_without_a_majority_is_found(cluster: Cluster) -> None:
     for host in cluster.hosts:
         cluster.set_provider_options(host, "pc.ignore_quorum=true; pc.ignore_sb=true")
-    assert ALONE in violated(cluster.fleet, "isolate-leader")
+    assert ALONE in violated(cluster.fleet, "isolate-leader", ["--ignore-finding=quorum-ignored"])
 
 
 @pytest.mark.needs("garbd")

@@ -116,6 +116,8 @@ WEAKNESSES = {  # how to plant it, the event, and the fix
     "invalid-configuration": (drop_in("Environment=DAEMON_ARGS=--no-such=1"), RESTART, UNDO),
     "data-not-writable": (f"chown -R root {DATA}", RESTART, f"chown -R etcd {DATA}"),
     "start-would-fail": (f"chown -R root {DATA}/*/member/snap", RESTART, f"chown -R etcd {DATA}"),
+    "start-conflicts-with-state": (f"sed -i '/PEER_URLS/s/:2380/:2390/' {FILE}", RESTART, UNDO),
+    "peer-unreachable": (CLOSE_PEER_PORT, RESTART, OPEN_PEER_PORT),
     "cannot-rejoin": (CLOSE_PEER_PORT, RESTART, OPEN_PEER_PORT),
     "data-not-mounted-at-boot": (
         f"{DISK}; mount --bind /opt/disk {DATA}; systemctl start etcd; {STALE_FSTAB_ON_N3}",

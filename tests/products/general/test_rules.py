@@ -79,7 +79,7 @@ def problem(effect: str) -> dict[str, Any]:
         ("start-would-fail", problem("fails"), True),
         ("start-at-risk", problem("risk"), False),
         ("start-at-risk-after-reboot", problem("reboot"), False),
-        ("start-conflicts-with-state", {"start_conflicts": ["the name differs"]}, False),
+        ("start-conflicts-with-state", {"start_conflicts": ["the name differs"]}, True),
         ("unit-changed", {"needs_reload": True}, False),
         ("binary-replaced", {"replaced_binary": "/usr/bin/db"}, False),
         ("missing-configuration", {"missing_configuration": ["/etc/db.yml"]}, True),

@@ -54,12 +54,12 @@ def check_next_start(cluster: Cluster) -> None:
         "not-restarted-after-crash": "warning n1",
         "file-lost-at-reboot": "warning n1",
         "unit-changed": "warning n1",
-        "data-not-writable": "warning n1",
-        "missing-file": "warning n1",
+        "data-not-writable": "critical n1",
+        "missing-file": "critical n1",
         "certificate-expiry": "critical n1",
-        "missing-configuration": "warning n2",
-        "unit-cannot-start": "warning n3",
-        "invalid-configuration": "warning n3",
+        "missing-configuration": "critical n2",
+        "unit-cannot-start": "critical n3",
+        "invalid-configuration": "critical n3",
         "open-files": "warning n3",
         "pending-changes": "warning n1 n3",
         "settings-differ": "warning n1 n2 n3",
@@ -81,12 +81,12 @@ def check_storage(cluster: Cluster) -> None:
     cluster.run("n2", install_binary())
     cluster.set_zones("a", "b", "c")
     expected = {
-        "data-lost-at-reboot": "warning n1",
+        "data-lost-at-reboot": "critical n1",
         "disk-space": "warning n1",
         "disk-inodes": "warning n1",
         "data-mount-not-awaited": "warning n2",
         "binary-replaced": "warning n2",
-        "data-not-mounted-at-boot": "warning n3",
+        "data-not-mounted-at-boot": "critical n3",
         "data-lost-at-stop": "critical n3",
         "versions-differ": "warning n1 n2 n3",
     }
@@ -107,7 +107,7 @@ def check_containers(cluster: Cluster) -> None:
     expected = {
         "data-in-container": "warning n1 n3",
         "data-lost-at-stop": "critical n2 n3",
-        "not-started-at-boot": "warning n2",
+        "not-started-at-boot": "critical n2",
         "not-restarted-after-crash": "warning n2",
     }
     findings = assert_findings(cluster, "storage", expected)

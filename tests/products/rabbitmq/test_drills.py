@@ -146,7 +146,8 @@ def test_clean_drills_raise_no_alarm(cluster: Cluster, drill: str) -> None:
 
 def test_a_drill_names_the_queues_that_were_unavailable(cluster: Cluster) -> None:
     cluster.declare(ONE_NODE)
-    output = cluster.drill("crash", "--max-outage", "60", victim=cluster.hosts.addresses["n1"])
+    options = ("--max-outage", "60", "--ignore-finding", "too-few-queue-members")
+    output = cluster.drill("crash", *options, victim=cluster.hosts.addresses["n1"])
     (drill,) = cluster.fleet.summary()["drills"]
     outages = {outage["reason"]: outage["names"] for outage in drill["topics"]["outages"]}
     assert outages["too few replicas"] == ["events", "payments", "tasks"], output.text

@@ -205,7 +205,8 @@ def test_the_login_for_replication(live: dict[str, str], expected: str) -> None:
     ("users", "expected"),
     [
         (["user shop on #aa ~* +@all", "user idle on #bb"], "none"),
-        (["user shop on #aa ~* +@all"], "warning"),
+        (["user shop on #aa #cc ~* +@all", "user idle on #bb"], "none"),
+        (["user shop on #aa ~* +@all"], "critical"),  # although no client is connected as idle
         (["user shop on #aa ~* +@read", "user idle on #bb"], "warning"),
         (["user shop on #cc ~* +@all", "user idle on #bb"], "critical"),
         (["user shop off #aa ~* +@all", "user idle on #bb"], "critical"),
@@ -222,7 +223,7 @@ def test_users_of_the_master_on_a_replica(users: list[str], expected: str) -> No
 def test_users_that_exist_only_in_memory() -> None:
     rule, users = "acl-users-not-saved", ["user shop on #aa"]
     assert severity(rule, server(users=users)) == "critical"
-    assert severity(rule, server(users=["user idle on #aa"])) == "warning"
+    assert severity(rule, server(users=["user idle on #aa"])) == "critical"
     assert severity(rule, server(text="user shop on >a", users=users)) == "none"
     assert severity(rule, server(text="aclfile /a", users=users, acl_file_users="shop")) == "none"
 
@@ -376,10 +377,17 @@ def test_a_hidden_setting_is_requested_by_its_name() -> None:
     assert node["config_error"] == "unknown directive hiden"
 
 
-def test_a_pending_change_is_never_applied_by_a_restart() -> None:
-    finding = finding_on("pending-changes", server(live={"appendonly": "no"}))
-    assert (finding.fix_restarts, finding.blocks_restarts) == (False, True)
-    assert finding.fix.startswith("keep the server running")
+@pytest.mark.parametrize(
+    ("live", "refuses"),
+    [
+        ({"save": "7 7"}, ("quick-restart", "restart-all")),
+        ({"requirepass": "rotated"}, ("restart",)),
+        ({"repl-backlog-size": "77"}, ()),
+    ],
+)
+def test_a_pending_change_is_never_applied_by_a_restart(live, refuses) -> None:
+    finding = finding_on("pending-changes", server(live=live))
+    assert (finding.fix_restarts, finding.refuses) == (False, refuses)
 
 
 @pytest.mark.parametrize("weakness", [{}, {"info": {"aof_enabled": 0}}, {"text": "appendonly no"}])

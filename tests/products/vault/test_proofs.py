@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.products.vault.cluster import CONFIG
 from tests.products.waiting import eventually
 
 if TYPE_CHECKING:
@@ -64,3 +65,42 @@ def test_no_standby_takes_over_without_the_directory_of_the_audit_log(cluster: C
     assert "audit-file-not-writable" in cluster.audit().passed
     assert_survives_the_loss(cluster, active, first)
     cluster.api("sys/audit/file", method="DELETE")
+
+
+@pytest.mark.proves("vault", "seal-changed")
+def test_nodes_do_not_start_with_another_seal(cluster: Cluster) -> None:
+    hosts, (active, *standbys) = cluster.hosts, cluster.settle()
+    for host in standbys:
+        hosts.on(host, f"""cp -p {CONFIG} /root/saved; echo 'seal "transit" {{}}' >>{CONFIG}""")
+    assert cluster.findings()["seal-changed"].critical
+    for host in standbys:
+        hosts.on(host, "! systemctl restart vault")
+    eventually(lambda: not cluster.accepts_write(active), 60)
+
+    for host in standbys:
+        hosts.on(host, f"cp -p /root/saved {CONFIG}")
+        cluster.restart(host)
+    cluster.unseal(*standbys)
+    cluster.check_user_data()
+    assert "seal-changed" in cluster.audit().passed
+
+
+@pytest.mark.proves("vault", "node-id-changed")
+def test_nodes_with_other_ids_start_no_election(cluster: Cluster) -> None:
+    hosts = cluster.hosts
+    cluster.settle()
+    cluster.on_each(lambda host: hosts.on(host, f"sed -i /node_id/s/vault-/other-/ {CONFIG}"))
+    assert cluster.findings()["node-id-changed"].critical
+    cluster.on_each(cluster.restart)
+    cluster.unseal(*hosts)
+    for host in hosts:
+        hosts.until(
+            host, "journalctl -u vault | grep -E 'not part of (a )?stable configuration'", 60
+        )
+    assert not cluster.accepts_write("n1")
+
+    cluster.on_each(lambda host: hosts.on(host, f"sed -i /node_id/s/other-/vault-/ {CONFIG}"))
+    cluster.on_each(cluster.restart)
+    cluster.unseal(*hosts)
+    cluster.check_user_data()
+    assert "node-id-changed" in cluster.audit().passed

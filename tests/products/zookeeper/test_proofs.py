@@ -79,3 +79,21 @@ def test_a_server_that_never_started_uses_up_the_redundancy(cluster: Cluster) ->
     cluster.hosts.on("n3", STOP)
     cluster.check_user_data("n1")
     cluster.restart("n3")
+
+
+@pytest.mark.proves("zookeeper", "duplicate-server-id")
+def test_servers_with_a_copied_id_do_not_rejoin(cluster: Cluster) -> None:
+    copies = ("n2", "n3")
+    for host in copies:
+        cluster.hosts.on(host, f"echo 1 >{DATA}/myid")
+    assert findings_of(cluster.audit())["duplicate-server-id"].critical
+    for host in copies:
+        cluster.hosts.on(host, "systemctl restart zookeeper")
+        until_logged(cluster, host, "Cannot assign requested address")
+    cluster.hosts.until("n1", NO_QUORUM, 30)
+
+    for host in copies:
+        cluster.hosts.on(host, f"echo {host[1]} >{DATA}/myid")
+    cluster.restart()
+    assert "duplicate-server-id" in cluster.audit().passed
+    cluster.check_user_data()

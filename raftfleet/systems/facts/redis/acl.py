@@ -31,7 +31,9 @@ def unusable_users(
     return missing + [
         [user, "has other passwords"]
         for user in sorted(master_passwords, key=str.lower)
-        if user in passwords and passwords[user] not in (master_passwords[user], ["nopass"])
+        if user in passwords
+        and passwords[user] != ["nopass"]
+        and not {*master_passwords[user]} <= {*passwords[user]}
     ]
 
 

@@ -1,0 +1,77 @@
+"""A drill waits for transient findings, and `--ignore-finding` overrides every refusal."""
+
+from __future__ import annotations
+
+import threading
+from itertools import chain, repeat
+from unittest.mock import MagicMock
+
+import pytest
+
+from raftfleet.clock import FakeClock
+from raftfleet.errors import TaskError
+from raftfleet.features.audit import run
+from raftfleet.journal.audit import Hazard
+from raftfleet.plan.hazards import PlannedHazard
+from raftfleet.systems import system_names
+from tests.audit.helpers import cluster_facts, rules_of
+
+
+class Admission:
+    """Admits a drill that stops n1, while each audit reads the next of ``states`` from n2."""
+
+    def __init__(self, monkeypatch, *states: str, system: str = "galera") -> None:
+        self.ignored, self.evaluated, self.clock = [], set(), FakeClock()
+        readings = chain(states, repeat(states[-1]))
+
+        def collect(_target, rules):
+            self.evaluated |= rules.rules.keys()
+            return cluster_facts(system, {}, {"node_state": next(readings)}, {})
+
+        monkeypatch.setattr(run, "collect", collect)
+        monkeypatch.setattr(run, "is_audit_enabled", lambda _: True)
+        monkeypatch.setattr(run, "cluster_names", lambda *_: self.ignored)
+        monkeypatch.setattr(
+            run, "predicted_hazards", lambda *_: {PlannedHazard(Hazard.RESTART, "n1")}
+        )
+        context = MagicMock(limits=({}, {}), audit_rules=lambda _: rules_of(system))
+        context.fleet.configure_mock(hosts={"n1": None}, variables=lambda _: {})
+        context.signals.stop = threading.Event()
+        self.control, self.feature = MagicMock(stopped=()), run.AuditRun(context)
+        self.control.cluster.clock = self.clock
+
+    def admit(self, *modules: str) -> None:
+        self.feature.admit(self.control, MagicMock(modules={"raft_stop", *modules}), MagicMock())
+
+
+def test_a_finding_that_ends_with_the_recovery_refuses_nothing(monkeypatch) -> None:
+    admission = Admission(monkeypatch, "Donor", "Donor", "Synced")
+    began = admission.clock.monotonic()
+    admission.admit()
+    assert admission.clock.monotonic() - began == pytest.approx(4)
+
+
+def test_a_persistent_finding_refuses_each_drill_after_one_wait(monkeypatch) -> None:
+    admission = Admission(monkeypatch, "Donor")
+    began = admission.clock.monotonic()
+    for _ in range(2):
+        with pytest.raises(TaskError, match="node-not-synced on n2"):
+            admission.admit()
+    assert 30 <= admission.clock.monotonic() - began < 35
+
+
+def test_a_node_that_the_run_has_stopped_is_left_to_the_quorum_guard(monkeypatch) -> None:
+    admission = Admission(monkeypatch, "Donor")
+    admission.control.stopped = ("n3",)
+    admission.admit()
+    assert admission.evaluated & {"node-down", "missing-file"} == {"missing-file"}
+
+
+@pytest.mark.parametrize("system", system_names(()))
+def test_every_refusing_rule_is_evaluated_unless_it_is_ignored(monkeypatch, system: str) -> None:
+    refusing = [name for name, rule in rules_of(system).rules.items() if rule.refuses]
+    for ignored in (refusing[::2], refusing[1::2]):
+        admission = Admission(monkeypatch, "Synced", system=system)
+        admission.ignored = ignored
+        admission.admit("raft_reboot", "raft_partition")
+        assert admission.evaluated == {*refusing} - {*ignored}
