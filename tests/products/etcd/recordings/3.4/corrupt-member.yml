@@ -3,6 +3,7 @@ etcd:
     critical: 10.77.250.11, 10.77.250.12, 10.77.250.13
     evidence:
     - the alarm CORRUPT is active
+    refuses: node-loss, failover
     fix_restarts: true
     blocks_restarts: true
   known-defects:

@@ -3,7 +3,7 @@ etcd:
     critical: 10.77.148.12
     evidence:
     - 10.77.148.12 has 3 keys in the key space, but 10.77.148.11 and 10.77.148.13 have 4 keys at the same applied index 196
-    refuses: failover, restart, restart-all
+    refuses: node-loss, failover
     fix_restarts: true
     blocks_restarts: true
   known-defects:

@@ -79,7 +79,7 @@ etcd:
     refuses: restart
     blocks_restarts: true
   data-not-found-at-restart:
-    warning: 10.77.250.12
+    critical: 10.77.250.12
     evidence:
     - /var/lib/etcd/other/member/wal does not exist
     - /var/lib/etcd/other/member/snap/db does not exist
@@ -90,6 +90,7 @@ etcd:
     critical: 10.77.250.11, 10.77.250.12, 10.77.250.13
     evidence:
     - 'member f7a007d659e6f458 (http://10.77.250.11:2391) has never started: 3 of 4 voters are connected, and 3 are needed'
+    refuses: node-loss
     blocks_restarts: true
   learner-not-promoted:
     warning: 10.77.250.11, 10.77.250.12, 10.77.250.13

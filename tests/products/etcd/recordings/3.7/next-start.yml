@@ -73,7 +73,7 @@ etcd:
     refuses: restart
     blocks_restarts: true
   data-not-found-at-restart:
-    warning: 10.77.63.12
+    critical: 10.77.63.12
     evidence:
     - /var/lib/etcd/other/member/wal does not exist
     - /var/lib/etcd/other/member/snap/db does not exist
@@ -84,6 +84,7 @@ etcd:
     critical: 10.77.63.11, 10.77.63.12, 10.77.63.13
     evidence:
     - 'member c83b8c4189d3f5d6 (http://10.77.63.11:2391) has never started: 3 of 4 voters are connected, and 3 are needed'
+    refuses: node-loss
     blocks_restarts: true
   learner-not-promoted:
     warning: 10.77.63.11, 10.77.63.12, 10.77.63.13

@@ -1,9 +1,10 @@
 galera:
   peer-unreachable:
-    warning: 10.77.199.11
+    critical: 10.77.199.11
     evidence:
     - 'from 10.77.199.11 to 10.77.199.13:4567 (group communication): new connections are refused, because 10.77.199.13 does not listen on that
       port'
+    refuses: node-loss, failover
     fix_restarts: true
     blocks_restarts: true
   cannot-rejoin: unchecked
@@ -49,6 +50,7 @@ galera:
     warning: 10.77.199.13
     evidence:
     - the node is Disconnected
+    refuses: node-loss
     blocks_restarts: true
   quorum-ignored: unchecked
   no-automatic-recovery: unchecked
@@ -60,11 +62,13 @@ galera:
     critical: 10.77.199.12
     evidence:
     - the node's process is not running
+    refuses: node-loss
     blocks_restarts: true
   unreplicated-tables:
     critical: 10.77.199.11, 10.77.199.12, 10.77.199.13
     evidence:
     - the table weak.stock uses MyISAM
+    refuses: restart, partition
     blocks_restarts: true
   memory-tables:
     critical: 10.77.199.11, 10.77.199.12, 10.77.199.13

@@ -8,6 +8,7 @@ galera:
     critical: 10.77.199.11, 10.77.199.12, 10.77.199.13
     evidence:
     - the table weak.stock uses MyISAM
+    refuses: restart, partition
     blocks_restarts: true
   memory-tables:
     critical: 10.77.199.11, 10.77.199.12, 10.77.199.13
@@ -47,6 +48,7 @@ galera:
     warning: 10.77.199.13
     evidence:
     - pc.ignore_sb is on
+    refuses: partition
   no-automatic-recovery:
     warning: 10.77.199.13
     evidence:

@@ -11,4 +11,5 @@ galera:
     - wsrep_sst_method is mariabackup, but mbstream is not installed
     - '10.77.199.11, 10.77.199.13: the login in wsrep_sst_auth is rejected'
     - '10.77.199.12: app, the user in wsrep_sst_auth, does not have the privilege PROCESS'
+    refuses: node-loss
     blocks_restarts: true

@@ -1,4 +1,10 @@
 galera:
+  missing-file:
+    critical: 10.77.244.13
+    evidence:
+    - /etc/tls/gone.key does not exist
+    refuses: restart
+    blocks_restarts: true
   invalid-configuration:
     critical: 10.77.244.11, 10.77.244.12
     evidence:
@@ -11,10 +17,10 @@ galera:
     evidence:
     - the certificate CN=old (/etc/tls/old.crt) expires on 2027-01-01
     fix_restarts: true
-  missing-file:
-    warning: 10.77.244.13
+  bootstrap-left-on:
+    critical: 10.77.244.12
     evidence:
-    - /etc/tls/gone.key does not exist
+    - the unit passes --wsrep-new-cluster
     refuses: restart
     blocks_restarts: true
   pending-changes:
@@ -32,12 +38,6 @@ galera:
     evidence:
     - wsrep_sync_wait is 0 on 10.77.244.11, 10.77.244.12; 1 on 10.77.244.13
     fix_restarts: true
-  bootstrap-left-on:
-    warning: 10.77.244.12
-    evidence:
-    - the unit passes --wsrep-new-cluster
-    refuses: restart
-    blocks_restarts: true
   incomplete-cluster-address:
     warning: 10.77.244.13
     evidence:
@@ -46,6 +46,7 @@ galera:
     warning: 10.77.244.13
     evidence:
     - the node is Donor/Desynced
+    refuses: node-loss
     blocks_restarts: true
   sst-unusable:
     warning: 10.77.244.12
@@ -53,6 +54,7 @@ galera:
     - wsrep_sst_method is mariabackup, but mariadb-backup is not installed
     - wsrep_sst_method is mariabackup, but mbstream is not installed
     - the login in wsrep_sst_auth is rejected
+    refuses: node-loss
     blocks_restarts: true
   single-sst-donor:
     warning: 10.77.244.12

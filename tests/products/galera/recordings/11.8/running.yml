@@ -8,6 +8,7 @@ galera:
     critical: 10.77.244.11, 10.77.244.12, 10.77.244.13
     evidence:
     - the table weak.stock uses MyISAM
+    refuses: restart, partition
     blocks_restarts: true
   memory-tables:
     critical: 10.77.244.11, 10.77.244.12, 10.77.244.13
@@ -46,6 +47,7 @@ galera:
     warning: 10.77.244.13
     evidence:
     - pc.ignore_sb is on
+    refuses: partition
   no-automatic-recovery:
     warning: 10.77.244.13
     evidence:

@@ -1,5 +1,9 @@
 etcd:
   start-at-risk-after-reboot: unchecked
+  not-started-at-boot:
+    critical: 10.77.248.12
+    evidence:
+    - etcd does not start at boot (it has --restart=no)
   data-lost-at-stop:
     critical: 10.77.248.12, 10.77.248.13
     evidence:
@@ -8,19 +12,16 @@ etcd:
     refuses: restart
     fix_restarts: true
     blocks_restarts: true
-  not-started-at-boot:
-    warning: 10.77.248.12
+  data-lost-at-reboot:
+    critical: 10.77.248.13
     evidence:
-    - etcd does not start at boot (it has --restart=no)
+    - /data/db is in memory (tmpfs)
+    refuses: reboot
+    fix_restarts: true
   not-restarted-after-crash:
     warning: 10.77.248.12
     evidence:
     - etcd has --restart=no
-    fix_restarts: true
-  data-lost-at-reboot:
-    warning: 10.77.248.13
-    evidence:
-    - /data/db is in memory (tmpfs)
     fix_restarts: true
   data-in-container:
     warning: 10.77.248.11, 10.77.248.13

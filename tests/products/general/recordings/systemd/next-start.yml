@@ -5,18 +5,19 @@ etcd:
     warning: 10.77.72.11
     evidence:
     - /tmp/tls/server.crt is in a directory that the system cleans
+    refuses: reboot
   start-would-fail: unchecked
   start-at-risk: unchecked
   start-at-risk-after-reboot: unchecked
   start-conflicts-with-state: unchecked
   missing-file:
-    warning: 10.77.72.11
+    critical: 10.77.72.11
     evidence:
     - /etc/gone.key does not exist
     refuses: restart
     blocks_restarts: true
   invalid-configuration:
-    warning: 10.77.72.13
+    critical: 10.77.72.13
     evidence:
     - 'flag provided but not defined: -no-such'
     refuses: restart
@@ -35,7 +36,7 @@ etcd:
   no-compaction: unchecked
   force-new-cluster: unchecked
   data-not-found-at-restart:
-    warning: 10.77.72.11
+    critical: 10.77.72.11
     evidence:
     - /var/lib/etcd/default/member/wal is not writable for etcd
     - /var/lib/etcd/default/member/snap/db is not writable for etcd
@@ -49,32 +50,32 @@ etcd:
     critical: 10.77.72.12, 10.77.72.13
     evidence:
     - etcd.service does not start at boot (it is disabled)
-  not-restarted-after-crash:
-    warning: 10.77.72.11
-    evidence:
-    - etcd.service has Restart=no
   unit-cannot-start:
-    warning: 10.77.72.13
+    critical: 10.77.72.13
     evidence:
     - /opt/gone (ExecStartPre= of etcd.service) does not exist
     refuses: restart
     blocks_restarts: true
-  unit-changed:
-    warning: 10.77.72.11
-    evidence:
-    - systemd has not loaded the current files of etcd.service
   missing-configuration:
-    warning: 10.77.72.12
+    critical: 10.77.72.12
     evidence:
     - /etc/gone.yml does not exist
     refuses: restart
     blocks_restarts: true
   data-not-writable:
-    warning: 10.77.72.11
+    critical: 10.77.72.11
     evidence:
     - /var/lib/etcd/default is not writable for etcd
     refuses: restart
     blocks_restarts: true
+  not-restarted-after-crash:
+    warning: 10.77.72.11
+    evidence:
+    - etcd.service has Restart=no
+  unit-changed:
+    warning: 10.77.72.11
+    evidence:
+    - systemd has not loaded the current files of etcd.service
   pending-changes:
     warning: 10.77.72.11, 10.77.72.13
     evidence:

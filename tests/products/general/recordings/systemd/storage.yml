@@ -12,14 +12,16 @@ etcd:
     fix_restarts: true
     blocks_restarts: true
   data-lost-at-reboot:
-    warning: 10.77.72.11
+    critical: 10.77.72.11
     evidence:
     - /var/lib/etcd/default is in memory (tmpfs)
+    refuses: reboot
     fix_restarts: true
   data-not-mounted-at-boot:
-    warning: 10.77.72.13
+    critical: 10.77.72.13
     evidence:
     - /var/lib/etcd has no enabled mount unit, and its entry in /etc/fstab is missing, has `noauto` or names a source that does not exist
+    refuses: reboot
   data-mount-not-awaited:
     warning: 10.77.72.12
     evidence:

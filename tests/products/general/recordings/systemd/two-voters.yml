@@ -36,4 +36,5 @@ etcd:
     critical: 10.77.72.13
     evidence:
     - the node's process is not running
+    refuses: node-loss
     blocks_restarts: true

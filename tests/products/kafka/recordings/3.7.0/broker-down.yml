@@ -28,10 +28,12 @@ kafka:
     critical: 10.77.40.11
     evidence:
     - the node's process is not running
+    refuses: node-loss
     blocks_restarts: true
   under-replicated-partitions:
     critical: 10.77.40.11, 10.77.40.12, 10.77.40.13
     evidence:
     - __consumer_offsets is under-replicated in 3 of its partitions
     - invoices is under-replicated in 3 of its partitions
+    refuses: node-loss
     blocks_restarts: true

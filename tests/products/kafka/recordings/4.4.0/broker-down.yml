@@ -24,10 +24,12 @@ kafka:
     critical: 10.77.211.11
     evidence:
     - the node's process is not running
+    refuses: node-loss
     blocks_restarts: true
   under-replicated-partitions:
     critical: 10.77.211.11, 10.77.211.12, 10.77.211.13
     evidence:
     - __consumer_offsets is under-replicated in 3 of its partitions
     - invoices is under-replicated in 3 of its partitions
+    refuses: node-loss
     blocks_restarts: true

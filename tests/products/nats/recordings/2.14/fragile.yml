@@ -18,6 +18,7 @@ nats:
     critical: 10.77.186.12, 10.77.186.13
     evidence:
     - the stream SHOP/short has num_replicas=3, but is stored only on n2, n3
+    refuses: node-loss
     blocks_restarts: true
   consumer-not-replicated:
     critical: 10.77.186.12

@@ -34,6 +34,7 @@ nats:
     critical: 10.77.253.11
     evidence:
     - the replica of SHOP/orders on n3 is offline
+    refuses: node-loss
     blocks_restarts: true
   stream-in-memory: unchecked
   stream-in-one-zone: unchecked
@@ -46,4 +47,5 @@ nats:
     critical: 10.77.253.13
     evidence:
     - the node's process is not running
+    refuses: node-loss
     blocks_restarts: true

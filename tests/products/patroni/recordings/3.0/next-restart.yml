@@ -42,6 +42,7 @@ patroni:
     - 'the replication login to n1 fails: the password of replicator is wrong or has expired, or the role does not exist'
     - 'the replication login to n2 fails: the password of replicator is wrong or has expired, or the role does not exist'
     - also replication on n1, replication on n2
+    refuses: failover, restart, partition, leader-crash
     blocks_restarts: true
   configuration-not-reloadable:
     warning: 10.77.1.12

@@ -3,17 +3,20 @@ patroni:
     critical: 10.77.1.11, 10.77.1.12, 10.77.1.13
     evidence:
     - the cluster is paused
+    refuses: node-loss
     blocks_restarts: true
   no-failover-candidate:
     critical: 10.77.1.11, 10.77.1.13
     evidence:
     - '10.77.1.11 cannot be promoted: tagged nofailover'
     - 10.77.1.13 is 2.01 MB behind, more than maximum_lag_on_failover
+    refuses: failover
     blocks_restarts: true
   start-conflicts-with-state:
     warning: 10.77.1.13
     evidence:
     - the kind of the DCS is not set, but etcd3 in the leader's configuration
+    refuses: restart
     blocks_restarts: true
   invalid-configuration:
     warning: 10.77.1.12, 10.77.1.13
@@ -40,6 +43,7 @@ patroni:
     warning: 10.77.1.11, 10.77.1.13
     evidence:
     - its WAL receiver is not connected
+    refuses: failover
     blocks_restarts: true
   no-watchdog:
     warning: 10.77.1.11, 10.77.1.12, 10.77.1.13
@@ -57,4 +61,5 @@ patroni:
     - '10.77.1.12, 10.77.1.13: the replication login to n1 fails: role "replicator" is not permitted to log in'
     - '10.77.1.11, 10.77.1.12: the replication login to n3 fails: role "replicator" is not permitted to log in'
     - also replication on n2, replication on n3, replication on n1
+    refuses: failover, restart, partition, leader-crash
     blocks_restarts: true

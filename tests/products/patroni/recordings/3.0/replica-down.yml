@@ -53,6 +53,7 @@ patroni:
     - 'the replication login to n1 fails: Connection refused'
     - 'the rewind login to n1 fails: Connection refused'
     - also replication on n1, rewind on n1
+    refuses: failover, restart, partition, leader-crash
     blocks_restarts: true
   configuration-not-reloadable: unchecked
   postgresql-unit-enabled: unchecked
@@ -61,7 +62,6 @@ patroni:
     warning: 10.77.1.11
     evidence:
     - the node's process is not running
-    blocks_restarts: true
   no-watchdog:
     warning: 10.77.1.11, 10.77.1.12, 10.77.1.13
     evidence:

@@ -14,6 +14,7 @@ patroni:
     critical: 10.77.1.12
     evidence:
     - 'synchronous_standby_names is n1: a commit waits for 1 of 1 connected standbys'
+    refuses: node-loss
     blocks_restarts: true
   known-defects:
     warning: 10.77.1.11, 10.77.1.12, 10.77.1.13
@@ -35,6 +36,7 @@ patroni:
     warning: 10.77.1.11, 10.77.1.12, 10.77.1.13
     evidence:
     - fsync is off
+    refuses: reboot
   no-watchdog:
     warning: 10.77.1.11, 10.77.1.12, 10.77.1.13
     evidence:
@@ -57,21 +59,25 @@ patroni:
     warning: 10.77.1.11, 10.77.1.12, 10.77.1.13
     evidence:
     - 'on_role_change: /opt/move-address does not exist'
+    refuses: failover
     blocks_restarts: true
   missing-library:
     warning: 10.77.1.11
     evidence:
     - /usr/lib/postgresql/15/lib/hstore.so does not exist
+    refuses: failover
     blocks_restarts: true
   cannot-rewind:
     warning: 10.77.1.11, 10.77.1.12, 10.77.1.13
     evidence:
     - use_pg_rewind is not set
+    refuses: leader-crash
   postgresql-unit-enabled:
     warning: 10.77.1.13
     evidence:
     - postgresql@15-old.service starts at boot with the same port
     - postgresql-15.service starts at boot with the same data directory
+    refuses: reboot
   wal-not-retained:
     warning: 10.77.1.11, 10.77.1.12, 10.77.1.13
     evidence:

@@ -44,6 +44,7 @@ patroni:
     - 'the replication login to n2 fails: Connection refused'
     - 'the rewind login to n2 fails: Connection refused'
     - also replication on n2, rewind on n2
+    refuses: failover, restart, partition, leader-crash
     blocks_restarts: true
   configuration-not-reloadable: unchecked
   postgresql-unit-enabled: unchecked
@@ -52,7 +53,6 @@ patroni:
     warning: 10.77.15.12
     evidence:
     - the node's process is not running
-    blocks_restarts: true
   no-watchdog:
     warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
     evidence:

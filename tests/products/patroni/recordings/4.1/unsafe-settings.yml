@@ -14,6 +14,7 @@ patroni:
     critical: 10.77.15.11
     evidence:
     - 'synchronous_standby_names is n2: a commit waits for 1 of 1 connected standbys'
+    refuses: node-loss
     blocks_restarts: true
   unlogged-tables:
     warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
@@ -25,6 +26,7 @@ patroni:
     warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
     evidence:
     - fsync is off
+    refuses: reboot
   no-watchdog:
     warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
     evidence:
@@ -47,21 +49,25 @@ patroni:
     warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
     evidence:
     - 'on_role_change: /opt/move-address does not exist'
+    refuses: failover
     blocks_restarts: true
   missing-library:
     warning: 10.77.15.12
     evidence:
     - /var/cache/raftfleet-tests/postgresql-18/lib/hstore.so does not exist
+    refuses: failover
     blocks_restarts: true
   cannot-rewind:
     warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
     evidence:
     - use_pg_rewind is not set
+    refuses: leader-crash
   postgresql-unit-enabled:
     warning: 10.77.15.13
     evidence:
     - postgresql@15-old.service starts at boot with the same port
     - postgresql-15.service starts at boot with the same data directory
+    refuses: reboot
   wal-not-retained:
     warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
     evidence:

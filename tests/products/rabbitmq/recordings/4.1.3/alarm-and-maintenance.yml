@@ -37,4 +37,5 @@ rabbitmq:
     warning: 10.77.42.13
     evidence:
     - the node is drained
+    refuses: node-loss
     blocks_restarts: true

@@ -1,4 +1,10 @@
 rabbitmq:
+  invalid-configuration:
+    critical: 10.77.42.12
+    evidence:
+    - 'Conf file attempted to set unknown variable: no_such_setting'
+    refuses: restart
+    blocks_restarts: true
   classic-queues:
     critical: 10.77.42.11
     evidence:
@@ -14,11 +20,12 @@ rabbitmq:
     evidence:
     - the quorum queue payments has only one member, rabbit@n1
     - the stream events has only one member, rabbit@n1
+    refuses: restart
     blocks_restarts: true
-  invalid-configuration:
-    warning: 10.77.42.12
+  erlang-cookie:
+    critical: 10.77.42.13
     evidence:
-    - 'Conf file attempted to set unknown variable: no_such_setting'
+    - /var/lib/rabbitmq/.erlang.cookie is accessible to other users than its owner
     refuses: restart
     blocks_restarts: true
   pending-changes:
@@ -57,9 +64,3 @@ rabbitmq:
     evidence:
     - the node is allowed 20000 open files
     fix_restarts: true
-  erlang-cookie:
-    warning: 10.77.42.13
-    evidence:
-    - /var/lib/rabbitmq/.erlang.cookie is accessible to other users than its owner
-    refuses: restart
-    blocks_restarts: true

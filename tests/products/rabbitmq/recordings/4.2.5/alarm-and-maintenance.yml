@@ -31,4 +31,5 @@ rabbitmq:
     warning: 10.77.120.13
     evidence:
     - the node is drained
+    refuses: node-loss
     blocks_restarts: true

@@ -43,6 +43,7 @@ redis:
     critical: 10.77.232.11
     evidence:
     - 'too few Sentinels are up (1): start the others'
+    refuses: failover
     blocks_restarts: true
   sentinel-quorum: unchecked
   replica-not-promotable: unchecked
@@ -60,6 +61,7 @@ redis:
     critical: 10.77.232.12, 10.77.232.13
     evidence:
     - the node's process is not running
+    refuses: node-loss
     blocks_restarts: true
 redis-sentinel:
   peer-unreachable: unchecked
@@ -87,4 +89,5 @@ redis-sentinel:
     critical: 10.77.232.12-redis-sentinel, 10.77.232.13-redis-sentinel
     evidence:
     - the node's process is not running
+    refuses: node-loss
     blocks_restarts: true

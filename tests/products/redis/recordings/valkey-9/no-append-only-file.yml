@@ -11,6 +11,7 @@ redis:
     evidence:
     - appendonly is yes in /etc/redis/redis.conf, but no in the running process
     - save is 3600 1 300 100 60 10000 in /etc/redis/redis.conf, but in the running process
+    refuses: quick-restart, restart-all
     blocks_restarts: true
   settings-differ:
     warning: 10.77.61.11, 10.77.61.12, 10.77.61.13
@@ -45,5 +46,6 @@ redis:
     warning: 10.77.61.12
     evidence:
     - CONFIG is renamed or disabled
+    refuses: failover
     fix_restarts: true
     blocks_restarts: true

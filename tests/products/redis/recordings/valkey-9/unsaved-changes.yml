@@ -1,4 +1,28 @@
 redis:
+  start-conflicts-with-state:
+    critical: 10.77.61.13
+    evidence:
+    - the configuration has both aclfile and `user` lines, which Redis rejects
+    refuses: restart
+    blocks_restarts: true
+  data-not-writable:
+    critical: 10.77.61.12
+    evidence:
+    - /var/lib/redis is not writable for redis
+    refuses: restart
+    blocks_restarts: true
+  missing-file:
+    critical: 10.77.61.12
+    evidence:
+    - /etc/redis/gone.conf does not exist
+    refuses: restart
+    blocks_restarts: true
+  invalid-configuration:
+    critical: 10.77.61.12
+    evidence:
+    - unknown directive apendonly
+    refuses: restart
+    blocks_restarts: true
   sentinel-quorum:
     critical: 10.77.61.12
     evidence:
@@ -7,6 +31,14 @@ redis:
     critical: 10.77.61.11, 10.77.61.12, 10.77.61.13
     evidence:
     - CONFIG is not permitted for the user sentinel
+    refuses: failover
+    blocks_restarts: true
+  acl-users-differ:
+    critical: 10.77.61.12, 10.77.61.13
+    evidence:
+    - '10.77.61.12: the user shop is missing or disabled'
+    - '10.77.61.13: the user shop has other permissions'
+    refuses: failover
     blocks_restarts: true
   acl-users-not-saved:
     critical: 10.77.61.11, 10.77.61.12
@@ -19,33 +51,12 @@ redis:
     critical: 10.77.61.13
     evidence:
     - 5.95 MB are in use, and `maxmemory` is 3.00 MB
+    refuses: failover
     blocks_restarts: true
   start-at-risk:
     warning: 10.77.61.13
     evidence:
     - /var/log/redis no longer contains appendonlydir/appendonly.aof.manifest
-    blocks_restarts: true
-  start-conflicts-with-state:
-    warning: 10.77.61.13
-    evidence:
-    - the configuration has both aclfile and `user` lines, which Redis rejects
-    blocks_restarts: true
-  data-not-writable:
-    warning: 10.77.61.12
-    evidence:
-    - /var/lib/redis is not writable for redis
-    refuses: restart
-    blocks_restarts: true
-  missing-file:
-    warning: 10.77.61.12
-    evidence:
-    - /etc/redis/gone.conf does not exist
-    refuses: restart
-    blocks_restarts: true
-  invalid-configuration:
-    warning: 10.77.61.12
-    evidence:
-    - unknown directive apendonly
     refuses: restart
     blocks_restarts: true
   pending-changes:
@@ -56,6 +67,7 @@ redis:
     - '10.77.61.13: dir is /var/log/redis in /etc/redis/redis.conf, but /var/lib/redis in the running process'
     - '10.77.61.11: maxmemory is 104857600 in /etc/redis/redis.conf, but 209715200 in the running process'
     - '10.77.61.13: maxmemory is 104857600 in /etc/redis/redis.conf, but 3145728 in the running process'
+    refuses: restart
     blocks_restarts: true
   settings-differ:
     warning: 10.77.61.11, 10.77.61.12, 10.77.61.13
@@ -73,17 +85,14 @@ redis:
     warning: 10.77.61.12
     evidence:
     - rdb_last_bgsave_status is err
+    refuses: restart
     blocks_restarts: true
   replication-login:
     warning: 10.77.61.11
     evidence:
     - '`masterauth` is not set, but the servers require a password'
+    refuses: failover, restart, partition
     blocks_restarts: true
-  acl-users-differ:
-    warning: 10.77.61.12, 10.77.61.13
-    evidence:
-    - '10.77.61.12: the user shop is missing or disabled'
-    - '10.77.61.13: the user shop has other permissions'
   configuration-not-rewritable:
     warning: 10.77.61.13
     evidence:
@@ -100,6 +109,7 @@ redis-sentinel:
     warning: 10.77.61.11-redis-sentinel
     evidence:
     - master is 10.77.61.11 6399 in /etc/redis/sentinel.conf, but 10.77.61.11 6379 in the running process
+    refuses: restart
     blocks_restarts: true
   settings-differ:
     warning: 10.77.61.11-redis-sentinel, 10.77.61.12-redis-sentinel, 10.77.61.13-redis-sentinel

@@ -17,6 +17,7 @@ robustmq:
     evidence:
     - '10.77.47.11, 10.77.47.12: the voters of metadata_0 are 1, 2'
     - '10.77.47.13: the voters of metadata_0 are 1, 2, 3'
+    refuses: node-loss
     blocks_restarts: true
   unreplicated-topics:
     warning: 10.77.47.12

@@ -3,22 +3,41 @@ vault:
   start-would-fail: unchecked
   start-at-risk: unchecked
   start-at-risk-after-reboot: unchecked
-  audit-file-not-writable:
-    critical: 10.77.153.12, 10.77.153.13
-    evidence:
-    - vault cannot create or write /var/log/audit log/vault/audit.log
-    blocks_restarts: true
   missing-file:
-    warning: 10.77.153.11
+    critical: 10.77.153.11
     evidence:
     - /opt/vault/tls/gone.key does not exist
     refuses: restart
     blocks_restarts: true
   invalid-configuration:
-    warning: 10.77.153.13
+    critical: 10.77.153.13
     evidence:
     - the braces in the configuration do not match
     refuses: restart
+    blocks_restarts: true
+  seal-changed:
+    critical: 10.77.153.12
+    evidence:
+    - the node runs with Shamir, but its configuration selects auto-unseal
+    refuses: restart
+    blocks_restarts: true
+  mlock-not-configured:
+    critical: 10.77.153.12
+    evidence:
+    - the configuration does not set `disable_mlock`
+    refuses: restart
+    blocks_restarts: true
+  node-id-changed:
+    critical: 10.77.153.11
+    evidence:
+    - '`node_id` is other, but the cluster''s servers are vault-n1, vault-n3, vault-n2'
+    refuses: restart
+    blocks_restarts: true
+  audit-file-not-writable:
+    critical: 10.77.153.12, 10.77.153.13
+    evidence:
+    - vault cannot create or write /var/log/audit log/vault/audit.log
+    refuses: failover
     blocks_restarts: true
   settings-differ:
     warning: 10.77.153.11, 10.77.153.12, 10.77.153.13
@@ -31,24 +50,6 @@ vault:
     evidence:
     - the node has a Shamir seal, and needs 2 unseal keys after every start
     fix_restarts: true
-  seal-changed:
-    warning: 10.77.153.12
-    evidence:
-    - the node runs with Shamir, but its configuration selects auto-unseal
-    refuses: restart
-    blocks_restarts: true
-  mlock-not-configured:
-    warning: 10.77.153.12
-    evidence:
-    - the configuration does not set `disable_mlock`
-    refuses: restart
-    blocks_restarts: true
-  node-id-changed:
-    warning: 10.77.153.11
-    evidence:
-    - '`node_id` is other, but the cluster''s servers are vault-n1, vault-n3, vault-n2'
-    refuses: restart
-    blocks_restarts: true
   configuration-changed:
     warning: 10.77.153.11, 10.77.153.12, 10.77.153.13
     evidence:

@@ -2,9 +2,10 @@ zookeeper:
   replicas-differ: unchecked
   absent-voter: unchecked
   peer-unreachable:
-    warning: 10.77.181.13
+    critical: 10.77.181.13
     evidence:
     - 'from 10.77.181.13 to 10.77.181.11:3888 (election): new connections are refused, because 10.77.181.11 does not listen on that port'
+    refuses: node-loss, failover
     fix_restarts: true
     blocks_restarts: true
   cannot-rejoin: unchecked
@@ -36,7 +37,7 @@ zookeeper:
     critical: 10.77.181.11
     evidence:
     - the server runs standalone
-    refuses: restart
+    refuses: restart, node-loss
     blocks_restarts: true
   unresolvable-server: unchecked
   quorum-port-in-use: unchecked
@@ -47,10 +48,12 @@ zookeeper:
     critical: 10.77.181.12
     evidence:
     - the node's process is not running
+    refuses: node-loss
     blocks_restarts: true
   server-lists-differ:
     warning: 10.77.181.11
     evidence:
     - server.2 is not set
     - server.3 is not set
+    refuses: node-loss, failover
     blocks_restarts: true

@@ -3,6 +3,7 @@ zookeeper:
     critical: 10.77.48.13
     evidence:
     - /etc/zk/zoo.cfg lists 4 voters, of which 3 are needed, but only 2 servers are connected to the leader
+    refuses: node-loss
     fix_restarts: true
     blocks_restarts: true
   peer-unreachable:

@@ -5,7 +5,26 @@ zookeeper:
     critical: 10.77.126.13
     evidence:
     - /etc/zk/zoo.cfg lists 4 voters, of which 3 are needed, but only 2 servers are connected to the leader
+    refuses: node-loss
     fix_restarts: true
+    blocks_restarts: true
+  missing-file:
+    critical: 10.77.126.12
+    evidence:
+    - /etc/zk/gone.jks does not exist
+    refuses: restart
+    blocks_restarts: true
+  invalid-configuration:
+    critical: 10.77.126.11
+    evidence:
+    - 'invalid value in /etc/zk/zoo.cfg: syncLimit=5s'
+    refuses: restart
+    blocks_restarts: true
+  duplicate-server-id:
+    critical: 10.77.126.12
+    evidence:
+    - /var/lib/zookeeper/myid has the ID 3, which another server has too
+    refuses: restart
     blocks_restarts: true
   quorum-port-in-use:
     critical: 10.77.126.11
@@ -13,21 +32,16 @@ zookeeper:
     - another process listens on port 2888
     refuses: failover
     blocks_restarts: true
+  data-files-rejected:
+    critical: 10.77.126.11
+    evidence:
+    - '`dataLogDir` is /var/lib/zookeeper/log, but /var/lib/zookeeper/version-2 has transaction logs'
+    refuses: restart
+    blocks_restarts: true
   start-at-risk:
     warning: 10.77.126.12
     evidence:
     - the host does not have the address 10.77.126.13 (server.3)
-    blocks_restarts: true
-  missing-file:
-    warning: 10.77.126.12
-    evidence:
-    - /etc/zk/gone.jks does not exist
-    refuses: restart
-    blocks_restarts: true
-  invalid-configuration:
-    warning: 10.77.126.11
-    evidence:
-    - 'invalid value in /etc/zk/zoo.cfg: syncLimit=5s'
     refuses: restart
     blocks_restarts: true
   pending-changes:
@@ -46,23 +60,13 @@ zookeeper:
     warning: 10.77.126.11, 10.77.126.12
     evidence:
     - server.4 is not set
-    blocks_restarts: true
-  duplicate-server-id:
-    warning: 10.77.126.12
-    evidence:
-    - /var/lib/zookeeper/myid has the ID 3, which another server has too
-    refuses: restart
+    refuses: node-loss, failover
     blocks_restarts: true
   unresolvable-server:
     warning: 10.77.126.13
     evidence:
     - gone.test does not resolve
-    blocks_restarts: true
-  data-files-rejected:
-    warning: 10.77.126.11
-    evidence:
-    - '`dataLogDir` is /var/lib/zookeeper/log, but /var/lib/zookeeper/version-2 has transaction logs'
-    refuses: restart
+    refuses: node-loss, failover
     blocks_restarts: true
   config-file-changed:
     warning: 10.77.126.13
