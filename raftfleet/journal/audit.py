@@ -171,7 +171,7 @@ class Hazard(enum.StrEnum):
 
     def action(self, nodes: Iterable[str]) -> str:
         """Return the event as a verb phrase for advice and refusals, such as "stop n1"."""
-        return _ACTIONS[self].format(" or ".join(nodes))
+        return _ACTIONS[self].format(", ".join(nodes))
 
 
 _ACTIONS: Final = {
