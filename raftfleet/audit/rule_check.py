@@ -148,8 +148,9 @@ class RuleCheck:
             raise UnknownFactError.because(why)
         if name in facts.unknown:
             self._note(node, why)
-        if _is_stopped(facts) and self._is_omitted(name, facts.values[name]):
-            self._note(node, _STOPPED)
+        can_be_stopped = facts is not self._shared and not facts.values.get("running")
+        if can_be_stopped and self._is_omitted(name, facts.values[name]):
+            self._note(node, facts.unknown.get("running", _STOPPED))
         if undefined := self._rules.undefined:
             for source in sorted(undefined.keys() & self._rules.sources_of([name])):
                 self._note("", undefined[source])

@@ -50,7 +50,7 @@ def test_an_empty_list_differs_from_no_list_and_an_unread_list(tmp_path, copies,
 
 
 def test_a_condition_on_a_fact_that_does_not_apply_is_no_pass(tmp_path) -> None:
-    rules = own_rules(tmp_path, WHILE_RUNNING, when="copies")
+    rules = own_rules(tmp_path, {"copies": {"applies": "leader", "value": "0"}}, when="copies")
     assert audited(rules, None).not_applicable == audited(rules, 0).passed == ("mine",)
 
 
