@@ -155,7 +155,9 @@ def audit_example_works(text: str, directory: Path) -> None:
     else:
         (directory / "audit").mkdir()
         (directory / "audit/etcd.yml").write_text(text)
-        assert load_rules(etcd, [directory]).rules.keys() > load_rules(etcd).rules.keys()
+        own, built_in = load_rules(etcd, [directory]), load_rules(etcd)
+        assert own.facts != built_in.facts
+        assert (own.rules.keys() > built_in.rules.keys()) == ("rules" in yaml.safe_load(text))
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: example.where)

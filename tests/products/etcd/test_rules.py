@@ -9,6 +9,7 @@ import pytest
 from raftfleet.systems.facts import start
 from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.audit.given_facts import GivenNode, finding_on
+from tests.audit.helpers import check_rule
 from tests.products.start_faults import values
 
 ENVIRONMENT = {"ETCD_NAME": "n1", "ETCD_DATA_DIR": "/var/lib/etcd/default", "PATH": "/bin"}
@@ -282,3 +283,10 @@ def test_peer_certificates_count_only_if_the_peers_verify_them() -> None:
 
     assert files("https://h")["mutual"]
     assert not files("http://h")
+
+
+@pytest.mark.covers("config-file-changed")
+@pytest.mark.parametrize("changed", [False, True])
+def test_only_a_file_that_is_newer_than_the_process_is_reported(changed: bool) -> None:
+    node = {"running": True, "config_file": "/c", "config_file_status": {"changed": changed}}
+    assert bool(check_rule("etcd", "config-file-changed", node)) == changed

@@ -294,3 +294,11 @@ def test_a_broker_that_hides_its_log_directories_is_not_healthy() -> None:
     denied = {"log_directories": lambda *_: ({}, {}), "metadata": lambda _: Mock(racks={"1": ""})}
     with patch.multiple(requests, **denied), pytest.raises(UnknownFactError, match="does not list"):
         read_health(Mock(), "1")
+
+
+@pytest.mark.covers("absent-voter")
+def test_the_active_controller_reports_an_absent_voter() -> None:
+    follower = {"running": True, "deployed": False, "stored_membership": None}
+    membership = {"group": "the metadata quorum", "voters": 3, "absent": ["node 3"]}
+    leader = follower | {"stored_membership": membership}
+    assert check_rule("kafka", "absent-voter", leader, follower).critical

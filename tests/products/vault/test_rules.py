@@ -11,6 +11,7 @@ from raftfleet.systems.facts import start
 from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.systems.facts.vault import executable_files, health
 from tests.audit.given_facts import GivenNode, finding_on
+from tests.audit.helpers import check_rule
 from tests.products.start_faults import values
 
 CONFIG = """\
@@ -226,3 +227,8 @@ def test_a_seal_that_cannot_be_tested_is_unchecked(seal: str) -> None:
 def test_file_modes_count_only_if_vault_checks_them(switch: str, paths: list[str]) -> None:
     facts = node(environment={"VAULT_ENABLE_FILE_PERMISSIONS_CHECK": switch}, data_directories=[])
     assert values(facts["start_requirements"], "mode") == paths
+
+
+@pytest.mark.covers("audit-file-not-writable")
+def test_writable_audit_files_are_no_finding() -> None:
+    assert check_rule("vault", "audit-file-not-writable", {"unwritable_audit_files": []}) is None
