@@ -158,16 +158,18 @@ def behind(
         created, register = f"created{number}", f"register{number % 4}"
         story.write(created, created).write(register, str(number))
         index += 2
-        story.say("n1", last_applied=index)
+        story.say("n1", last_log=index, last_applied=index)
         if number < 0:
-            story.say("n2", last_applied=index).say("n3", last_applied=index)
+            story.say("n2", last_log=index, last_applied=index).say(
+                "n3", last_log=index, last_applied=index
+            )
         else:
             for store in story.stored.values():
                 del store[created]
                 store[register] = str(-4 + number % 4)
         story.let(0.48)
     if had:
-        story.say("n2", last_applied=index)
+        story.say("n2", last_log=index, last_applied=index)
     if without_power:
         story.fault("power-off", "n1", targets=without_power).undo("power-off", "n1")
     story.stop("n1", "KILL").let(4).elect("n2", term=2)
@@ -175,7 +177,7 @@ def behind(
         story.write(f"register{number}", "100", via="n2")
     story.let(1).start("n1", role=Role.FOLLOWER, term=2, leader="n2")
     for name in story.nodes:
-        story.say(name, last_applied=index + 9)
+        story.say(name, last_log=index + 9, last_applied=index + 9)
     return story.let(1)
 
 

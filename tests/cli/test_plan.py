@@ -245,7 +245,7 @@ def test_a_drill_that_heals_in_the_middle_can_be_planned(
         "  tasks:\n    - raft_stop: {node: n2}\n    - raft_heal:\n"
     )
     rows = planned(hosts, capsys, "mine.yml")
-    assert [(row[1], row[2][:4]) for row in rows[1:3]] == [("n2", "kill"), ("n2", "cd /")]
+    assert [(row[1], row[2][:4]) for row in rows[2:4]] == [("n2", "kill"), ("n2", "cd /")]
 
 
 def test_a_plan_waits_for_the_new_leader_before_targeting_it(
@@ -260,7 +260,7 @@ def test_a_plan_waits_for_the_new_leader_before_targeting_it(
         "  tasks:\n    - raft_stop: {node: leader}\n    - raft_stop: {node: leader}\n"
     )
     rows = planned(hosts, capsys, "two.yml")
-    assert [(row[1], row[2][:10]) for row in rows[1:4]] == [
+    assert [(row[1], row[2][:10]) for row in rows[2:5]] == [
         ("n1", "kill -INT "),
         ("all", "wait until"),
         ("n2", "kill -INT "),

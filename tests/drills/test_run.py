@@ -64,6 +64,7 @@ class Scene:
         self.cluster = SimpleNamespace(
             names=self.names,
             lock=None,
+            find=dict,
             find_residue=lambda: ([], {}),
             start=self.restart,
             supervision=lambda **_: {},
