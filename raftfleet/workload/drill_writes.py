@@ -308,6 +308,8 @@ class DrillWrites:
 
     def _await_rest(self, timeout: float | None) -> str | None:
         """Wait until all live nodes have caught up. Return a warning if their data may be outdated."""
+        if len(self._down()) == len(self._cluster.names):
+            return "no node is up"
         if alone := self.without_quorum():
             return f"read without a quorum, possibly outdated: local data of {' and '.join(alone)}"
         return self._waits.agreement(timeout) or self._waits.converged(timeout)
