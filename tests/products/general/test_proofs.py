@@ -116,7 +116,6 @@ WEAKNESSES = {  # how to plant it, the event, and the fix
     "invalid-configuration": (drop_in("Environment=DAEMON_ARGS=--no-such=1"), RESTART, UNDO),
     "data-not-writable": (f"chown -R root {DATA}", RESTART, f"chown -R etcd {DATA}"),
     "start-would-fail": (f"chown -R root {DATA}/*/member/snap", RESTART, f"chown -R etcd {DATA}"),
-    "start-conflicts-with-state": (f"sed -i '/PEER_URLS/s/:2380/:2390/' {FILE}", RESTART, UNDO),
     "peer-unreachable": (CLOSE_PEER_PORT, RESTART, OPEN_PEER_PORT),
     "cannot-rejoin": (CLOSE_PEER_PORT, RESTART, OPEN_PEER_PORT),
     "data-not-mounted-at-boot": (
@@ -142,6 +141,17 @@ def test_two_nodes_do_not_return(cluster: Cluster, rule: str) -> None:
     cluster.assert_passes(rule)
     if rule == "data-not-mounted-at-boot":
         cluster.rebuild()
+
+
+@pytest.mark.proves("all", "start-conflicts-with-state")
+def test_members_do_not_find_each_other_on_a_new_peer_port(cluster: Cluster) -> None:
+    cluster.on(ALL, f"sed -i '/PEER_URLS/s/:2380/:2390/' {FILE}")
+    cluster.assert_critical("start-conflicts-with-state")
+    cluster.on(ALL, RESTART)
+    cluster.assert_outage()
+    cluster.on(ALL, f"{UNDO}; {RESTART}")
+    cluster.check_user_data()
+    cluster.assert_passes("start-conflicts-with-state")
 
 
 @pytest.mark.proves("all", "node-down", "quorum-in-one-zone")
