@@ -1,4 +1,5 @@
 rabbitmq:
+  replicas-differ: unchecked
   invalid-configuration:
     critical: 10.77.42.12
     evidence:

@@ -1,4 +1,5 @@
 rabbitmq:
+  replicas-differ: unchecked
   certificate-expiry: unchecked
   disk-free-limit: unchecked
   memory-watermark: unchecked

@@ -1,4 +1,5 @@
 rabbitmq:
+  replicas-differ: unchecked
   queue-majority-in-one-zone:
     warning: 10.77.120.11, 10.77.120.12, 10.77.120.13
     evidence:

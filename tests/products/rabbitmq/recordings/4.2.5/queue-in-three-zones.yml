@@ -1,4 +1,5 @@
 rabbitmq:
+  replicas-differ: unchecked
   open-files-limit:
     warning: 10.77.120.11, 10.77.120.12, 10.77.120.13, 10.77.120.14, 10.77.120.15
     evidence:
