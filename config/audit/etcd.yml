@@ -111,8 +111,7 @@ facts:
   objects: {once: true, adapter: key_space}
   metrics:
     applies: running
-    http: {client: /metrics}
-    value: Etcd.metrics(answer)
+    value: Etcd.metrics(exposition)
   database:
     about: The size of the member's database, the part that is in use and the quota in bytes, and its uncompacted revisions.
     applies: running

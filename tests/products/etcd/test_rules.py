@@ -51,7 +51,7 @@ def member(edits: dict[str, str] | None = None, **given: Any) -> GivenNode:
         "next_environment": given.get("environment", ENVIRONMENT) | (edits or {}),
         "environment_files": "/etc/default/etcd\n",
         "flag_error": "etcd Version: 3.4.23",
-        "metrics": metrics(),
+        "exposition": metrics(),
         "user": "etcd",
     }
     return GivenNode("etcd", **usual | given)
@@ -187,21 +187,21 @@ def test_alarms() -> None:
 
 
 def test_the_quota() -> None:
-    assert finding_on("backend-quota", member(metrics=metrics(size="1.7e+09"))) is None
-    assert finding_on("backend-quota", member(metrics=metrics(size="1.8e+09")))
-    assert finding_on("backend-quota", member(metrics=metrics(quota=-1))) is None
+    assert finding_on("backend-quota", member(exposition=metrics(size="1.7e+09"))) is None
+    assert finding_on("backend-quota", member(exposition=metrics(size="1.8e+09")))
+    assert finding_on("backend-quota", member(exposition=metrics(quota=-1))) is None
     large = metrics(size="3e+09", quota="8e+09")
-    assert finding_on("quota-exceeded-after-restart", member(metrics=large)).critical
-    kept = member({"ETCD_QUOTA_BACKEND_BYTES": "8000000000"}, metrics=large)
+    assert finding_on("quota-exceeded-after-restart", member(exposition=large)).critical
+    kept = member({"ETCD_QUOTA_BACKEND_BYTES": "8000000000"}, exposition=large)
     assert finding_on("quota-exceeded-after-restart", kept) is None
 
 
 def test_compaction_by_etcd_or_by_a_client() -> None:
     never = metrics(compacted=0)
-    assert finding_on("no-compaction", member(metrics=never))
-    assert finding_on("no-compaction", member(metrics=metrics(revision="2e+06")))
+    assert finding_on("no-compaction", member(exposition=never))
+    assert finding_on("no-compaction", member(exposition=metrics(revision="2e+06")))
     assert finding_on("no-compaction", member()) is None
-    automatic = member({"ETCD_AUTO_COMPACTION_RETENTION": "1h"}, metrics=never)
+    automatic = member({"ETCD_AUTO_COMPACTION_RETENTION": "1h"}, exposition=never)
     assert finding_on("no-compaction", automatic) is None
 
 
@@ -215,7 +215,7 @@ def test_compaction_by_etcd_or_by_a_client() -> None:
     ],
 )
 def test_a_fourth_member(fourth: dict[str, Any], connected: int, rule: str) -> None:
-    node = member(members=[*THREE, fourth], metrics=metrics(fourth=connected))
+    node = member(members=[*THREE, fourth], exposition=metrics(fourth=connected))
     voters = ["n1", "n2", "n3"] + [fourth["name"] or "4"] * (not fourth["learner"])
     for name in ("absent-voter", "member-not-in-inventory", "learner-not-promoted"):
         finding = finding_on(name, node, node, node, voters=voters, quorum=len(voters) // 2 + 1)
@@ -226,9 +226,13 @@ def test_a_fourth_member(fourth: dict[str, Any], connected: int, rule: str) -> N
 @pytest.mark.parametrize(
     ("fact", "node", "reason"),
     [
-        ("database", {"metrics": "404 page not found"}, "does not report etcd_mvcc"),
-        ("member_id", {"metrics": "404 page not found"}, "does not report etcd_server_id"),
-        ("connected_members", {"metrics": "404 page not found"}, "does not report etcd_server_id"),
+        ("database", {"exposition": "404 page not found"}, "does not report etcd_mvcc"),
+        ("member_id", {"exposition": "404 page not found"}, "does not report etcd_server_id"),
+        (
+            "connected_members",
+            {"exposition": "404 page not found"},
+            "does not report etcd_server_id",
+        ),
         ("connected_members", {"running": False}, "not running"),
         ("next_settings", {"missing_files": ["/etc/etcd.yml"]}, "does not exist"),
         ("next_settings", {"config": {"peer-transport-security": "on"}}, "not a mapping"),
@@ -242,7 +246,7 @@ def test_unusable_input_makes_a_fact_unknown(fact: str, node: dict[str, Any], re
 @pytest.mark.covers("health")
 def test_the_health_of_a_member() -> None:
     def health(has_leader: int, *alarms: str) -> str:
-        return member(health=f"etcd_server_has_leader {has_leader}", state={"alarms": alarms})[
+        return member(exposition=f"etcd_server_has_leader {has_leader}", state={"alarms": alarms})[
             "health"
         ]
 

@@ -3,7 +3,7 @@ zookeeper:
     critical: 10.77.134.11
     evidence:
     - 10.77.134.11 has 8 znodes in the data tree, but 10.77.134.12 and 10.77.134.13 have 9 znodes at the same zxid 0x200000006
-    refuses: failover, restart, restart-all
+    refuses: node-loss, failover
     fix_restarts: true
     blocks_restarts: true
   known-defects:
