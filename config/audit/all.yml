@@ -45,6 +45,12 @@ facts:
     about: A sentence for each value that the next start would read or compute, and that conflicts with the stored state.
     placeholder_for: the product's settings
     value: none
+  runtime_paths:
+    about: The absolute paths that the node uses only after its start or in another role, each mapped to `write` or `execute`.
+    value: "{}"
+  identities:
+    about: The settings of the next start whose values have to be unique in the cluster, by name.
+    value: none
   certificate_files:
     about: The PEM files with the node's certificates and those of its CAs.
     placeholder_for: the certificates
@@ -402,6 +408,32 @@ rules:
     fix: keep the node running, and set the value that the running node uses explicitly in its configuration
     refuses: [restart]
     out_after_restart: true
+
+  duplicate-identity:
+    about: The next starts of several nodes would use the same name, ID or address, as after cloning a machine or copying its configuration.
+    kind: restart
+    applies: nodes | selectattr('identities') | list | length > 1
+    for_each: Identities.shared_by_nodes(nodes, 'identities')
+    nodes: items | map(attribute='nodes') | flatten
+    evidence: "{{ item.nodes | join(' and ') }} have the same {{ item.name }} ({{ item.value }}), as if one were cloned from another"
+    consequence: after a crash, a restart or a reboot, the copy can fail to rejoin, or displace the original node
+    fix: >-
+      keep the nodes running. In the configuration of the copy, restore the value with which that node joined the cluster. If its data
+      directory was copied too, verify that the other nodes have all data, and replace it with a new node that starts without data
+    refuses: [restart]
+
+  cloned-host:
+    about: Different hosts have the same /etc/machine-id, so they were cloned from one machine or image.
+    kind: drift
+    applies: nodes | selectattr('machine_id') | list | length > 1
+    for_each: Identities.shared_by_hosts(nodes, 'machine_id', 'machine')
+    item: item | join(' and ')
+    nodes: items | flatten
+    evidence: "the hosts of {{ item | join(' and ') }} have the same /etc/machine-id, so they are clones of one machine"
+    consequence: systemd derives DHCP client IDs and the MAC addresses of bonds and bridges from that ID, so the hosts can get the same address
+    fix: >-
+      first make each host's address independent of the ID, because a new ID can change its DHCP lease and MAC address. Then, on one clone
+      at a time, empty /etc/machine-id, remove /var/lib/dbus/machine-id, and let the next planned reboot create a new ID
 
   unit-changed:
     about: The files of the node's unit have changed since systemd loaded them.

@@ -12,9 +12,11 @@ facts:
   peer_addresses:
     about: The peer URLs in the member list.
     function: peers.etcd
+  identities: Identities.literal(next_settings, 'name')
   start_requirements:
     about: The member's data, listeners and log files.
     function: start.etcd_requirements
+    if_unknown: {needs_snapshot: false}
   peer_tls: {function: tls.etcd}
   start_conflicts: {applies: running and not deployed, function: start.etcd_conflicts}
   needs_snapshot:
@@ -301,3 +303,8 @@ rules:
       {{ Replicas.precautions(items, keeps_quorum) }} {% if Replicas.can_replace(items, keeps_quorum) %}
       run `etcdctl snapshot save FILE` and `etcdctl member remove ID` on another member. Stop the removed member and rename its data
       directory. Run `etcdctl member add NAME --peer-urls URL`, start the member with the printed settings, and repeat the audit{% endif %}
+
+  duplicate-identity:
+    extends: true
+    consequence: after its next start, the copy appears under the other member's name. It keeps the member ID that is stored in its data
+    refuses: []

@@ -12,11 +12,16 @@ facts:
   peer_addresses:
     about: The hosts in `wsrep_cluster_address`, and the IST and SST addresses of the other nodes.
     function: peers.galera
+  identities: {function: identities.galera}
   start_requirements:
     about: The server's data, socket, PID file, logs, encryption keys, provider, listeners, buffer pool and disk space.
     function: start.galera_requirements
+    if_unknown: {sst_setup: '', data_directories: []}
   peer_tls: {function: tls.galera}
-  start_conflicts: {applies: running and not deployed, function: start.galera_conflicts}
+  start_conflicts:
+    applies: running and not deployed
+    function: start.galera_conflicts
+    if_unknown: {time_zone_is_missing: false}
 
   server:
     secret: true
@@ -68,8 +73,22 @@ facts:
   compared: {function: galera.compared}
   provider_defaults: >-
     {'pc.weight': '1', 'pc.recovery': 'true', 'pc.ignore_sb': 'false', 'pc.ignore_quorum': 'false', 'gmcast.segment': '0'}
-  running_settings: {function: galera.running_settings}
-  next_settings: {function: galera.next_settings}
+  differing_variables: {function: galera.differing_variables}
+  unsaved_variables:
+    about: The further variables that differ from the option files because of `SET GLOBAL`.
+    applies: differing_variables
+    needs: *client
+    ask: {sql: "SELECT LOWER(VARIABLE_NAME) FROM information_schema.SYSTEM_VARIABLES WHERE GLOBAL_VALUE_ORIGIN = 'SQL';"}
+    value: differing_variables | select('in', answer.split()) | list if answer is not search('ERROR') else undef('the query failed')
+  other_changes: {function: galera.other_changes}
+  running_settings:
+    function: galera.running_settings
+    value: answer | combine(dict(other_changes.running))
+    if_unknown: &no_changes {other_changes: {running: [], next: []}}
+  next_settings:
+    function: galera.next_settings
+    value: answer | combine(dict(other_changes.next))
+    if_unknown: *no_changes
   settings_source: "'the option files'"
   tls_files: {function: galera.tls_files}
   certificate_files: tls_files | rejectattr(0, 'search', 'key$') | map('last') | unique | list

@@ -12,11 +12,16 @@ facts:
     about: The configured controllers, and the inter-broker listeners of the other brokers.
     function: peers.kafka
   peer_tls: {function: tls.kafka}
+  identities: Identities.literal(properties, 'node.id')
   start_requirements:
     about: The log directories with their metadata and checkpoints, the listeners, the key stores and the JAAS file.
     secret: true
     function: start.kafka_requirements
-  start_conflicts: {applies: running and not deployed and supervisor != 'pod', function: start.kafka_conflicts}
+    if_unknown: {cluster_id: '', logins: {}, options: {}}
+  start_conflicts:
+    applies: running and not deployed and supervisor != 'pod'
+    function: start.kafka_conflicts
+    if_unknown: {duplicates: []}
   jaas_file: options.get('Djava.security.auth.login.config', '').lstrip('=')
   jaas_text:
     secret: true

@@ -11,11 +11,16 @@ facts:
   peer_addresses:
     about: The addresses in `cluster.routes`, and that of a URL resolver.
     function: peers.nats
+  identities: none if next_options | list | intersect(['n', 'name', 'server_name']) else Identities.literal(config, 'server_name')
   start_requirements:
     about: The files of the streams, the log and PID files, the JWTs and the listeners.
     function: start.nats_requirements
+    if_unknown: {varz: {}, data_directories: []}
   peer_tls: {function: tls.nats}
-  start_conflicts: {applies: running and not deployed, function: start.nats_conflicts}
+  start_conflicts:
+    applies: running and not deployed
+    function: start.nats_conflicts
+    if_unknown: {stream_details: [], changed_variables: []}
   changed_variables: {applies: running and supervisor == 'systemd', function: start.nats_variables}
   stored_membership: {applies: running, function: peers.nats_membership}
 

@@ -11,10 +11,15 @@ facts:
     about: The REST API and PostgreSQL of each member, and the configured addresses of etcd or ZooKeeper.
     function: peers.patroni
   peer_tls: {function: tls.patroni}
+  identities: Identities.literal(dict(name=member_name), 'name')
   start_requirements:
     about: PostgreSQL's data, binaries, locales, socket directories and shared memory, and Patroni's listener, log and `pgpass`.
     function: start.patroni_requirements
-  start_conflicts: {applies: running and not deployed, function: start.patroni_conflicts}
+    if_unknown: {changed_dcs_login: false}
+  start_conflicts:
+    applies: running and not deployed
+    function: start.patroni_conflicts
+    if_unknown: {slots: [], installed_version: '', members: [], status_page: {}}
   installed_version:
     about: The major version in the postgres binary of the next start, or an empty string.
     in_container: true
@@ -213,6 +218,8 @@ facts:
   archive_programs: {function: patroni.archive_programs}
   archive_directories: {function: patroni.archive_directories}
   scripts: {secret: true, function: patroni.scripts}
+  used_paths: {function: patroni.used_paths}
+  runtime_paths: dict(used_paths | map(attribute=1) | zip(used_paths | map('last')))
   unusable:
     about: The programs and directories of the node's commands that it cannot use, as pairs of a setting and the problem.
     as_node: true
@@ -225,7 +232,8 @@ facts:
         archive_programs: archive_programs
         archive_directories: archive_directories
         data_directory: data_directories | first
-    value: answer | regex_findall('(?m)^(\S+):.(.+)') if status == 0 else undef('the request failed')
+    value: Patroni.unusable(answer, used_paths, unit_access) if status == 0 else undef('the request failed')
+    if_unknown: {unit_access: {}}
   archiver_problem:
     about: How the archiver is failing now, or an empty string.
     needs: *superuser
@@ -482,7 +490,8 @@ rules:
       archiving fails while this node is the primary. Point-in-time recovery ends there, and WAL accumulates until the disk is full
     fix: >-
       install the program on every node, and mount the same archive on all of them. Do not create a local directory in place of a
-      missing mount, because a failover would then split the archive between hosts
+      missing mount, because a failover would then split the archive between hosts.
+      If the node's unit restricts the path, add it to `ReadWritePaths=`, which takes effect at the next start
 
   archiving-fails:
     about: WAL files are waiting to be archived, and the archiver is failing.

@@ -11,6 +11,7 @@ facts:
     about: The ports of epmd and of the Erlang distribution, at the hosts in the other nodes' names.
     function: peers.rabbitmq
   peer_tls: Tls.not_compared(arguments | select('match', 'inet6?_tls$') | list)
+  identities: {applies: running, function: identities.rabbitmq}
   start_requirements:
     about: The node's cookie, data, definitions, listeners and host name.
     function: start.rabbitmq_requirements

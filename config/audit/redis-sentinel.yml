@@ -11,10 +11,14 @@ facts:
     about: The other Sentinels, at the addresses that this Sentinel has stored, and a master that it has stored by host name.
     value: Peers.redis(other_sentinels, 'Sentinel', 'sentinel') + Start.sentinel_addresses(text, redis_sentinel_name)
   peer_tls: Tls.not_compared(config['tls-replication'] | default('') == 'yes')
+  identities: {function: identities.sentinel}
   start_requirements:
     about: The working directory, the scripts, the log file, the socket and the addresses in `bind`.
     function: start.sentinel_requirements
-  start_conflicts: {applies: running and not deployed, function: start.sentinel_conflicts}
+  start_conflicts:
+    applies: running and not deployed
+    function: start.sentinel_conflicts
+    if_unknown: {other_sentinels: ''}
   other_sentinels:
     ask: {sentinel: "SENTINEL SENTINELS {{ redis_sentinel_name }}\r\nPING"}
     value: answer if answer is match('[*]') else undef('the request failed')
@@ -33,7 +37,11 @@ facts:
   data_directories: "[config_file | dirname]"
   stores_data: "false"
   data_paths: {paths: "[config_file]"}
-  config_directory: {paths: data_directories}
+  runtime_paths: dict(data_directories | product(['write']))
+  config_directory:
+    paths: data_directories
+    value: General.with_unit_access(answer, unit_access)
+    if_unknown: {unit_access: {}}
 
   shared_settings: >-
     dict(monitored | dictsort | selectattr(0, 'in', ['quorum', 'down-after-milliseconds', 'failover-timeout', 'parallel-syncs']))
@@ -67,7 +75,8 @@ rules:
     consequence: the Sentinel cannot record a failover, and monitors the former master after its next restart
     fix: >-
       make the directory writable for {{ user }} if it contains only Redis's files, and run `SENTINEL FLUSHCONFIG`. Otherwise move the
-      file to a directory of its own, check that it names the current master, and restart the Sentinel with it
+      file to a directory of its own, check that it names the current master, and restart the Sentinel with it.
+      If the node's unit restricts the path, add it to `ReadWritePaths=`, which takes effect at the next start
     fix_restarts: true
 
   # --- the fixes of general rules ----------------------------------------------------------------------------------------

@@ -11,10 +11,14 @@ facts:
   peer_addresses:
     about: The master and the replicas, at the addresses that the Sentinels report.
     value: Peers.redis(sentinel_words, 'replication', 'master|slave')
+  identities: {function: identities.redis}
   start_requirements:
     about: The snapshot or the append-only files, the ACL file, the modules, the locale, the log file, the socket and the addresses in `bind`.
     function: start.redis_server_requirements
-  start_conflicts: {applies: running and not deployed and next_start_is_known, function: start.redis_conflicts}
+  start_conflicts:
+    applies: running and not deployed and next_start_is_known
+    function: start.redis_conflicts
+    if_unknown: {aof_damage: []}
   peer_tls: {function: tls.redis}
   aof_manifest: {function: start.redis_manifest}
   aof_damage:
@@ -60,13 +64,20 @@ facts:
   changed_logins:
     about: The passwords that differ between the process and its files. A password with an escape sequence is not compared.
     function: redis.changed_logins
+  file_limit:
+    about: The limit of open files, if it can be the reason for a lower `maxclients`.
+    applies: Redis.has_fewer_clients(live, next_config)
+    value: open_files.limit
+  other_changes: {function: redis.other_changes}
   running_settings:
     applies: next_start_is_known
     function: redis.running_settings
+    if_unknown: &no_changes {other_changes: {running: [], next: []}}
   next_settings:
     applies: next_start_is_known
     function: redis.next_values
-    value: "answer | combine({'save': next_save, 'dir': next_directory or live.dir}, dict(changed_logins | product(['changed'])))"
+    value: "answer | combine({'save': next_save, 'dir': next_directory or live.dir}, dict(changed_logins | product(['changed'])), dict(other_changes.next))"
+    if_unknown: *no_changes
   compared_names: {function: redis.compared_names}
   settings_source: files | first | default('the command line')
 
@@ -92,9 +103,12 @@ facts:
   modules:
     ask: {redis: INFO modules}
     value: answer | regex_findall('module:name=([^,]+)') | sort | join(', ') or 'none'
+  runtime_paths: "{info.config_file | dirname: 'write'} if info.config_file else {}"
   rewritten_paths:
     about: The directory of the configuration file, in which CONFIG REWRITE creates a temporary file.
-    paths: "[info.config_file | dirname] if info.config_file else []"
+    paths: runtime_paths | list
+    value: General.with_unit_access(answer, unit_access)
+    if_unknown: {unit_access: {}}
 
   # --- persistence -----------------------------------------------------------------------------------------------------
   appends: info.aof_enabled == '1'
@@ -461,7 +475,8 @@ rules:
       master until the Sentinels correct that
     fix: >-
       {% if rewritten_paths %}make the directory writable for {{ user }} if it contains only Redis's files. That needs no restart.
-      Otherwise, {% endif %}write the running settings to a file in a directory of its own that {{ user }} can write to, and restart
+      If the node's unit restricts the path, add it to `ReadWritePaths=`, which takes effect at the next start.
+      If the directory has other files, {% endif %}write the running settings to a file in a directory of its own that {{ user }} can write to, and restart
       the server with that file{% if supervisor in ['container', 'pod'] %}. Mount the directory and not the file, and give the new
       container the same data volume and no `--replicaof`{% endif %}
     fix_restarts: true

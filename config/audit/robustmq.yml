@@ -16,9 +16,11 @@ facts:
     about: The addresses in `meta_addrs`.
     function: peers.robustmq
   peer_tls: none    # its gRPC connections have no TLS
+  identities: Identities.literal(valid_settings or {}, 'broker_id')
   start_requirements:
     about: The files of RocksDB, the log directory, and the TCP ports of the node's roles.
     function: start.robustmq_requirements
+    if_unknown: {data_directories: []}
 
   settings_source: files | first if files else missing_files | first if missing_files else undef('cannot read server.toml')
   default_settings: {function: robustmq.default_settings}

@@ -13,12 +13,14 @@ facts:
     about: The `cluster_addr` of the other nodes, the addresses of `retry_join`, and that of a transit seal.
     function: peers.vault
   peer_tls: none    # Vault issues the certificates of its cluster port itself
+  identities: Identities.literal(dict(node_id=next_node_id), 'node_id')
   start_requirements:
     about: >-
       The node's databases, files and listeners. With a transit seal, the node's user sends `GET /v1/auth/token/lookup-self` and
       `GET /v1/sys/internal/ui/mounts/MOUNT` with the seal's token to the seal's address.
     secret: true
     function: start.vault_requirements
+    if_unknown: {environment: {}, data_directories: []}
   start_conflicts: {applies: running and not deployed, function: start.vault_conflicts}
   transit_seal: {secret: true, function: start.transit_seal}
 
@@ -74,13 +76,15 @@ facts:
     once: true
     value: audit_table | list
   audit_files: audit_table.values() | map(attribute='options.file_path', default='') | select('match', '/(?!dev/)') | list
+  runtime_paths: dict(audit_files | product(['write']))
   unwritable_audit_files:
     applies: audit_files
     as_node: true
     command:
       file: vault/unwritable_files.sh
       with: {files: audit_files, executable_files: Vault.executable_files(audit_table)}
-    value: answer.splitlines()
+    value: Vault.unwritable_files(audit_files, answer.splitlines(), unit_access)
+    if_unknown: {unit_access: {}}
   has_no_audit_device:
     about: Whether audit devices are enabled, and the node could write to none of them.
     value: audit_devices | length > 0 and (unwritable_audit_files or []) | length == audit_devices | length
@@ -231,7 +235,9 @@ rules:
     critical: nodes | rejectattr('leader') | rejectattr('has_no_audit_device') | list | length == 0
     evidence: "{{ user }} cannot create or write {{ item }}"
     consequence: without a working audit device, this node cannot serve requests as the active node
-    fix: create the directory on every node, and give Vault's user write and execute permission on it
+    fix: >-
+      create the directory on every node, and give Vault's user write and execute permission on it.
+      If the node's unit restricts the path, add it to `ReadWritePaths=`, which takes effect at the next start
     refuses:
       failover: has_no_audit_device
 

@@ -12,11 +12,17 @@ facts:
     about: The election port and the quorum port in each voter's `server.ID` entry.
     function: peers.zookeeper
   peer_tls: Tls.not_compared(quorum_tls)
+  identities: none    # see `duplicate-server-id`
   start_requirements:
     about: The directories `version-2`, the epoch files, a complete snapshot, the listeners, the key stores and the JAAS logins.
     secret: true
     function: start.zookeeper_requirements
-  start_conflicts: {applies: running and not deployed, function: start.zookeeper_conflicts, value: "answer + (log_damage or [])"}
+    if_unknown: {expected_epoch: null, start_files: null}
+  start_conflicts:
+    applies: running and not deployed
+    function: start.zookeeper_conflicts
+    value: answer + (log_damage or [])
+    if_unknown: {data_files: null, start_files: null, log_damage: []}
   log_damage:
     about: In each of the two newest transaction logs, the first record that is too large or has a wrong checksum.
     applies: supervisor in ['systemd', 'commands'] and log_dir is match('/')
@@ -111,8 +117,8 @@ facts:
       if answer is match('\d+ \d+') else undef('cannot read /proc/net/tcp')
   server_names: servers.values() | map('regex_replace', ':.*', '') | reject('match', '([\d.]*$|\[)') | list
   unresolved_names:
-    about: The host names in `server.ID` entries that do not resolve. The lookups go to the host's own resolver.
-    applies: server_names and supervisor != 'pod'
+    about: The host names in `server.ID` entries that do not resolve. `peer-unreachable` covers a server that does not use its host's resolver.
+    applies: server_names and supervisor != 'pod' and not has_own_resolver and 'Djdk.net.hosts.file' not in (jvm_options or {})
     in_container: true
     command: {file: zookeeper/unresolved_names.sh, with: {names: server_names}}
     value: answer.split()

@@ -65,6 +65,7 @@ class Fact(Record, frozen=True, kw_only=True):
     binary: str = ""
     runs: str = ""
     value: str = ""
+    if_unknown: Mapping[str, Any] = {}
     secret: bool = False
     needs: str = ""
     placeholder_for: str = ""
@@ -112,6 +113,9 @@ def parse_fact(
     for key in ("as_node", "in_container", "binary", "runs"):
         if key in fact and source != "command":
             raise fact.error(key, "applies only to `command`")
+    for other in (substitutes := fact.names("if_unknown")):
+        if other not in names:
+            raise substitutes.error(other, "is not a fact")
     # A template can use loops, which an expression cannot.
     is_template = str(fact.given.get("value")).startswith("{%")
     read_value = fact.template if is_template else fact.expression
@@ -127,6 +131,7 @@ def parse_fact(
         binary=fact.expression("binary", names),
         runs=fact.expression("runs", names),
         value=read_value("value", (*names, *ANSWER) if source else names),
+        if_unknown=dict(substitutes.given),
         secret=fact.switch("secret"),
         needs=str(fact.text("needs")),
         placeholder_for=str(fact.text("placeholder_for")),

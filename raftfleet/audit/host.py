@@ -42,6 +42,8 @@ _RESTART_FACTS: Final = (
 _PROCESS_FACTS: Final = ("running", "replaced_binary", "open_files")
 HOST_FACTS: Final = (
     "host_id",
+    "machine_id",
+    "has_own_resolver",
     "user",
     "disks",
     "volatile_data",
@@ -88,6 +90,8 @@ def read_host(
     reply = shell.ask("audit_host.sh", *directories, timeout=timeout)
     return {
         "host_id": reply.last("machine"),
+        "machine_id": plain(reply.last("machine_id"))[:16],
+        "has_own_resolver": "own_resolver" in reply,
         "user": plain(reply.last("user")),
         "disks": _disks(reply, directories),
         "volatile_data": volatile_data(reply, directories),

@@ -28,6 +28,7 @@ __all__ = ["HOST_MODULES", "PROBE_TIMEOUT", "host_program", "read_next_start"]
 
 HOST_MODULES: Final = (
     "audit_service.py",
+    "audit_names.py",
     "audit_network.py",
     "audit_libraries.py",
     "audit_requirements.py",
@@ -78,7 +79,7 @@ def read_next_start(
     advertised: Sequence[Mapping[str, Any]],
     timeout: float,
 ) -> dict[str, Any]:
-    """Return the facts `peer_probes` and `start_problems` of a running node.
+    """Return the facts `peer_probes`, `start_problems` and `unit_access` of a running node.
 
     ``outcome`` returns another fact of the node, and ``advertised`` has the addresses that all nodes
     advertise. An unknown fact has an `UnknownFactError` as its value.
@@ -102,7 +103,9 @@ def read_next_start(
     # The rules `missing-file` and `data-not-writable` report the other paths.
     unwritable = tuple(p["path"] for p in known("data_paths") if p["exists"] and not p["writable"])
     commands = shell.node.variables.get(ExternalCommands.variable)
+    paths = outcome("runtime_paths")
     request = {
+        "runtime_paths": paths if isinstance(paths, Mapping) else {},
         "targets": [(entry["host"], entry["port"]) for entry in addresses],
         "peer_ports": [
             *{
@@ -130,6 +133,7 @@ def read_next_start(
         program = host_program()
     lines = f"{json.dumps(program)}\n{json.dumps(request)}"
     reply = shell.ask("audit_start.sh", timeout=timeout, stdin=lines.encode())
+    is_unit = outcome("supervisor") == "systemd" and not request["container"]
     network = _network(reply, addresses, outcome("peer_addresses"))
     settings = outcome("peer_tls")
     if isinstance(network, dict) and isinstance(settings, Mapping | UnknownFactError):
@@ -137,6 +141,7 @@ def read_next_start(
     return {
         "peer_probes": network,
         "start_problems": _problems(reply, outcome("start_requirements")),
+        "unit_access": _unit_access(reply, paths) if is_unit else {},
     }
 
 
@@ -179,6 +184,15 @@ def _network(reply: Reply, addresses: Sequence[Mapping[str, Any]], source: objec
     return {"probes": probes, "listening": result["listening"], "has_fault": "fault" in reply}
 
 
+def _unit_access(reply: Reply, paths: object) -> object:
+    if isinstance(paths, UnknownFactError):
+        return UnknownFactError.because(paths.unknown)
+    reasons = json.loads(reply.last("start"))["unknown"] if "start" in reply else [""]
+    if paths and reasons and "access" not in reply:
+        return _unknown(reply, reasons[0])
+    return json.loads(reply.last("access", "{}"))
+
+
 def _problems(reply: Reply, source: Any) -> object:
     if "start" not in reply:
         return _unknown(reply)
@@ -191,6 +205,9 @@ def _problems(reply: Reply, source: Any) -> object:
     if isinstance(source, UnknownFactError):
         why = source.unknown
         return UnknownFactError(why.reason, why.needs, problems, internal=why.internal)
-    if unsafe := [need.get("source") for need in source or () if need["kind"] == "unknown"]:
-        return UnknownFactError(f"there is no safe check of {unsafe[0]}", "", problems)
-    return _unknown(reply, result["unknown"][0], problems) if result["unknown"] else problems
+    unsafe = [need.get("source") for need in source or () if need["kind"] == "unknown"]
+    reasons = [*(f"there is no safe check of {name}" for name in unsafe), *result["unknown"]]
+    reason = "; ".join(dict.fromkeys(reasons))
+    if unsafe:
+        return UnknownFactError(reason, "", problems)
+    return _unknown(reply, reason, problems) if reason else problems

@@ -102,7 +102,7 @@ class NodeFacts:
             ("data_directories",): self._read_data_directories,
             host.HOST_FACTS: self._read_host,
             tuple(keys.PROCESS_FACTS): self._read_process,
-            ("peer_probes", "start_problems"): self._read_next_start,
+            ("peer_probes", "start_problems", "unit_access"): self._read_next_start,
         }
         self._readers = {name: (names, read) for names, read in readers.items() for name in names}
 
@@ -255,7 +255,7 @@ class NodeFacts:
 
     def _read_next_start(self) -> Mapping[str, Any]:
         if self.get("deployed") or not self.get("running"):
-            return {"peer_probes": None, "start_problems": None}
+            return {"peer_probes": None, "start_problems": None, "unit_access": {}}
         facts = read_next_start(self._shell, self.outcome, self.advertised, self._seconds())
         if isinstance(state := self.outcome("state"), UnknownFactError):
             facts["peer_probes"] = state  # a node that is still starting has not opened its ports
@@ -312,7 +312,20 @@ class NodeFacts:
     def _read(self, fact: Fact) -> Any:
         if fact.applies and not value_of(self._scope(names_in(fact.applies)), fact.applies):
             return None
-        scope = self._scope(fact.uses)
+        gaps = {
+            name: outcome.unknown
+            for name in fact.if_unknown
+            if isinstance(outcome := self.outcome(name), UnknownFactError)
+        }
+        value = self._compute(fact, {name: fact.if_unknown[name] for name in gaps})
+        if gaps:
+            incomplete = UnknownFactError.because(next(iter(gaps.values())))
+            incomplete.partial = value
+            raise incomplete
+        return value
+
+    def _compute(self, fact: Fact, substitutes: Mapping[str, Any]) -> Any:
+        scope = self._scope(fact.uses - substitutes.keys()).over(substitutes)
         if not fact.source:
             return value_of(scope, fact.value)
         if not fact.value:
@@ -348,7 +361,8 @@ class NodeFacts:
                 self.denials.append(self._denial_text(error))
                 raise UnknownFactError(_LOGIN_FAILED, fact.needs) from None
         if fact.function:
-            return {"answer": fact.function(**{name: self.get(name) for name in fact.parameters})}
+            inputs = {n: scope[n] if n in fact.if_unknown else self.get(n) for n in fact.parameters}
+            return {"answer": fact.function(**inputs)}
         if fact.source == "command":
             response = self._run(fact, scope)
             # `command -v` also exits with 127, but prints no error.

@@ -46,6 +46,7 @@ _DERIVED_FROM: Final = {
 _COMPUTED_FROM: Final = {
     "peer_probes": ("running", "peer_addresses", "peer_tls"),
     "start_problems": ("running", "start_requirements", "needed_files", "data_paths"),
+    "unit_access": ("runtime_paths",),
 }
 """The facts that the readers of built-in facts use."""
 _READ_WITH: Final = dict.fromkeys(_COMPUTED_FROM, frozenset[str]().union(*_COMPUTED_FROM.values()))

@@ -22,6 +22,7 @@ class GivenNode:
         self._values: dict[str, Any] = {}
         given = {"running": True, "deployed": False, "supervisor": "systemd", **given}
         given = {"arguments": [], "environment": {}, "files": {}, "missing_files": [], **given}
+        given = {"unit_access": {}, "has_own_resolver": False, **given}
         given.setdefault("next_arguments", given["arguments"])
         given.setdefault("next_environment", given["environment"])
         self.given = {

@@ -59,6 +59,7 @@ class Node:
             "directories": [self.data],
             "has_all_files": True,
             "peer_ports": [],
+            "runtime_paths": {},
             "configuration": [],
             "requirements": requirements,
         }
@@ -71,7 +72,9 @@ class Node:
             input=f"{json.dumps(defaults | request, default=str)}\n{unit}",
             text=True,
         )
-        return json.loads(output.partition("\nstart ")[2])
+        lines = (line.split(" ", 1) for line in output.splitlines())
+        results = {key: json.loads(text) for key, text in lines}
+        return results.pop("start") | results
 
     def problems(self, *needs: dict, **options) -> dict[str, str]:
         """Return the effects by subject, except that the test's own directory is temporary."""

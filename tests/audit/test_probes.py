@@ -54,7 +54,7 @@ def test_ports_that_drop_packets_are_awaited_together(monkeypatch) -> None:
     ("code", "result"), [(socket.EAI_NONAME, "unresolved"), (socket.EAI_AGAIN, "lookup-failed")]
 )
 def test_an_unknown_name_differs_from_a_failed_lookup(monkeypatch, code: int, result: str) -> None:
-    def fail(_host):
+    def fail(*_):
         raise socket.gaierror(code, "")
 
     monkeypatch.setattr(audit_network, "resolve", fail)

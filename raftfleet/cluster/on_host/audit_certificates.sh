@@ -1,11 +1,13 @@
 # Prints `pem BASE64` or `failed REASON` for each of "$@", which is `file PATH` or `port ADDRESS:PORT [PROTOCOL]`.
 # Only certificates are printed, never keys. A file that does not exist has none.
 # include as_node.sh
+# include node_view.sh
 for source; do
   text=
   case $source in
     file*)
-      path=${source#file }
+      locate "${source#file }"
+      path=$located
       case $path in /*) on_disk=$node_root$path ;; *) on_disk=$path ;; esac
       text=$(read_file "$path" 2>/dev/null)
       if [ -z "$text" ] && ! text=$(can_be_node && as_node 'cat -- "$1"' "$on_disk" 2>/dev/null); then

@@ -24,7 +24,9 @@ def check_token(check: StartCheck, need: dict[str, Any]) -> None:
     try:
         connection = http.client.HTTPConnection(*target, timeout=2)
         if need["tls"]:
-            context = ssl.create_default_context(cafile=need["ca"] or None)
+            context = ssl.create_default_context(
+                cafile=check.service.on_host(need["ca"] or "") or None
+            )
             connection = http.client.HTTPSConnection(*target, timeout=2, context=context)
         connection.request("GET", need["path"], headers=need["headers"])
         response = connection.getresponse()
@@ -45,7 +47,7 @@ def check_keystore(check: StartCheck, need: dict[str, Any]) -> None:
     """Check that the configured password opens a JKS or PKCS #12 file."""
     import hashlib  # noqa: PLC0415 - rarely needed
 
-    path, password = need["value"], need["password"]
+    path, password = check.service.on_host(need["value"]), need["password"]
     data = read_bytes(path)
     if check.service.is_private(path) or not os.access(path, os.R_OK):
         return  # `missing-file` reports it

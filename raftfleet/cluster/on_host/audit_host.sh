@@ -3,10 +3,20 @@
 # include audit_boot.sh
 # include data_disks.sh
 # include as_node.sh
+# include node_view.sh
 now
 echo "time $(date +%s.%N)"
 echo "machine $boot $(readlink /proc/self/ns/pid) $(readlink /proc/self/ns/net)"
 echo "user $node_user"
+# Hosts that are containers can share the ID of their image. The ID is confidential, so only a digest is printed.
+if [ -s /etc/machine-id ] && ! [ /.dockerenv -nt /etc/machine-id ] && ! [ /run/.containerenv -nt /etc/machine-id ]; then
+  read -r machine_id </etc/machine-id
+  [ ${#machine_id} != 32 ] || echo "machine_id $(echo "raftfleet $machine_id" | sha256sum)"
+fi
+for file in /etc/hosts /etc/resolv.conf; do
+  locate "$file"
+  [ "$located" = "$file" ] || echo "own_resolver $file"
+done
 if [ -n "$life_pid" ]; then
   echo "running yes"
   inspect='binary=$(readlink "/proc/$1/exe") && echo "binary $binary" &&

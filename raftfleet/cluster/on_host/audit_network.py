@@ -17,46 +17,20 @@ import time
 from contextlib import ExitStack, suppress
 from typing import Any
 
-from .audit_service import read_text
+from .audit_names import LIBC, raise_errno, resolve
 
-LIBC = ctypes.CDLL(None, use_errno=True)
-CLONE_NEWNS, CLONE_NEWNET, MS_REC_PRIVATE = 0x20000, 0x40000000, 0x44000
+CLONE_NEWNET = 0x40000000
 SO_ATTACH_FILTER, SO_MEMINFO = 26, 55
 DROPS_OFFSET, SEGMENTS_IN_OFFSET = 32, 140
 # Classic BPF: load the TCP flags, accept a segment with RST, and discard any other.
 ONLY_RESETS = ((0x30, 0, 0, 13), (0x45, 0, 1, 4), (6, 0, 0, 0xFFFF), (6, 0, 0, 0))
-MOST_ADDRESSES = 8
 
 
-def _call(result: int) -> None:
-    if result:
-        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
-
-
-def enter_network(pid: str, *, own_resolver: bool) -> None:
-    """Enter the network namespace of a process and, with ``own_resolver``, resolve names as it does."""
+def enter_network(pid: str) -> None:
+    """Enter the network namespace of a process."""
     if os.readlink(f"/proc/{pid}/ns/net") != os.readlink("/proc/self/ns/net"):
         with open(f"/proc/{pid}/ns/net", "rb") as namespace:
-            _call(LIBC.setns(namespace.fileno(), CLONE_NEWNET))
-    if not own_resolver:
-        return
-    # In the container's mount namespace, libc would load that container's code. Only this process
-    # sees the following mounts. The empty /run hides the host's name cache.
-    files = {name: read_text(f"/proc/{pid}/root/etc/{name}") for name in ("hosts", "resolv.conf")}
-    files["nsswitch.conf"] = "hosts: files dns\n"
-    _call(LIBC.unshare(CLONE_NEWNS))
-    _call(LIBC.mount(None, b"/", None, ctypes.c_ulong(MS_REC_PRIVATE), None))
-    for directory in (b"/etc", b"/run"):
-        _call(LIBC.mount(b"none", directory, b"tmpfs", ctypes.c_ulong(0), None))
-    for name, text in files.items():
-        with open(f"/etc/{name}", "x", encoding="utf-8") as file:
-            file.write(text)
-
-
-def resolve(host: str) -> list[str]:
-    """Return the IP addresses of a host. Raises `socket.gaierror`."""
-    entries = socket.getaddrinfo(host.encode(), None, type=socket.SOCK_STREAM)
-    return list(dict.fromkeys(str(entry[4][0]) for entry in entries))[:MOST_ADDRESSES]
+            raise_errno(LIBC.setns(namespace.fileno(), CLONE_NEWNET))
 
 
 def _family(address: str) -> int:
@@ -143,7 +117,7 @@ def _reach(addresses: list[str], port: int, owner: tuple[int, int], timeout: flo
 
 
 def probe_all(
-    targets: list[tuple[str, int]], owner: tuple[int, int], timeout: float
+    targets: list[tuple[str, int]], owner: tuple[int, int], timeout: float, hosts_file: str = ""
 ) -> list[dict[str, Any]]:
     """Resolve and probe all hosts and ports concurrently. Raises `OSError` if the kernel cannot."""
     with _probe_socket("127.0.0.1", owner) as unused:
@@ -153,8 +127,11 @@ def probe_all(
     ]
 
     def probe(host: str, port: int, result: dict[str, Any]) -> None:
+        # This thread reads the resolver's files with the node's permissions.
+        LIBC.setfsgid(owner[1])
+        LIBC.setfsuid(owner[0])
         try:
-            result["addresses"] = addresses = resolve(host)
+            result["addresses"] = addresses = resolve(host, hosts_file)
         except socket.gaierror as error:
             if error.errno in {socket.EAI_NONAME, socket.EAI_NODATA}:
                 result["result"] = "unresolved"

@@ -2,6 +2,7 @@
 # FLAGS has e (exists), d (directory), r, w and x (permissions) and c (changed since the node started). It is ? if the
 # login user cannot tell.
 # include as_node.sh
+# include node_view.sh
 describe='
 started=$1 as=$2 uid=$3 groups=$4 root=$5
 shift 5
@@ -43,6 +44,16 @@ for path; do
   fi
   echo "path $flags $size"
 done'
+# The node's user cannot always enter /proc/PID/root, but can use an inherited descriptor of it.
+if [ -n "$node_view" ] && command exec 9<"$node_view"; then
+  node_view=/proc/self/fd/9
+  for path; do
+    locate "$path"
+    case $path in /dev/*) located=$node_view$path ;; esac # for PrivateDevices=
+    shift
+    set -- "$@" "$located"
+  done
+fi
 started=0
 [ -z "$life_pid" ] || started=$(awk -v hz="$(getconf CLK_TCK)" \
   '/^btime/ {boot = $2} FILENAME != "/proc/stat" {sub(/.*\) /, ""); printf "%d", boot + $20 / hz + 1}' /proc/stat "/proc/$life_pid/stat")

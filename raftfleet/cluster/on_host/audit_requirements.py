@@ -6,12 +6,14 @@ import glob
 import os
 import re
 import socket
+from collections.abc import Callable
 from contextlib import suppress
 from itertools import islice
 from typing import Any
 
 from .audit_libraries import is_damaged_binary, missing_libraries
-from .audit_network import is_local, listeners, resolve
+from .audit_names import is_name, resolve
+from .audit_network import is_local, listeners
 from .audit_service import (
     DEFAULT_PATH,
     MOST_DESCRIPTORS,
@@ -48,6 +50,14 @@ class StartCheck:
         effect = "reboot" if reboot else "fails" if certain else "risk"
         key = f"reboot: {name}" if reboot else name
         self.problems.setdefault(key, {"name": name, "text": text, "effect": effect})
+
+    def attempt(self, subject: str, check: Callable[..., object], *arguments: object) -> None:
+        """Run one check. If it fails, its subject is unknown, and the other checks still run."""
+        try:
+            check(*arguments)
+        except Exception as error:  # noqa: BLE001 - the message is omitted, because it can quote a credential
+            reason = getattr(error, "strerror", "") or type(error).__name__
+            self.unknown.append(f"cannot check {subject} ({reason})")
 
     def find(self, program: str) -> str:
         """Return the path of a program on the node's search path, or else its name."""
@@ -87,11 +97,17 @@ class StartCheck:
     ) -> None:
         """Check the node's permissions on a path. An ``optional`` path does not have to exist."""
         service, resolved = self.service, os.path.realpath(path)
-        if service.is_private(resolved) or is_below(path, *self.problems):
+        if service.is_bound(resolved):
+            path = service.on_host(resolved)
+        elif service.is_private(resolved):
+            return
+        if is_below(path, *self.problems):
             return
         # A read-only mount does not affect sockets and pipes.
         writes = bool(mode & os.W_OK) and (os.path.isfile(path) or os.path.isdir(path))
-        setting = service.restriction(resolved, writes=writes)
+        setting = service.restriction(
+            resolved, writes=writes, executes=mode == os.X_OK and os.path.isfile(path)
+        )
         quality = "writable" if mode & os.W_OK else "readable" if mode & os.R_OK else "executable"
         # The node can delete or create a file meanwhile, so access is tested before and after.
         is_permitted = service.permits(path, mode)
@@ -138,7 +154,17 @@ class StartCheck:
 
     def readable(self, need: dict[str, Any]) -> None:
         """Check a file that the start reads."""
-        certain = need["certain"] and not self.service.is_privileged
+        service, path = self.service, need["value"]
+        setting = service.emptied_by(os.path.realpath(path))
+        # A start command that names the file can create it.
+        is_prepared = path in service.get("ExecStartPre") or any(
+            path in text
+            for name, text in service.scripts.items()
+            if name not in service.environment_files
+        )
+        if setting and os.path.isfile(path) and not is_prepared:
+            self.report(path, f"{path} ({need['source']}) is hidden by {setting} of the unit")
+        certain = need["certain"] and not service.is_privileged
         self.access(
             need["value"],
             os.R_OK,
@@ -157,11 +183,12 @@ class StartCheck:
             if "/lost+found" in path:
                 continue
             mode = os.R_OK | os.W_OK | (os.X_OK if os.path.isdir(path) else 0)
-            self.access(path, mode, need["source"], certain=need["certain"], optional=True)
+            seen = self.service.in_unit(path, need["value"])
+            self.access(seen, mode, need["source"], certain=need["certain"], optional=True)
 
     def present(self, need: dict[str, Any]) -> None:
         """Check that a data directory still has the files that the running node has loaded."""
-        top, pattern = need["value"], need["pattern"]
+        top, pattern = self.service.on_host(need["value"]), need["pattern"]
         is_visible = os.access(top, os.R_OK | os.X_OK) and not self.service.is_private(top)
         is_reported = any(is_below(name, top) for name in self.problems)
         if is_visible and not is_reported and not glob.glob(f"{glob.escape(top)}/{pattern}"):
@@ -183,9 +210,9 @@ class StartCheck:
         directory = os.path.realpath(os.path.dirname(path))
         # A privileged start can open the file before it changes its user.
         certain = need["certain"] and service.get("User") == service.user
-        if service.is_private(path):
+        if service.is_private(path) and not service.is_bound(path):
             return
-        if os.path.isfile(path):
+        if os.path.isfile(service.on_host(path)):
             self.access(path, os.W_OK, source, certain=certain)
         else:
             optional = service.may_prepare(directory, creates=True)
@@ -193,7 +220,12 @@ class StartCheck:
                 directory, os.W_OK | os.X_OK, f"for {source}", certain=certain, optional=optional
             )
         self.space({"value": directory, "size": 1, "source": source})
-        if directory.startswith("/run/") and not service.is_created_at_boot(directory):
+        self.survives_reboot(service.on_host(directory), source)
+
+    def survives_reboot(self, directory: str, source: str) -> None:
+        """Check that a resolved directory is outside /run, or that the boot creates it."""
+        is_volatile = re.match(r"/run/(?!(systemd|credentials|user|dbus|udev)(/|$))", directory)
+        if is_volatile and not self.service.is_created_at_boot(directory):
             text = f"neither the unit nor tmpfiles.d creates {directory} (for {source})"
             self.report(directory, text, reboot=True)
 
@@ -219,6 +251,9 @@ class StartCheck:
                     self.report(path, f"{path}{problem} {need['source']}", certain=need["certain"])
 
     def _matches(self, pattern: str) -> list[str]:
+        """Return the host's paths of the files that match a pattern in the node's view."""
+        if self.service.is_bound(pattern):
+            return sorted(islice(glob.iglob(self.service.on_host(pattern)), MOST_MATCHES))
         return (
             []
             if self.service.is_private(pattern) and pattern != "/proc/meminfo"
@@ -232,7 +267,7 @@ class StartCheck:
 
     def mode(self, need: dict[str, Any]) -> None:
         """Check that an existing path has no `forbidden` permission, and is `owned` by the node's user."""
-        path, service = need["value"], self.service
+        path, service = self.service.on_host(need["value"]), self.service
         resolved = os.path.realpath(path)
         if service.is_private(resolved) or not os.path.exists(path):
             return
@@ -264,7 +299,7 @@ class StartCheck:
     def space(self, need: dict[str, Any]) -> None:
         """Check that the file system of a directory has a free inode and `size` free bytes."""
         with suppress(OSError):
-            path, disk = need["value"], os.statvfs(need["value"])
+            path, disk = need["value"], os.statvfs(self.service.on_host(need["value"]))
             free = 0 if disk.f_files and not disk.f_favail else disk.f_bavail * disk.f_frsize
             if disk.f_blocks and free < need["size"]:
                 state = (
@@ -292,22 +327,40 @@ class StartCheck:
     def subdirectories(self, need: dict[str, Any]) -> None:
         """Check that the names of all subdirectories match a pattern."""
         with suppress(OSError):
-            for entry in os.scandir(need["value"]):
+            for entry in os.scandir(self.service.on_host(need["value"])):
                 if entry.is_dir() and not re.fullmatch(need["pattern"], entry.name):
                     self.report(
                         entry.path, f"{entry.path} is not {need['source']}", certain=need["certain"]
                     )
 
-    def listen(self, need: dict[str, Any]) -> None:
-        """Check that an address belongs to the host, and that no other process has its port."""
-        host, port, source = need["value"], need["port"], need["source"]
+    def listen_address(self, need: dict[str, Any]) -> list[str]:
+        """Check that a host resolves to an address of the node, and return its addresses."""
+        host, source = need["value"], need["source"]
         try:
-            addresses = resolve(host or WILDCARDS[0])
+            addresses = resolve(host or WILDCARDS[0], self.service.hosts_file)
         except socket.gaierror:
             self.report(host, f"{host} ({source}) does not resolve")
-            return
+            return []
         if not any(map(is_local, addresses)):
-            self.bindable(addresses[0], source, certain=need["certain"])
+            origin = f"{host} in {source}" if is_name(host) else source
+            self.bindable(addresses[0], origin, certain=need["certain"])
+        elif is_name(host) and "localhost" not in host:
+            # The listener can belong to a child process.
+            port = need["port"] or need.get("child_port")
+            bound = sorted({address for address, number, _ in listeners() if number == port})
+            # Most servers bind only the first address.
+            prefers_loopback = addresses[0].startswith("127.") and self.process.precedes(
+                "/etc/hosts"
+            )
+            chosen = addresses[:1] if prefers_loopback else addresses
+            if bound and not {*bound} & {*chosen, *WILDCARDS}:
+                text = f"{host} ({source}) resolves to {chosen[0]}, but the running node listens on {bound[0]}"
+                self.report(host, text)
+        return addresses
+
+    def listen(self, need: dict[str, Any]) -> None:
+        """Check that an address belongs to the host, and that no other process has its port."""
+        port, source, addresses = need["port"], need["source"], self.listen_address(need)
         first_port = int(read_text("/proc/sys/net/ipv4/ip_unprivileged_port_start") or 1024)
         if (
             0 < port < first_port

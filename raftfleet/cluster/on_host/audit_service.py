@@ -9,7 +9,7 @@ import pwd
 import re
 import stat
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 
 DELETED = " (deleted)"
@@ -69,6 +69,10 @@ def system_tool(*command: str, stdin: str = "") -> str | None:
 def is_below(path: str, *directories: str) -> bool:
     """Return whether a path is one of the directories, or inside one of them."""
     return any((path + "/").startswith(parent.rstrip("/") + "/") for parent in directories)
+
+
+def _innermost(path: str, directories: Iterable[str]) -> str:
+    return max((top for top in directories if is_below(path, top)), key=len, default="")
 
 
 def is_missing(path: str) -> bool:
@@ -137,6 +141,7 @@ class Service:
         scripts: The text of the start scripts, and of the files that they or the unit include.
         unconditional_text: The unit's commands and environment, and the scripts' top-level assignments and `exec`.
         edited_text: The same, but only from the files that have changed since the start.
+        hosts_file: The file with which a JVM replaces the system's resolver, or "".
     """
 
     def __init__(self, process: Process, properties: str, command: str) -> None:
@@ -165,6 +170,7 @@ class Service:
         self.is_privileged = self.get("User") in {"", "root", "0"} or bool(
             re.search(r"(?m)^\s*(PermissionsStartOnly|ExecStart\w*\s*=\s*-?[+!])", self.unit_text)
         )
+        self.has_own_root = bool(self.get("RootDirectory") or self.get("RootImage"))
         self.managed = [
             os.path.realpath(f"{parent}/{name}")
             for setting, parent in MANAGED_DIRECTORIES.items()
@@ -173,16 +179,24 @@ class Service:
         self._preparations = re.findall(
             r"\b(mkdir|install|chown|chmod|chgrp|setfacl|mount|systemd-tmpfiles) (.*)", self.text
         )
+        self._binds = {
+            os.path.realpath(paths[-1]): (os.path.realpath(paths[0]), setting)
+            for setting in ("BindPaths", "BindReadOnlyPaths")
+            for paths in (re.findall(r"/[^:]*", entry) for entry in self.words(setting))
+            if paths and not is_missing(paths[0])
+        }
         self._restrictions = self._read_restrictions()
-        self._private = [
-            path
-            for entry in self.words("BindPaths", "BindReadOnlyPaths", "TemporaryFileSystem")
-            for path in re.findall(r"/[^:]*", entry)[-1:]
-        ] + ["/run/credentials", "/proc", "/sys", "/dev"]
+        self._private = [*self._binds, *self._paths("TemporaryFileSystem")]
+        self._private += ["/run/credentials", "/proc", "/sys", "/dev"]
         self._private += TEMPORARY if self.get("PrivateTmp") not in {"", "no"} else ()
         self._private += self.managed if self.get("DynamicUser") == "yes" else ()
         self.user = str(process.owner[0])
         self.identity = self._next_identity()
+        options = [process.environment.get("JAVA_TOOL_OPTIONS", ""), *process.arguments]
+        named = re.findall(
+            r"-Djdk.net.hosts.file=(/[\w./@+-]+)", " ".join([*options, self.edited_text])
+        )
+        self.hosts_file = self.on_host(named[-1]) if named else ""
 
     def get(self, name: str) -> str:
         """Return a property of the unit, with a line for each of its values."""
@@ -191,6 +205,9 @@ class Service:
     def words(self, *names: str) -> list[str]:
         """Return the entries of properties that are lists, except for quoted entries."""
         return re.sub(r'"[^"]*"', "", " ".join(map(self.get, names))).split()
+
+    def _paths(self, name: str) -> list[str]:
+        return [os.path.realpath(word.lstrip("-+").partition(":")[0]) for word in self.words(name)]
 
     def is_running(self, unit: str) -> bool:
         """Return whether a unit is known to be active. Older releases of systemd do not publish that."""
@@ -273,17 +290,47 @@ class Service:
         home = self.get("ProtectHome")
         settings.update(dict.fromkeys(HOMES, "" if home in {"", "no"} else f"ProtectHome={home}"))
         settings.update(dict.fromkeys(self.managed, ""))
+        for path, (_, name) in self._binds.items():
+            settings[path] = "" if name == "BindPaths" else name + "="
         for name in ("ReadOnlyPaths", "ReadWritePaths", "InaccessiblePaths"):
-            paths = (os.path.realpath(path.lstrip("-+")) for path in self.words(name))
-            settings.update(dict.fromkeys(paths, "" if name == "ReadWritePaths" else name + "="))
+            setting = "" if name == "ReadWritePaths" else name + "="
+            settings.update(dict.fromkeys(self._paths(name), setting))
         return {} if '"' in self.get("ReadWritePaths") else settings
 
-    def restriction(self, path: str, *, writes: bool) -> str:
+    def restriction(self, path: str, *, writes: bool, executes: bool = False) -> str:
         """Return the setting of the unit that denies access to a resolved path, or ""."""
-        parents = [parent for parent in self._restrictions if is_below(path, parent)]
-        setting = self._restrictions[max(parents, key=len)] if parents else ""
+        setting = self._restrictions.get(_innermost(path, self._restrictions), "")
         hides = setting in {"InaccessiblePaths=", "ProtectHome=yes", "ProtectHome=tmpfs"}
+        if executes and not hides:
+            denied, allowed = (
+                _innermost(path, self._paths(n)) for n in ("NoExecPaths", "ExecPaths")
+            )
+            return "NoExecPaths=" if len(denied) > len(allowed) else ""
         return setting if writes or hides else ""
+
+    def is_bound(self, path: str) -> bool:
+        """Return whether the unit mounts a path of the host at a resolved path, or above it."""
+        return _innermost(path, self._private) in self._binds
+
+    def on_host(self, path: str) -> str:
+        """Return the host's path of the file that the node has at a resolved path."""
+        top = _innermost(path, self._binds)
+        return self._binds[top][0] + path[len(top) :] if top else path
+
+    def in_unit(self, path: str, pattern: str) -> str:
+        """Return the node's path of a file that matches ``on_host(pattern)``."""
+        top = _innermost(pattern, self._binds)
+        return top + path[len(self._binds[top][0]) :] if top else path
+
+    def emptied_by(self, path: str) -> str:
+        """Return the setting that mounts an empty file system over a resolved path, or ""."""
+        top = _innermost(path, [*self._private, *self.managed])
+        if top in self._binds or top == path:
+            return ""
+        if top in self._paths("TemporaryFileSystem"):
+            return "TemporaryFileSystem="
+        is_own = top in TEMPORARY[:2] and not self.get("JoinsNamespaceOf")
+        return "PrivateTmp=" if is_own else ""
 
     def is_private(self, path: str) -> bool:
         """Return whether the node sees other files than the host at a resolved path."""

@@ -67,6 +67,10 @@ def _unit_paths(check: StartCheck) -> None:
         for entry in service.words(setting):
             if entry.startswith("/"):
                 _unit_path(check, entry.partition(":")[0], setting)
+    directory = service.get("WorkingDirectory")
+    # `unit-cannot-start` reports a missing directory elsewhere.
+    if directory.startswith("/") and is_below(os.path.realpath(directory), "/run"):
+        _unit_path(check, directory, "WorkingDirectory")
     credentials = re.split(r"(?m)^LoadCredential\w*=\s*$", service.unit_text)[-1]
     for name, path in dict(
         re.findall(r"(?m)^LoadCredential\w*=(.+):(/[^%\s]+)$", credentials)
@@ -98,6 +102,61 @@ def _unit_path(check: StartCheck, path: str, setting: str) -> None:
     if is_missing(path) and not is_below(resolved, *check.service.managed):
         certain = not check.service.may_prepare(resolved, creates=True)
         check.report(path, f"{path} ({setting}= of the unit) does not exist", certain=certain)
+    elif os.path.isdir(path) and not _is_provided(check, resolved):
+        check.survives_reboot(resolved, f"{setting}= of the unit")
+
+
+def _is_provided(check: StartCheck, directory: str) -> bool:
+    """Return whether a directory can come from a mount, or from a unit that precedes the node's."""
+    setting = rf"(?m)^RuntimeDirectory=(.* )?{re.escape(directory[len('/run/') :])}\b"
+    units = (
+        read_text(f"{top}/systemd/system/{name}")
+        for name in check.service.words("After")
+        for top in ("/etc", "/lib")
+    )
+    return is_below(directory, "/run") and (
+        os.path.ismount(directory) or any(re.search(setting, text) for text in units)
+    )
+
+
+def read_only_paths(check: StartCheck, paths: list[str]) -> list[str]:
+    """Return the paths that are read-only for the running process only. Call it before `become_user`."""
+    read_only = []
+    for path in paths:
+        with suppress(OSError):
+            existing = _nearest_existing(os.path.realpath(path))
+            own, host = (
+                os.statvfs(top + existing) for top in (check.process.directory + "/root", "")
+            )
+            read_only += [path] if own.f_flag & ~host.f_flag & os.ST_RDONLY else []
+    return read_only
+
+
+def unit_access(check: StartCheck, paths: dict[str, str], read_only: list[str]) -> dict[str, str]:
+    """Return the fact `unit_access` for the fact `runtime_paths`. Call it after `become_user`."""
+    service, obstacles = check.service, {}
+    for path, use in paths.items():
+        resolved, writes = os.path.realpath(path), use == "write"
+        is_bound = service.is_bound(resolved)
+        if service.is_private(resolved) and not is_bound:
+            parent = os.path.dirname(resolved) if writes and not os.path.isdir(path) else resolved
+            setting = service.emptied_by(parent)
+        else:
+            setting = service.restriction(resolved, writes=writes, executes=not writes)
+        if setting:
+            obstacles[path] = f"{setting} of the unit"
+        elif writes and path in read_only:
+            obstacles[path] = "a read-only mount of the running process"
+        elif is_bound:
+            file = service.on_host(resolved)
+            file = os.path.dirname(file) if writes and is_missing(file) else file
+            is_usable = service.permits(file, os.W_OK if writes else os.X_OK)
+            obstacles[path] = "" if is_usable else f"{file}, which the unit mounts there"
+    return obstacles
+
+
+def _nearest_existing(path: str) -> str:
+    return _nearest_existing(os.path.dirname(path)) if is_missing(path) else path
 
 
 def _volatile_settings(check: StartCheck) -> None:

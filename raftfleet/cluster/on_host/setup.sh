@@ -5,13 +5,15 @@
 can_start || { known_names; exit 0; }
 if [ $# -gt 0 ]; then
   [ -z "$life_pid" ] || cd "/proc/$life_pid/cwd" 2>/dev/null || cd /
+# include node_view.sh
   for pattern; do
     case ${container:+in}${manifest:+in}:$pattern in
       in*:*[*?[]*) glob_in_container "$pattern" 2>/dev/null ;;
       *) (IFS=; printf '%s\n' $pattern) ;; # globs are expanded, but not split into words
     esac
   done | while IFS= read -r file; do
-    text=$(read_file "$file" 2>/dev/null </dev/null | encoded) && [ -n "$text" ] && echo "file $text $file"
+    locate "$file"
+    text=$(read_file "$located" 2>/dev/null </dev/null | encoded) && [ -n "$text" ] && echo "file $text $file"
   done
   exit 0
 fi

@@ -19,6 +19,7 @@ __all__ = [
     "is_partly_set",
     "spare_voters",
     "vital_links",
+    "with_unit_access",
 ]
 
 
@@ -30,6 +31,18 @@ def data_mounts(persistent_disks: Sequence[Mapping[str, Any]]) -> list[Mapping[s
             raise UnknownFactError("the host does not run systemd")
         by_mount.setdefault(disk["mount"], disk)
     return [*by_mount.values()]
+
+
+def with_unit_access(
+    paths: Iterable[Mapping[str, Any]], unit_access: Mapping[str, str]
+) -> list[Mapping[str, Any]]:
+    """Correct `writable` in the result of a `paths` fact by the mounts and restrictions of the unit."""
+    return [
+        {**entry, "writable": not unit_access[entry["path"]]}
+        if entry["path"] in unit_access
+        else entry
+        for entry in paths
+    ]
 
 
 def clock_skew(nodes: Sequence[Mapping[str, Any]], fact: str) -> dict[str, Any]:

@@ -30,6 +30,7 @@ __all__ = [
     "statements",
     "syntax",
     "tls_statements",
+    "unwritable_files",
 ]
 
 Json: TypeAlias = "Mapping[str, Any]"
@@ -37,7 +38,9 @@ Json: TypeAlias = "Mapping[str, Any]"
 _STRING: Final = r'"(?:\\.|[^"\\\n])*"'
 _COMMENT: Final = r"(?:#|//).*|/[*][\s\S]*?[*]/"
 _EQUALS: Final = r'"?\s*[=:]\s*'
-_STANZA_START: Final = re.compile(r'(?=\b(?:listener|storage|seal)"?\s*[":{])')
+_STANZA_START: Final = re.compile(
+    r'(?=\b(?:listener|storage|seal)(?:"\s*:|"?[ \t]*"?[\w-]*"?[\s=]*\{))'
+)
 _DISABLED: Final = re.compile(rf'(tls_disable|disabled){_EQUALS}"?(true|t|1)\b', re.IGNORECASE)
 _LOOPBACK: Final = re.compile(rf'(?<!_)address{_EQUALS}"(127[.]|localhost)')
 _CERTIFICATE_SETTINGS: Final = (
@@ -207,3 +210,10 @@ def mounts(table: Mapping[str, Json], kind: str, prefix: str) -> list[Json]:
 def policies(names: Sequence[str]) -> list[Json]:
     """Return the user's ACL policies, for the cluster state."""
     return [{"kind": "policy", "name": name} for name in names if name not in _NOT_USER_POLICIES]
+
+
+def unwritable_files(
+    audit_files: Sequence[str], on_host: Sequence[str], unit_access: Mapping[str, str]
+) -> list[str]:
+    """Return the audit files that the node cannot write. Its unit takes precedence over the host's view."""
+    return [path for path in audit_files if unit_access.get(path, path in on_host)]

@@ -11,8 +11,10 @@ from raftfleet.systems.facts import start
 from raftfleet.systems.facts.galera import (
     certificates,
     compared,
+    differing_variables,
     next_settings,
     node_state,
+    other_changes,
     seeds,
     sst_problems,
 )
@@ -352,3 +354,23 @@ def test_peer_certificates_count_only_if_the_peers_verify_them() -> None:
 
     assert files("YES")["ca"] == "/c"
     assert not files("NO")
+
+
+@pytest.mark.covers("differing_variables", "unsaved_variables")
+def test_any_unsaved_variable_of_mariadb_is_reported() -> None:
+    running = {"wait_timeout": "7", "long_query_time": "10.000000", "back_log": "80"}
+    planned = {
+        "wait_timeout": "9",
+        "long_query_time": "10",
+        "back_log": "0",
+        "wsrep_cluster_address": "",
+    }
+    assert differing_variables(running, planned, []) == ["back_log", "wait_timeout"]
+    origins = {
+        "differing_variables": ["back_log", "wait_timeout"],
+        "unsaved_variables": "wait_timeout\nport",
+    }
+    unsaved = GivenNode("galera", **origins)["unsaved_variables"]
+    provider = {"gcs.fc_limit": "99", "evs.inactive_timeout": "PT1M"}
+    changes = other_changes(running, planned, provider, {"evs.inactive_timeout": "PT60S"}, unsaved)
+    assert dict(changes["next"]) == {"wait_timeout": "9", "gcs.fc_limit": "16"}

@@ -233,3 +233,22 @@ def test_a_node_without_links_blocks_fixes_that_restart(rule: str) -> None:
 @pytest.mark.covers("peer_tls")
 def test_a_product_can_have_no_peer_certificates() -> None:
     assert GivenNode("vault")["peer_tls"] is None
+
+
+@pytest.mark.covers("cloned-host")
+def test_only_different_hosts_with_one_machine_id_are_clones() -> None:
+    def clones(*hosts: tuple[str, str]) -> tuple[str, ...]:
+        nodes = ({"machine": machine, "machine_id": digest} for machine, digest in hosts)
+        finding = check_rule("etcd", "cloned-host", *nodes)
+        return finding.nodes if finding else ()
+
+    assert clones(("a", "1"), ("b", "2"), ("c", "1")) == ("n1", "n3")
+    assert clones(("a", "1"), ("a", "1"), ("b", "2"), ("c", ""), ("d", "")) == ()
+
+
+@pytest.mark.covers("duplicate-identity")
+def test_a_copied_identity_refuses_restarts() -> None:
+    nodes = [{"identities": {"node.id": number}} for number in (1, 2, 1)]
+    finding = check_rule("kafka", "duplicate-identity", *nodes)
+    assert (finding.nodes, finding.blocks_restarts) == (("n1", "n3"), True)
+    assert check_rule("kafka", "duplicate-identity", *nodes[:2]) is None

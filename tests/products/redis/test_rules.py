@@ -513,3 +513,48 @@ def test_damaged_files_of_servers_and_sentinels_conflict_with_their_start() -> N
     ]
     node = GivenNode("redis-sentinel", text="sentinel myid 1", other_sentinels="*0", version="7.0")
     assert "FLUSHCONFIG" in finding_on("start-conflicts-with-state", node).fix
+
+
+BUFFERS = "normal 0 0 0 slave 268435456 67108864 60 pubsub 1000 1024 5"
+
+
+@pytest.mark.parametrize(
+    ("lines", "name", "same", "other"),
+    [
+        ("", "maxclients", "10000", "900"),
+        ("", "tcp-keepalive", "300", "0"),
+        ("proto-max-bulk-len 1MB", "proto-max-bulk-len", "1048576", "1000000"),
+        ("hash-max-ziplist-value 9", "hash-max-listpack-value", "9", "64"),
+        ('notify-keyspace-events "KEA"', "notify-keyspace-events", "AKE", "xE"),
+        (
+            "client-output-buffer-limit pubsub 1k 1kb 5",
+            "client-output-buffer-limit",
+            BUFFERS,
+            BUFFERS + "0",
+        ),
+        ("tls-key-file-pass canary", "tls-key-file-pass", "canary", "canary2"),
+    ],
+)
+def test_any_unsaved_setting_of_redis_is_reported(lines, name, same, other) -> None:
+    saved, unsaved = (
+        finding_on(
+            "pending-changes",
+            server(text=CONFIG + lines, live={name: value}, open_files={"limit": 65535}),
+        )
+        for value in (same, other)
+    )
+    assert (saved, unsaved.items) == (None, (name,))
+    assert "canary" not in str(unsaved)
+
+
+@pytest.mark.covers("file_limit")
+def test_redis_lowers_maxclients_to_its_file_limit_at_every_start() -> None:
+    node = server(live={"maxclients": "4064"}, open_files={"limit": 4096})
+    assert finding_on("pending-changes", node) is None
+
+
+@pytest.mark.covers("identities")
+def test_a_copied_announced_address_is_a_duplicate_unless_the_port_differs() -> None:
+    text = CONFIG + "replica-announce-ip 10.0.0.1\n"
+    servers = server(1, text), server(2, text), server(3, text + "port 6380")
+    assert finding_on("duplicate-identity", *servers).nodes == ("n1", "n2")

@@ -19,6 +19,7 @@ from .options import (
     unknown_provider_options,
 )
 from .replication import engine_tables, gcache, member_hosts, node_state, seeds
+from .runtime_changes import differing_variables, other_changes
 from .state import health, objects
 
 __all__ = [
@@ -26,6 +27,7 @@ __all__ = [
     "certificates",
     "compared",
     "config_error",
+    "differing_variables",
     "engine_tables",
     "gcache",
     "health",
@@ -33,6 +35,7 @@ __all__ = [
     "next_settings",
     "node_state",
     "objects",
+    "other_changes",
     "planned",
     "provider_option",
     "provider_options",

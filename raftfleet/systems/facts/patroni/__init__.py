@@ -2,7 +2,14 @@
 
 from __future__ import annotations
 
-from .commands import archive_directories, archive_programs, required_programs, scripts
+from .commands import (
+    archive_directories,
+    archive_programs,
+    required_programs,
+    scripts,
+    unusable,
+    used_paths,
+)
 from .configuration import dcs_endpoints, dcs_kind, document, missing_settings, section
 from .failover import catalog, lag, recreated_slots, rewind_problem, running_obstacle
 from .files import (
@@ -54,4 +61,6 @@ __all__ = [
     "scripts",
     "section",
     "tls_ports",
+    "unusable",
+    "used_paths",
 ]

@@ -57,3 +57,28 @@ def required_programs(scripts: Sequence[Sequence[Any]], bin_directory: str) -> l
     ]
     pg_rewind = f"{bin_directory}/pg_rewind" if bin_directory else "pg_rewind"
     return [*lines, f"use_pg_rewind {pg_rewind}"]
+
+
+def used_paths(
+    archiving: Mapping[str, Any], scripts: Sequence[Sequence[Any]], bin_directory: str
+) -> list[list[str]]:
+    """Return the setting, the path and the use of each absolute path in the node's commands."""
+    uses = [[*line.split(" ", 1), "execute"] for line in required_programs(scripts, bin_directory)]
+    if archiving["on"]:
+        uses += [["archive_command", path, "execute"] for path in archive_programs(archiving)]
+        uses += [["archive_command", path, "write"] for path in archive_directories(archiving)]
+    return [entry for entry in uses if entry[1].startswith("/")]
+
+
+def unusable(
+    output: str, used_paths: Sequence[Sequence[str]], unit_access: Mapping[str, str]
+) -> list[list[str]]:
+    """Return the settings and problems in the output of `unusable.sh`, corrected by the node's unit."""
+    on_host = re.findall(r"(?m)^(\S+):.(.+)", output)
+    return [
+        [setting, text] for setting, text in on_host if not unit_access.keys() & text.split()
+    ] + [
+        [setting, f"the node cannot {use} {path} because of {unit_access[path]}"]
+        for setting, path, use in used_paths
+        if unit_access.get(path)
+    ]

@@ -34,6 +34,7 @@ from .failover import (
     unit_weaknesses,
     unknown_to_sentinels,
 )
+from .other_settings import has_fewer_clients, other_changes
 from .sentinel_file import next_monitor, next_sentinel_settings, required_sentinel_files
 from .state import databases, health, sentinel_health
 from .status import memory, pairs, persistence_errors, product_version
@@ -48,6 +49,7 @@ __all__ = [
     "denied_to_sentinels",
     "discovery_obstacle",
     "dry_runs",
+    "has_fewer_clients",
     "health",
     "memory",
     "most_hosts",
@@ -57,6 +59,7 @@ __all__ = [
     "next_sizes",
     "next_text",
     "next_values",
+    "other_changes",
     "pairs",
     "persistence_errors",
     "product_version",

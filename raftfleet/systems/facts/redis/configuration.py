@@ -102,7 +102,8 @@ def compared_defaults(default_backlog: str) -> dict[str, str]:
     }
 
 
-def _is_newer(info: Mapping[str, str]) -> bool:
+def is_newer(info: Mapping[str, str]) -> bool:
+    """Return whether a server is newer than the releases whose defaults are known."""
     product, _, version = product_version(info).partition(" ")
     return tuple(map(int, re.findall(r"\d+", version)[:2])) > _NEWEST[product]
 
@@ -114,7 +115,7 @@ def compared_names(
     info: Mapping[str, str],
 ) -> list[str]:
     """Return the settings to compare. A server does not report defaults, so a newer one's are unknown."""
-    known = {*next_config, *_FIXED_DEFAULTS} if _is_newer(info) else compared_defaults
+    known = {*next_config, *_FIXED_DEFAULTS} if is_newer(info) else compared_defaults
     return [name for name in compared_defaults if name in live_settings and name in known]
 
 
@@ -135,13 +136,17 @@ def changed_logins(next_config: Mapping[str, str], live: Mapping[str, str]) -> l
 
 
 def running_settings(
-    compared_names: Sequence[str], live_settings: Mapping[str, str], changed_logins: Sequence[str]
+    compared_names: Sequence[str],
+    live_settings: Mapping[str, str],
+    changed_logins: Sequence[str],
+    other_changes: Mapping[str, Any],
 ) -> dict[str, str]:
     """Return the compared settings of the process, with a placeholder for each changed password."""
     return (
         {name: live_settings[name].lower() for name in compared_names}
         | {name: live_settings[name] for name in ("save", "dir")}
         | dict.fromkeys(changed_logins, "different")
+        | dict(other_changes["running"])
     )
 
 
@@ -189,7 +194,7 @@ def config_error(
     info: Mapping[str, str],
 ) -> str:
     """Return the reasons why the server would reject its configuration, or ""."""
-    if unknown_directives and _is_newer(info):
+    if unknown_directives and is_newer(info):
         name = unknown_directives[0][:_SHOWN]
         raise UnknownFactError(f"this release does not report {name}, but may accept and ignore it")
     errors = [f"unknown directive {name[:_SHOWN]}" for name in unknown_directives or ()]

@@ -159,7 +159,10 @@ def _database_address(postgresql: Json, environment: Json) -> Iterator[Json]:
     """Return the first address, to which Patroni connects. A child process has its port."""
     addresses = str(environment.get("PATRONI_POSTGRESQL_LISTEN") or postgresql.get("listen", ""))
     if address := split(addresses.partition(",")[0], 5432):
-        yield need("listen", address[0], "postgresql.listen", port=0, certain=False)
+        port = (split(addresses.rpartition(",")[2], 5432) or address)[1]
+        yield need(
+            "listen", address[0], "postgresql.listen", port=0, child_port=port, certain=False
+        )
 
 
 def patroni_dcs_login(local: Json, patroni_variables: Json, dcs_kind: str) -> dict[str, str]:
