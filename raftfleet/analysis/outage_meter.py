@@ -1,9 +1,10 @@
 """Measures outages, and the part of each that counts against a limit.
 
 The lower bound of an outage is the longest period in which requests were seen to fail or wait. An
-observation gap ends that period, because it can hide a recovery. The upper bound runs from one
-success to the next, and is infinite if the outage never ended. Time in which the drill's faults
-left no quorum does not count.
+observation gap ends that period, because it can hide a recovery. Only if a client never succeeded
+again does `OutageMeter` add the observed periods up. The upper bound runs from one success to the
+next, and is infinite if the outage never ended. Time in which the drill's faults left no quorum does
+not count.
 """
 
 from __future__ import annotations
@@ -155,15 +156,17 @@ class OutageMeter:
         is_open = bool(errors) and is_lasting and not ended
         suspensions = drill.observation_gaps.suspensions.items()
         slept = sum(seconds for (lo, hi), seconds in suspensions if lo < end and hi > start)
+        combine = sum if is_open else max
         bounds = counted = Interval(
-            max((hi - lo for lo, hi in certain), default=0.0),
+            combine([0.0, *(hi - lo for lo, hi in certain)]),
             math.inf if is_open else total(possible) + slept,
         )
         if bounds.hi > SHORTEST_SEEN:  # the thousands of shorter periods are below any limit
             excluded, gaps = drill.excluded_from_limits, within(self._gaps, start, end)
             most = counted_at_most(possible, excluded, gaps=gaps, open_at=end if is_open else None)
             # A damaged journal can be missing the start of a fault.
-            least = 0.0 if drill.holes else counted_at_least(certain, excluded)
+            parts = () if drill.holes else certain
+            least = combine([0.0, *(counted_at_least([part], excluded) for part in parts)])
             counted = Interval(least, most + slept)
         has_gaps = bool(unobserved) or any(attempt.ok is None for attempt in attempts)
         return ClientOutage(start, end, ended, bounds, counted, total(certain), errors, has_gaps)

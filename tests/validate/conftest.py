@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from raftfleet.cli import run
 from raftfleet.errors import ExitCode
 from raftfleet.features.messaging.events import MessagingOmitted
-from raftfleet.features.probes.events import ProbeStarted, ProbeTripped
+from raftfleet.features.probes.events import ProbeEnded, ProbeStarted, ProbeTripped
 from raftfleet.journal.events import ClusterDescribed, RunEnded, RunError
 from raftfleet.journal.history_events import Moment, StateRecorded
 from raftfleet.journal.user_data import DataState
@@ -90,6 +90,9 @@ def journal_of(kind: str, cluster: str, election: float = 4.0) -> Journal:
         story.record(MessagingOmitted(workloads=("bus",), reason=f"it is {verdict}"))
     story.stop("n1", "KILL").let(election).elect("n2", term=2)
     story.let(1).start("n1", role=Role.FOLLOWER, term=2, leader="n2").let(1)
+    for outcome in ("ok", "failed") if verdict == "probe" else ():
+        sent = story.now
+        story.let(1.5).record(ProbeEnded(probe="shop", sent=sent + 0.1, outcome=outcome))
     for event in _EXTRA_EVENTS.get(verdict, ()):
         story.record(event)
     if verdict == "fail":

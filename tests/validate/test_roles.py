@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
+
+from raftfleet.validate import result
 
 
 @pytest.mark.parametrize(("other", "status"), [("follower", "met"), ("data leader", "unknown")])
@@ -26,3 +29,18 @@ def test_an_impossible_fault_is_tried_again_only_by_continue(project) -> None:
     assert project.validate() == 6
     assert project.workers.started.count("east crash") == 1
     assert project.validate("--continue") == 0
+
+
+def test_a_limit_that_one_drill_could_not_check_is_not_met(project, monkeypatch) -> None:
+    def change(plan) -> None:
+        plan.roles, plan.limits = ("leader",), {"failover": 60}
+
+    measured = result.attempt_result
+    monkeypatch.setattr(
+        result,
+        "attempt_result",
+        lambda *run: replace(measured(*run), undecided_limits=("failover",)),
+    )
+    project.workers.change_plan = change
+    project.validate("--cluster", "east")
+    assert project.result["clusters"][0]["objectives"][0]["status"] == "unknown"

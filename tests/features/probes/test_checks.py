@@ -75,7 +75,7 @@ def test_a_failure_within_the_limit_is_measured(attempts: str, failed: object, t
     assert drill.verdict is (Verdict.PASS if attempts.endswith(".") else Verdict.INCONCLUSIVE)
 
 
-@pytest.mark.parametrize("attempts", [".xx.", ".?????.", ".xx?xxx!", ""])
+@pytest.mark.parametrize("attempts", [".xx.", ".?????.", ".xx?xxx.", ""])
 def test_a_probe_that_can_have_exceeded_its_limit_is_inconclusive(attempts: str) -> None:
     (drill,) = judge(journal(attempts)).drills
     assert drill.verdict is Verdict.INCONCLUSIVE
