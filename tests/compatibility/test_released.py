@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
+import yaml
 
 from raftfleet.journal import list_runs, read_journal
 from raftfleet.journal.events import UnknownEvent
@@ -171,14 +172,10 @@ def changed(released: Any, now: Any, at: str = "") -> Iterator[str]:
         yield f"{at} was {released}, is {now}"
 
 
-def correct_passed_cases(cases: dict[str, list[str]], summary: dict[str, Any]) -> None:
-    """Update the JUnit cases that 1.0.0 passed without evidence, or without their warning."""
-    children = {"holds": [], "unknown": ["skipped"], "violated": ["system-out"]}
-    for drill in summary["drills"]:
-        for claim in drill["claims"]:
-            case = f"raftfleet.drill.{drill['drill']} {claim['subject']}"
-            if cases.get(case) == []:
-                cases[case] = children[claim["outcome"]]
+def correct_passed_cases(name: str, cases: dict[str, list[str]]) -> None:
+    corrections = yaml.safe_load(Path(__file__).with_name("corrected_cases.yml").read_text())
+    for child, checks in corrections.get(name, {}).items():
+        cases.update({case: [child] for case in cases if case.split()[-1] in checks})
 
 
 @pytest.mark.parametrize("name", NAMES)
@@ -187,7 +184,7 @@ def test_a_real_journal_gives_the_released_summary_junit_and_metrics(name: str) 
     assert released["junit"]
     assert len(released["metrics"]) > 100
     now = comparable(name, derive(name))
-    correct_passed_cases(released["junit"], now["summary"])
+    correct_passed_cases(name, released["junit"])
     assert list(changed(released, now)) == []
 
 
