@@ -17,6 +17,7 @@ from raftfleet.analysis.limits import (
     meets,
 )
 from raftfleet.analysis.spans import longest_of
+from raftfleet.analysis.unchanged_leaders import unchanged_leaders
 from raftfleet.claims import Claim, Evidence, Holds, Unknown, Violated, worst
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
@@ -25,7 +26,7 @@ from .data_loss_limit import measured_loss
 from .exits_graceful import EXITS_GRACEFUL, slowest_exit
 from .failover_in_interval import FAILOVER_IN_INTERVAL, slowest_failover
 from .finding import Finding, Severity
-from .progress import measured_outage
+from .progress import longest_outage, measured_outage
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -117,7 +118,7 @@ def worst_outage(window: DrillFacts) -> Interval | None:
 
 
 def _measurements(window: DrillFacts) -> list[Measurement]:
-    measurements = [*measured_outage(window), *measured_loss(window)]
+    measurements = [*measured_outage(window), *measured_loss(window), *_untimed_failover(window)]
     if failover := slowest_failover(window):
         count = sum(each.elected is not None for each in window.leadership_changes.failovers)
         measurements.append(
@@ -133,6 +134,20 @@ def _measurements(window: DrillFacts) -> list[Measurement]:
     for result in window.features.by_class.values():
         measurements += result.measurements(window)
     return measurements
+
+
+def _untimed_failover(window: DrillFacts) -> Iterator[Measurement]:
+    """Yield a missing measurement if replacing a running leader can have exceeded `max_failover`."""
+    if "failover" not in window.drill.stated or window.leadership_changes.failovers:
+        return
+    change, outage = window.derived(unchanged_leaders), longest_outage(window)
+    if isinstance(change, Violated) and not meets(outage, window.drill.budget["failover"]):
+        missing = (
+            f"{change.problem}, which was not timed because the old leader kept running. "
+            "`max_outage` limits such a change"
+        )
+        evidence = Evidence(0, "failover")
+        yield Measurement("failover", FAILOVER_IN_INTERVAL.name, None, evidence, missing=missing)
 
 
 def _claim(

@@ -343,7 +343,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         roles=faulted_roles(window),
         write_rate=write_rate(window, window.outages),
         limits=limits,
-        unchanged_leaders=unchanged_leaders(window),
+        unchanged_leaders=window.derived(unchanged_leaders),
         lost_contact=window.observation_gaps.lost_contact,
         enforced=enforced_checks(window),
         claims=(

@@ -52,3 +52,13 @@ def test_without_statuses_it_is_unknown_whether_the_leader_stayed() -> None:
     assert isinstance(judge(journal).drills[0].unchanged_leaders, Holds)
     blind = with_changes(journal, lambda event: None if isinstance(event, ev.StatusSeen) else event)
     assert isinstance(judge(blind).drills[0].unchanged_leaders, Unknown)
+
+
+@pytest.mark.parametrize(("stall", "verdict"), [(1, "pass"), (8, "inconclusive")])
+def test_an_untimed_failover_cannot_evade_the_limit(stall: float, verdict: str) -> None:
+    limit = {"budget": {"failover": 5}, "stated": {"failover": "max_failover: 5s"}}
+    story = Story().running().drill("converges", **limit).writer("n1").writes(1)
+    story.fault("fill-disk", "n1").writes(stall, "failed").elect("n2", term=2).writes(1)
+    (drill,) = judge(story.writer_stops("n1").read().end().journal()).drills
+    assert drill.verdict == verdict
+    assert any("not timed" in finding.message for finding in drill.findings) == (stall > 5)
