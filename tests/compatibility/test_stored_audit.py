@@ -50,7 +50,10 @@ def test_a_released_audit_has_the_same_findings(project: FleetProject) -> None:
     (before,) = json.loads(AUDIT.read_text())["clusters"]
     (now,) = json.loads((project.folder / "again.json").read_text())["clusters"]
     assert len(decisions(before)) == 14
-    assert decisions(now) == decisions(before)
+    expected = decisions(before)
+    for rule in ("missing-file", "unit-cannot-start"):  # 1.1.0 did not add up their two nodes
+        expected[rule]["critical"] = True
+    assert decisions(now) == expected
     assert {*before["passed"]} <= {*now["passed"]}
     released = {*before["passed"], *decisions(before), *(u["rule"] for u in before["unchecked"])}
     unchecked = [entry for entry in now["unchecked"] if entry["rule"] in released]

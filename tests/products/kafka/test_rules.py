@@ -282,7 +282,12 @@ def test_the_password_in_the_jaas_file_has_to_be_accepted() -> None:
     def finding(jaas: str):
         arguments = ["java", "-Djava.security.auth.login.config=/jaas"]
         node = GivenNode(
-            "kafka", arguments=arguments, properties=KAFKA, jaas_text=jaas, formatted_directories=[]
+            "kafka",
+            arguments=arguments,
+            properties=KAFKA,
+            jaas_text=jaas,
+            formatted_directories=[],
+            serves_clients=True,
         )
         return finding_on("start-conflicts-with-state", node)
 
