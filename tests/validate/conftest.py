@@ -61,6 +61,14 @@ _EXTRA_EVENTS = {
 }
 
 
+def _add_feature_events(story: Story, kind: str) -> None:
+    for outcome in ("ok", "failed") if kind == "probe" else ():
+        sent = story.now
+        story.let(1.5).record(ProbeEnded(probe="shop", sent=sent + 0.1, outcome=outcome))
+    for event in _EXTRA_EVENTS.get(kind, ()):
+        story.record(event)
+
+
 def journal_of(kind: str, cluster: str, election: float = 4.0) -> Journal:
     """Return the journal of a leader crash whose verdict is ``pass``, ``fail`` or ``gap``.
 
@@ -90,11 +98,7 @@ def journal_of(kind: str, cluster: str, election: float = 4.0) -> Journal:
         story.record(MessagingOmitted(workloads=("bus",), reason=f"it is {verdict}"))
     story.stop("n1", "KILL").let(election).elect("n2", term=2)
     story.let(1).start("n1", role=Role.FOLLOWER, term=2, leader="n2").let(1)
-    for outcome in ("ok", "failed") if verdict == "probe" else ():
-        sent = story.now
-        story.let(1.5).record(ProbeEnded(probe="shop", sent=sent + 0.1, outcome=outcome))
-    for event in _EXTRA_EVENTS.get(verdict, ()):
-        story.record(event)
+    _add_feature_events(story, verdict)
     if verdict == "fail":
         del story.stored["n3"]["last"]
     journal = story.read().let(1).end().journal(ended=ending != "killed")
