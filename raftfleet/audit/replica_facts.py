@@ -12,7 +12,8 @@ from raftfleet.analysis.replica_comparison import (
     divergences,
 )
 from raftfleet.journal.audit import Facts, Gap, Unknown
-from raftfleet.journal.replicas import Replica, Sample
+from raftfleet.journal.replicas import Sample
+from raftfleet.systems.facts.replicas import in_earlier_audit
 
 if TYPE_CHECKING:
     from raftfleet.journal.audit import ClusterFacts
@@ -30,6 +31,8 @@ def replica_facts(facts: ClusterFacts) -> Facts:
     if not (readings.samples or readings.equal or readings.unread):
         return Facts({_NAME: None})
     if isinstance(claim := compare_replicas(readings), claims.Unknown):
+        if readings.internal_error:
+            return Facts(unknown={_NAME: Unknown(readings.internal_error, internal=True)})
         gap = Gap.UNREADABLE if readings.unread else Gap.OUT_OF_SCOPE
         return Facts(unknown={_NAME: Unknown(claim.reason, gap=gap)})
     diverged = divergences(readings)
@@ -50,16 +53,8 @@ def _entry(result: ScopeComparison, *, is_complete: bool) -> dict[str, object]:
 
 
 def _of_earlier_release(facts: ClusterFacts) -> Facts:
-    """Keep the finding of an audit from 1.2 or earlier, which has one sample of RobustMQ's tenants."""
-    replicas = {
-        name: Replica(
-            f"applied index {index} of the voters {', '.join(voters)}", {"tenants": count}
-        )
-        for name, node in facts.nodes.items()
-        if (count := node.values.get("tenant_count")) is not None
-        and (index := node.values.get("applied_index"))
-        and (voters := node.values.get("membership"))
-    }
+    """Keep the finding of an audit from 1.2 or earlier, which has at most one sample."""
+    replicas = in_earlier_audit({name: node.values for name, node in facts.nodes.items()})
     if (result := compare_scope("the metadata", [Sample(0, replicas)])).sightings:
         return Facts({_NAME: [_entry(result, is_complete=False)]})
     reason = "the stored audit does not have the facts for this rule"

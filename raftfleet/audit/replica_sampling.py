@@ -55,11 +55,13 @@ def sample_replicas(
         sampler.confirm_differences(read)
     unequal = [r for r in sampler.results.values() if r.agreement is not Agreement.EQUAL]
     unequal.sort(key=lambda result: result.agreement)
+    errors = (fact.unknown for fact in first.values() if isinstance(fact, UnknownFactError))
     return ReplicaReadings(
         samples={masked_value(r.scope): sampler.samples[r.scope] for r in unequal[:_MOST_SCOPES]},
         equal=len(sampler.results) - len(unequal),
         omitted=len(unequal[_MOST_SCOPES:]),
         unread={node: masked_value(reason) for node, reason in unread.items()},
+        internal_error=next((error.reason for error in errors if error.internal), ""),
     )
 
 

@@ -35,9 +35,11 @@ class ReplicaReadings(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=T
         equal: The number of further scopes, whose samples were dropped because they agree.
         omitted: The number of further scopes, whose samples were dropped to limit the size.
         unread: Why the replicas of a node could not be read.
+        internal_error: The first of those reasons that is an error in raftfleet, or "".
     """
 
     samples: dict[str, list[Sample]] = {}
     equal: int = 0
     omitted: int = 0
     unread: dict[str, str] = {}
+    internal_error: str = ""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from base64 import b64encode
 
 import pytest
@@ -33,7 +34,7 @@ def audit_with_response(fact: str, body: bytes, status: int = 200):
         (
             "stream_details",
             b'{"account_details": [{"name": "a", "stream_detail": [{"name": "s", "config": 1}]}]}',
-            "facts/nats.py:",
+            "facts/(nats|replicas).py:",  # both read the configuration
         ),
     ],
     ids=["expression", "call in an expression", "function"],
@@ -41,7 +42,7 @@ def audit_with_response(fact: str, body: bytes, status: int = 200):
 def test_a_fact_that_raises_an_error(fact: str, body: bytes, place: str) -> None:
     audit = audit_with_response(fact, body)
     assert audit.internal_errors
-    assert all(place in error and "madeup" not in error for error in audit.errors)
+    assert all(re.search(place, error) and "madeup" not in error for error in audit.errors)
     assert len(audit.passed) > 10
     errors = {case.name for case in audit_cases(audit) if case.kind == "error"}
     assert errors == {entry.rule for entry in audit.unchecked}

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
+from raftfleet.journal.replicas import Replica
 from raftfleet.systems.facts.unknown import UnknownFactError
 
 from .rabbitmq import queue_name
@@ -15,6 +16,7 @@ if TYPE_CHECKING:
 __all__ = [
     "can_replace",
     "etcd",
+    "in_earlier_audit",
     "nats",
     "precautions",
     "rabbitmq",
@@ -151,3 +153,16 @@ def robustmq(tenant_count: int, state: Json) -> list[Json]:
     index = state["last_applied"]
     position = None if index is None else f"applied index {index} of the voters {voters}"
     return [_entry("the metadata", position, {"tenants": tenant_count})]
+
+
+def in_earlier_audit(nodes: Mapping[str, Json]) -> dict[str, Replica]:
+    """Return the replicas in the facts that releases up to 1.2 stored, which are those of RobustMQ."""
+    return {
+        name: Replica(
+            f"applied index {index} of the voters {', '.join(voters)}", {"tenants": count}
+        )
+        for name, facts in nodes.items()
+        if (count := facts.get("tenant_count")) is not None
+        and (index := facts.get("applied_index"))
+        and (voters := facts.get("membership"))
+    }

@@ -123,6 +123,7 @@ def test_membership() -> None:
     assert extra.items == ("3",)
 
 
+@pytest.mark.covers("replicas-differ")  # it must not duplicate the finding
 def test_a_replica_is_incomplete_only_if_it_has_caught_up() -> None:
     complete, incomplete = (broker(tenant_count=count)["replica_data"] for count in (1301, 18))
     (finding,) = audit_of("robustmq", complete, incomplete, complete).findings
