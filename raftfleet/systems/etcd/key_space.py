@@ -1,4 +1,8 @@
-"""Counts the keys below each top-level prefix, from etcd's index and without any values."""
+"""Counts the keys below each top-level prefix.
+
+No response contains a value. etcd nevertheless loads the value of each key whose lease it reports,
+and it does not report their sizes. A large database is therefore read in very small pages.
+"""
 
 from __future__ import annotations
 
@@ -16,6 +20,7 @@ from raftfleet.errors import AuthenticationError
 from raftfleet.systems.facts.unknown import UnknownFactError
 
 from .gateway import call
+from .leased_keys import read_leased_keys
 
 if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access
@@ -26,9 +31,14 @@ _OWN: Final = b"raftfleet-"
 _PREFIX: Final = re.compile(rb"raftfleet-|(/registry/|/)?[!-.0-9;-~]{1,64}[/:]")
 """A key's first component. Kubernetes has one prefix for each kind of resource."""
 _WHOLE: Final = "of etcd"
-_PAGE: Final = 500
-_MOST_PAGES: Final = 40
-_MOST_VISITED: Final = 3_000_000
+_SMALL_DATABASE: Final = 30_000_000
+"""Up to this size in bytes, etcd can afford to load all values."""
+_LARGE_PAGES: Final = 500, 40
+_SMALL_PAGES: Final = 4, 200
+"""The keys in a page, and the maximum number of pages. By default, a value has up to 1.5 MiB."""
+_FEW: Final = 10
+"""Leases are not read at the keys' revision, so a few keys can have expired in between."""
+_MOST_VISITED: Final = 5_000_000
 """etcd visits every key of a range in its index, even to return one page."""
 _LARGE: Final = 200_000
 """A range with more keys is split, so that they are not visited again for each prefix."""
@@ -50,8 +60,16 @@ class _Page(msgspec.Struct, frozen=True):
     count: int = 0
 
 
+class _Status(msgspec.Struct, frozen=True, rename="camel"):
+    version: str
+    db_size_in_use: int = 0
+
+
 def read_key_space(at: Access, timeout: float) -> list[dict[str, object]]:
-    """Count keys by prefix with `POST /v3/kv/range` on the client port, with `keys_only`."""
+    """Count keys by prefix with `POST /v3/kv/range` on the client port, with `keys_only`.
+
+    Above 30 MB of data, also send `POST /v3/lease/leases` and `POST /v3/lease/timetolive`.
+    """
     try:
         return _Census(at, timeout).objects()
     except AuthenticationError:
@@ -64,24 +82,28 @@ class _Census:
 
     def __init__(self, at: Access, timeout: float) -> None:
         self._at, self._timeout, self._revision = at, timeout, 0
-        self._seen, self._leased, self._skipped = (Counter[bytes]() for _ in range(3))
+        self._seen, self._unleased, self._skipped = (Counter[bytes]() for _ in range(3))
+        self._leased, self._has_all_leases = set[bytes](), False
+        status = call(at, "maintenance/status", {}, _Status, timeout=timeout)
+        self._is_small = 0 < status.db_size_in_use <= _SMALL_DATABASE
+        self._limit, self._most_pages = _LARGE_PAGES if self._is_small else _SMALL_PAGES
+        self._omits_leases = not re.match(r"3\.[0-6]\.", status.version)
 
     def objects(self) -> list[dict[str, object]]:
         page = self._page(b"\0")
         self._revision, total = page.header.revision, page.count
         pending, visited, previous = [(page, _NO_END)], total, b""
-        for _ in range(_MOST_PAGES):
+        if not self._is_small:  # a small page is too small a sample of a prefix's leases
+            self._leased, self._has_all_leases = read_leased_keys(self._at, self._timeout)
+        for _ in range(self._most_pages):
             page, end = pending.pop(0)
-            key = prefix = b""
-            for entry in page.kvs:
-                key = b64decode(entry.key)
-                prefix = match[0] if (match := _PREFIX.match(key)) else b""
-                self._seen[prefix] += 1
-                self._leased[prefix] += bool(entry.lease)
+            self._count(page.kvs)
             if remaining := page.count - len(page.kvs):
                 if visited > _MOST_VISITED:
                     break
-                skips = prefix not in {b"", b"/registry/"} and self._seen[prefix] >= _PAGE // 2
+                key = b64decode(page.kvs[-1].key)
+                prefix = _prefix(key)
+                skips = prefix not in {b"", b"/registry/"} and 2 * self._seen[prefix] >= self._limit
                 start = _after(prefix) if skips else key + b"\0"
                 cuts = _siblings(previous, prefix) if skips and remaining > _LARGE else []
                 cuts = [cut for cut in cuts if start < cut and (end == _NO_END or cut < end)]
@@ -93,32 +115,50 @@ class _Census:
             if not pending:
                 return self._itemised()
         count = total - self._page(_OWN, _after(_OWN)).count
-        is_leased = self._leased.total() > self._leased[_OWN]
+        is_leased = any(not key.startswith(_OWN) for key in self._leased)
         whole = _object("key space", _WHOLE, count, None if is_leased else count)
         reason = "there are too many keys to count them by prefix, so only their total was read"
         raise UnknownFactError(reason, partial=[whole])
 
-    def _page(self, start: bytes, end: bytes = _NO_END) -> _Page:
+    def _count(self, entries: list[_Key]) -> None:
+        if entries and self._omits_leases:
+            # From 3.7 on, `keys_only` reads only the index, unless the keys are sorted by value.
+            first, last = b64decode(entries[0].key), b64decode(entries[-1].key)
+            entries = self._page(first, last + b"\0", sort_target="VALUE").kvs
+        for key, lease in sorted((b64decode(entry.key), entry.lease) for entry in entries):
+            self._seen[_prefix(key)] += 1
+            if lease:
+                self._leased.add(key)
+            else:
+                self._unleased[_prefix(key)] += 1
+
+    def _page(self, start: bytes, end: bytes = _NO_END, **options: str) -> _Page:
         body = {
             "key": b64encode(start).decode(),
             "range_end": b64encode(end).decode(),
             "revision": self._revision,
-            "limit": _PAGE,
+            "limit": self._limit,
             "keys_only": True,
             "serializable": True,
+            **options,
         }
         return call(self._at, "kv/range", body, _Page, timeout=self._timeout)
 
     def _itemised(self) -> list[dict[str, object]]:
         counts = {p: seen + self._skipped[p] for p, seen in self._seen.items() if p != _OWN}
-        durable = {
-            prefix: count - self._leased[prefix]
-            for prefix, count in counts.items()
-            if not (self._leased[prefix] and self._skipped[prefix])
-        }
+        leased = Counter(map(_prefix, self._leased))
+        durable: dict[bytes, int] = {}
+        for prefix, count in counts.items():
+            remainder = max(count - leased[prefix], self._unleased[prefix])
+            if not self._skipped[prefix]:
+                durable[prefix] = self._unleased[prefix]
+            elif not leased[prefix] or (
+                self._has_all_leases and (self._unleased[prefix] or remainder >= _FEW)
+            ):
+                durable[prefix] = remainder
         prefixes = [
             _object("key prefix", prefix.decode(), count, durable.get(prefix))
-            | {"parent": _WHOLE, "temporary": self._leased[prefix] == self._seen[prefix]}
+            | {"parent": _WHOLE, "temporary": not (self._unleased[prefix] or durable.get(prefix))}
             for prefix, count in counts.items()
             if prefix
         ]
@@ -126,6 +166,10 @@ class _Census:
             _object("key space", _WHOLE, sum(counts.values()), sum(durable.values())),
             *prefixes,
         ]
+
+
+def _prefix(key: bytes) -> bytes:
+    return match[0] if (match := _PREFIX.match(key)) else b""
 
 
 def _object(kind: str, name: str, count: int, durable: int | None) -> dict[str, object]:

@@ -39,11 +39,11 @@ etcd:
   data-not-found-at-restart: unchecked
   config-file-changed: unchecked
   member-not-in-inventory:
-    warning: 10.77.63.11, 10.77.63.12
+    warning: 10.77.187.11, 10.77.187.12
     evidence:
-    - member n3 (http://10.77.63.13:2380) is not in the inventory
+    - member n3 (http://10.77.187.13:2380) is not in the inventory
   fsync:
-    warning: 10.77.63.11
+    warning: 10.77.187.11
     evidence:
     - '`--unsafe-no-fsync` is true'
     fix_restarts: true

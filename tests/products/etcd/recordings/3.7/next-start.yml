@@ -22,30 +22,30 @@ etcd:
   data-not-writable: unchecked
   missing-file: unchecked
   invalid-configuration:
-    critical: 10.77.63.11, 10.77.63.12, 10.77.63.13
+    critical: 10.77.187.11, 10.77.187.12, 10.77.187.13
     evidence:
-    - '10.77.63.11: flag provided but not defined: -prevote'
-    - '10.77.63.12: invalid value in /etc/default/etcd: election-timeout=1s'
-    - '10.77.63.13: --pre-vote is set both as a flag and as an environment variable'
+    - '10.77.187.11: flag provided but not defined: -prevote'
+    - '10.77.187.12: invalid value in /etc/default/etcd: election-timeout=1s'
+    - '10.77.187.13: --pre-vote is set both as a flag and as an environment variable'
     refuses: restart
     blocks_restarts: true
   pending-changes:
-    warning: 10.77.63.11, 10.77.63.12, 10.77.63.13
+    warning: 10.77.187.11, 10.77.187.12, 10.77.187.13
     evidence:
-    - '10.77.63.11: prevote is true in /etc/default/etcd, but not set in the running process'
-    - '10.77.63.12: data-dir is /var/lib/etcd/other in /etc/default/etcd, but /var/lib/etcd/default in the running process'
-    - '10.77.63.13: auto-compaction-retention is 0 in /etc/default/etcd, but 1h in the running process'
-    - '10.77.63.11: quota-backend-bytes is 1000 in /etc/default/etcd, but 0 in the running process'
-    - '10.77.63.12: election-timeout is 1s in /etc/default/etcd, but 1000 in the running process'
-    - '10.77.63.13, 10.77.63.11: version is not set in /etc/default/etcd, but false in the running process'
+    - '10.77.187.11: prevote is true in /etc/default/etcd, but not set in the running process'
+    - '10.77.187.12: data-dir is /var/lib/etcd/other in /etc/default/etcd, but /var/lib/etcd/default in the running process'
+    - '10.77.187.13: auto-compaction-retention is 0 in /etc/default/etcd, but 1h in the running process'
+    - '10.77.187.11: quota-backend-bytes is 1000 in /etc/default/etcd, but 0 in the running process'
+    - '10.77.187.12: election-timeout is 1s in /etc/default/etcd, but 1000 in the running process'
+    - '10.77.187.13, 10.77.187.11: version is not set in /etc/default/etcd, but false in the running process'
     fix_restarts: true
   certificate-expiry: unchecked
   settings-differ:
-    warning: 10.77.63.11, 10.77.63.12, 10.77.63.13
+    warning: 10.77.187.11, 10.77.187.12, 10.77.187.13
     evidence:
-    - auto-compaction-retention is 1h on 10.77.63.11, 10.77.63.12; 0 on 10.77.63.13
-    - election-timeout is 1000 on 10.77.63.11, 10.77.63.13; 1s on 10.77.63.12
-    - quota-backend-bytes is 1000 on 10.77.63.11; 0 on 10.77.63.12, 10.77.63.13
+    - auto-compaction-retention is 1h on 10.77.187.11, 10.77.187.12; 0 on 10.77.187.13
+    - election-timeout is 1000 on 10.77.187.11, 10.77.187.13; 1s on 10.77.187.12
+    - quota-backend-bytes is 1000 on 10.77.187.11; 0 on 10.77.187.12, 10.77.187.13
     fix_restarts: true
   versions-differ: unchecked
   clocks-differ: unchecked
@@ -56,24 +56,24 @@ etcd:
   alarm-active: unchecked
   backend-quota: unchecked
   quota-exceeded-after-restart:
-    critical: 10.77.63.11
+    critical: 10.77.187.11
     evidence:
     - the database has 20.00 KB, but /etc/default/etcd gives a quota of 1000.00 Bytes
     refuses: restart
     blocks_restarts: true
   no-compaction:
-    warning: 10.77.63.13
+    warning: 10.77.187.13
     evidence:
     - '`auto-compaction-retention` is 0, and the history has never been compacted'
     fix_restarts: true
   force-new-cluster:
-    critical: 10.77.63.13
+    critical: 10.77.187.13
     evidence:
     - '`force-new-cluster` is set in /etc/default/etcd'
     refuses: restart
     blocks_restarts: true
   data-not-found-at-restart:
-    critical: 10.77.63.12
+    critical: 10.77.187.12
     evidence:
     - /var/lib/etcd/other/member/wal does not exist
     - /var/lib/etcd/other/member/snap/db does not exist
@@ -81,12 +81,12 @@ etcd:
     fix_restarts: true
     blocks_restarts: true
   absent-voter:
-    critical: 10.77.63.11, 10.77.63.12, 10.77.63.13
+    critical: 10.77.187.11, 10.77.187.12, 10.77.187.13
     evidence:
-    - 'member c83b8c4189d3f5d6 (http://10.77.63.11:2391) has never started: 3 of 4 voters are connected, and 3 are needed'
+    - 'member 90718c7f9f87d83 (http://10.77.187.11:2391) has never started: 3 of 4 voters are connected, and 3 are needed'
     refuses: node-loss
     blocks_restarts: true
   learner-not-promoted:
-    warning: 10.77.63.11, 10.77.63.12, 10.77.63.13
+    warning: 10.77.187.11, 10.77.187.12, 10.77.187.13
     evidence:
-    - member c2c72d88ba9d9077 (http://10.77.63.11:2390) is a learner that has never started
+    - member 22d3ce6bef7ddb57 (http://10.77.187.11:2390) is a learner that has never started
