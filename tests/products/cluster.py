@@ -108,7 +108,11 @@ class ProductCluster(ABC):
         raise NotImplementedError
 
     def fill(self) -> str:
-        """Store a large amount of data for `tests/bench/bench_state.py`, and describe it."""
+        """Store many objects for the benchmarks, and describe them."""
+        raise NotImplementedError
+
+    def store_large_values(self) -> str:
+        """Store large values for `tests/bench/bench_audit_cost.py`, and describe them."""
         raise NotImplementedError
 
     def close(self) -> None:  # noqa: B027 - optional

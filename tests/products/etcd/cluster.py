@@ -168,6 +168,13 @@ class Cluster(ProductCluster):
     def busy_application(self) -> AbstractContextManager[None]:
         return churning(self.hosts, self.run)
 
+    def store_large_values(self) -> str:
+        self.run("n2", _application(self.hosts, "large"))
+        self.run("n2", "etcdctl get releases/499 --keys-only | grep -q .")
+        # The heap that the writes have left behind would absorb the cost of a read.
+        self.restart(*self.hosts)
+        return "500 values of 600 kB"
+
     def fill(self) -> str:
         self.run("n2", f"systemd-run --unit fill {_application(self.hosts, 'fill')}")
         for tenant in range(10):

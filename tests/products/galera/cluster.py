@@ -191,6 +191,12 @@ class Cluster(ProductCluster):
             yield
         self.sql("n1", "DROP DATABASE app")
 
+    def store_large_values(self) -> str:
+        create = "CREATE TABLE shop.images (id SERIAL PRIMARY KEY, content LONGBLOB);"
+        self.sql("n1", create + "INSERT shop.images VALUES (NULL, REPEAT('x', 1000000));" * 100)
+        self.check_user_data()
+        return "100 rows of 1 MB"
+
     def fill(self) -> str:
         # With a file for each table, they would not fit on the hosts' disks.
         self.on_each(lambda host: self.sql(host, "SET GLOBAL innodb_file_per_table = OFF"))

@@ -198,6 +198,10 @@ class Cluster(ProductCluster):
                 with suppress(KafkaException):  # its deletion can be in progress
                     delete_topic(config, topic)
 
+    def store_large_values(self) -> str:
+        send(self.config, [USER_TOPIC], *[b"x" * 900_000] * 150)
+        return "150 messages of 900 kB"
+
     def fill(self) -> str:
         admin = AdminClient(self.config | {"socket.timeout.ms": 120_000})
         names = [f"shop.orders.region-{number}" for number in range(500)]

@@ -286,6 +286,22 @@ class Cluster(ProductCluster):
         names = self.api("STREAM.NAMES")["streams"]
         self.delete_streams("events", *(name for name in names if name.startswith("job-")))
 
+    def store_large_values(self) -> str:
+        for host in self.hosts:
+            self.restart(host, max_file_store="500MB")
+        for _ in range(100):
+            assert "error" not in self.request("orders", "x" * 900_000, seconds=30)
+        return "100 messages of 900 kB"
+
+    def fill(self) -> str:
+        def create(host: str) -> None:
+            for name in (f"{host}-region-{number}" for number in range(100)):
+                self.api(f"STREAM.CREATE.{name}", {"name": name, "num_replicas": 3})
+                self.configure_consumer(name, "billing")
+
+        self.on_each(create)
+        return "300 replicated streams with one consumer each"
+
     def snapshot(self) -> object:
         """Only n1 receives this method's requests, so the other servers count no connection."""
         reports = [self.monitor(host, "varz") for host in ("n2", "n3")]

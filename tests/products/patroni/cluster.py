@@ -268,6 +268,16 @@ class Cluster(ProductCluster):
             yield
         self.sql(self.settled()[0], "DROP SCHEMA app CASCADE")
 
+    def store_large_values(self) -> str:
+        self.sql(
+            self.settled()[0],
+            "CREATE TABLE images (content text)",
+            "ALTER TABLE images ALTER content SET STORAGE EXTERNAL",
+            "INSERT INTO images SELECT repeat('x', 1000000) FROM generate_series(1, 100)",
+        )
+        self.until_all("SELECT count(*) = 100 FROM images")
+        return "100 rows of 1 MB"
+
     def fill(self) -> str:
         create = "EXECUTE format('CREATE TABLE orders_%s AS SELECT 1', n)"
         loop = f"FOR n IN 1..1000 LOOP {create}; END LOOP"

@@ -117,6 +117,16 @@ class Cluster(ProductCluster):
         assert self.consume(USER_QUEUE) == _INVOICES
         self.publish(USER_QUEUE, *_INVOICES)
 
+    def store_large_values(self) -> str:
+        for queue in (USER_QUEUE, "classic-0"):
+            self.publish(queue, *[b"x" * 1_000_000] * 75)
+        return "150 messages of 1 MB"
+
+    def fill(self) -> str:
+        self.declare({f"quorum-{number}": QUORUM for number in range(200)})
+        self.declare({f"classic-{number}": ONE_NODE["tasks"] for number in range(1000)})
+        return "200 quorum queues and 1,000 classic queues"
+
     def snapshot(self) -> object:
         files = self.hosts.on("n1", "stat -c %y /var/log/rabbitmq /var/lib/rabbitmq; ls -A /root")
         return self.count(USER_QUEUE), self.evaluate("n1", "rabbit_amqqueue:count()"), files

@@ -187,6 +187,12 @@ class Cluster(ProductCluster):
         self.on_each(lambda host: self.override(host, "redis-server", unit))
         yield "rdb_last_bgsave_status:err"
 
+    def store_large_values(self) -> str:
+        commands = "seq -f 'SETRANGE image:%.0f 59999999 x' 3"
+        self.hosts.on(self.leader(), f"{commands} | {CLI} --pipe")
+        self.settle()
+        return "3 values of 60 MB"
+
     def fill(self) -> str:
         self.everywhere("config set maxmemory 1gb", "config rewrite")
         self.hosts.on(self.leader(), f"seq -f 'SET order:%.0f 1' 1000000 | {CLI} --pipe")

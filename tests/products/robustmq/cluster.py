@@ -194,6 +194,15 @@ class Cluster(ProductCluster):
             except (OSError, http.client.HTTPException):
                 return None
 
+    def store_large_values(self) -> str:
+        return "no large values, because the simulator stores no messages"
+
+    def fill(self) -> str:
+        token = self._post("n1", "v1/login", {"username": "admin", "password": "admin"})["token"]
+        for number in range(500):
+            assert self._post("n1", "cluster/tenant/create", {"tenant_name": f"t{number}"}, token)
+        return "500 tenants"
+
     def snapshot(self) -> object:
         state = f"{API}/cluster/tenant/list?limit=1000; {API}/cluster/config/get"
         return self.on_each(lambda host: self.hosts.on(host, state))

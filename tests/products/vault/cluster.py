@@ -257,6 +257,21 @@ class Cluster(ProductCluster):
         for path in paths:
             self.api(path, method="DELETE")
 
+    def store_large_values(self) -> str:
+        leader = self.leader()
+        for number in range(200):
+            self.api(f"shop/keystore-{number}", {"content": "x" * 500_000}, leader)
+        return "200 secrets of 500 kB"
+
+    def fill(self) -> str:
+        leader = self.leader()
+        policy = {"policy": 'path "a" {capabilities = ["read"]}'}
+        for name in (f"team-{number}" for number in range(300)):
+            self.api(f"sys/mounts/{name}", {"type": "kv"}, leader)
+            self.api(f"sys/policies/acl/{name}", policy, leader)
+            self.api(f"{name}/database", SECRET, leader)
+        return "300 secrets engines and 300 policies"
+
     def snapshot(self) -> object:
         assert self.api("auth/userpass/login/app", SECRET)["auth"]["client_token"]
         token = self.api("auth/token/lookup", {"token": self.token})["data"] | {"ttl": None}

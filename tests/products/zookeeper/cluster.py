@@ -253,6 +253,24 @@ class Cluster(ProductCluster):
             client.retry(delete_jobs_before, float("inf"))
             client.retry(client.delete, "/app", recursive=True)
 
+    def store_large_values(self) -> str:
+        with self.client("n1") as client:
+            for number in range(100):
+                client.create(f"/images/{number}", b"x" * 900_000, makepath=True)
+        return "100 znodes of 900 kB"
+
+    def fill(self) -> str:
+        larger_heap = "sed -i s/-Xmx128m/-Xmx1g/ /etc/systemd/system/zookeeper.service"
+        self.restart(while_stopped=f"{larger_heap} && systemctl daemon-reload")
+        with self.client("n1") as client:
+            for parent in (f"/tenants/{number}" for number in range(100)):
+                client.create(parent, makepath=True)
+                with client.transaction() as transaction:
+                    for number in range(1000):
+                        transaction.create(f"{parent}/{number}")
+            assert client.exists("/tenants/99/999")
+        return "100,000 znodes"
+
     def snapshot(self) -> object:
         # The end of an earlier session would be a write.
         self.hosts.until(self.leader(), f"! {four_letter_word('dump')} | grep '0x[1-9a-f]'", 30)

@@ -1,4 +1,4 @@
-"""An application on etcd. `churn` creates, expires and deletes keys, and `fill` stores a million."""
+"""An application on etcd. `churn` creates, expires and deletes keys, and the other modes store data."""
 
 from __future__ import annotations
 
@@ -79,4 +79,9 @@ def fill(client):
         client.call("kv/txn", success=[put(f"tenant{tenant}/{first + n}") for n in range(125)])
 
 
-{"churn": churn, "fill": fill}[MODE](Client())
+def large(client):
+    for number in range(500):
+        client.call("kv/put", key=encoded(f"releases/{number}"), value=encoded("x" * 600_000))
+
+
+{"churn": churn, "fill": fill, "large": large}[MODE](Client())
