@@ -3,7 +3,7 @@ restart_procedure: >-
   begin only if all servers are running, and `nats stream report` shows no offline or outdated replica in any account. Restart one server
   at a time. After each server, wait until /healthz on its monitoring port returns 200 and its replicas are current again, and do not
   continue otherwise. Its clients have to reconnect, and its streams and consumers with fewer than three replicas are unavailable
-  meanwhile
+  meanwhile. From 2.9.17 to 2.10.24, request /healthz?js-server-only=true, because the full check can recreate streams and consumers
 recommendations_with_restart: [sync-interval]
 
 facts:
