@@ -61,6 +61,7 @@ facts:
     applies: running
     value: running_config['runtime.default_topic_replica_num'] | default(undef('the node does not report its default number of replicas'))
   tenant_count: {adapter: tenant_count}
+  applied_index: {applies: running, value: state.last_applied}
   replica_data: {function: replicas.robustmq}
   membership: {applies: running, value: state.voters | flatten | unique | sort}
 
