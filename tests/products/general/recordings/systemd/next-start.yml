@@ -10,6 +10,7 @@ etcd:
   start-at-risk: unchecked
   start-at-risk-after-reboot: unchecked
   start-conflicts-with-state: unchecked
+  duplicate-identity: unchecked
   missing-file:
     critical: 10.77.72.11
     evidence:

@@ -6,6 +6,7 @@ patroni:
   start-at-risk: unchecked
   start-at-risk-after-reboot: unchecked
   start-conflicts-with-state: unchecked
+  duplicate-identity: unchecked
   missing-file: unchecked
   pending-changes:
     warning: 10.77.1.13

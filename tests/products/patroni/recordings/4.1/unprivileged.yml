@@ -11,6 +11,7 @@ patroni:
   start-at-risk: unchecked
   start-at-risk-after-reboot: unchecked
   start-conflicts-with-state: unchecked
+  duplicate-identity: unchecked
   binary-replaced: unchecked
   missing-configuration: unchecked
   data-not-writable: unchecked

@@ -12,6 +12,7 @@ redis:
   start-at-risk: unchecked
   start-at-risk-after-reboot: unchecked
   start-conflicts-with-state: unchecked
+  duplicate-identity: unchecked
   binary-replaced: unchecked
   data-not-writable: unchecked
   missing-file: unchecked

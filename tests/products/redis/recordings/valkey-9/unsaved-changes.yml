@@ -64,8 +64,9 @@ redis:
     evidence:
     - '10.77.61.11: masterauth is changed in /etc/redis/redis.conf, but different in the running process'
     - '10.77.61.12: stop-writes-on-bgsave-error is yes in /etc/redis/redis.conf, but no in the running process'
-    - '10.77.61.13: dir is /var/log/redis in /etc/redis/redis.conf, but /var/lib/redis in the running process'
+    - '10.77.61.13: aclfile is /etc/redis/users.acl in /etc/redis/redis.conf, but empty in the running process'
     - '10.77.61.11: maxmemory is 104857600 in /etc/redis/redis.conf, but 209715200 in the running process'
+    - '10.77.61.13: dir is /var/log/redis in /etc/redis/redis.conf, but /var/lib/redis in the running process'
     - '10.77.61.13: maxmemory is 104857600 in /etc/redis/redis.conf, but 3145728 in the running process'
     refuses: restart
     blocks_restarts: true

@@ -14,6 +14,7 @@ robustmq:
   start-would-fail: unchecked
   start-at-risk: unchecked
   start-at-risk-after-reboot: unchecked
+  duplicate-identity: unchecked
   unit-changed: unchecked
   binary-replaced: unchecked
   missing-configuration: unchecked
