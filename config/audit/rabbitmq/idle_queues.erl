@@ -1,5 +1,6 @@
 % Returns the quorum queues that the node leads and that can lose no message by themselves, as JSON. It stops after 0.2 s.
 % Such a queue has no consumer and no length limit. Its first message has no TTL, and messages expire only from the head.
+% The third field from the end of its state is `last_active`. Since 4.3, the state also has a time that a purge advances.
 Deadline = erlang:monotonic_time(millisecond) + 200,
 Query = fun(State) ->
   try
@@ -7,7 +8,7 @@ Query = fun(State) ->
     true = case rabbit_fifo:query_peek(1, State) of
       {error, no_message_at_pos} -> true;
       {ok, [_ | Header]} -> is_integer(Header) orelse not maps:is_key(expiry, Header) end,
-    [Ready, lists:max(lists:filter(fun erlang:is_integer/1, tuple_to_list(State)))]
+    [Ready, case element(tuple_size(State) - 2, State) of Time when is_integer(Time) -> Time; _ -> 0 end]
   catch _:_ -> null end end,
 Read = fun Next(Queues) ->
   case erlang:monotonic_time(millisecond) < Deadline andalso Queues of
