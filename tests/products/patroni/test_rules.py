@@ -510,6 +510,13 @@ def test_row_estimates(table: dict[str, Any], count: int | None, durable: int | 
     assert (entry.get("count"), entry.get("durable")) == (count, durable)
 
 
+def test_a_database_whose_login_trigger_writes_is_unknown() -> None:
+    error = "FATAL:  cannot execute INSERT in a read-only transaction"
+    with pytest.raises(UnknownFactError, match=error) as raised:
+        patroni.objects(f"\\connect: {error}\n{listing('shop', 'logged')}")
+    assert [entry["name"] for entry in raised.value.partial] == ["shop", "logged", "shop.orders"]
+
+
 UNANALYZED = {"reltuples": -1, "relpages": 0, "width": None}
 LARGE = {"size": 819200, "relpages": 100}
 
