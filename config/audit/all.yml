@@ -19,7 +19,7 @@ facts:
       The addresses that an election, a rejoin or a resynchronization uses, each with `host`, `port` and `purpose`. `advertised` marks
       the node's own address, which its peers test, and `service` that of another service. `on_demand` marks a port that is not always
       open. `needed` is the direction without which the node cannot rejoin: `outbound`, `inbound` or `either`. `dropped` marks a
-      connection that the peer closes in order to connect back.
+      connection that the peer closes in order to connect back. `bind` is the source address from which the node connects.
     placeholder_for: the peers
     value: "[]"
   peer_tls:

@@ -9,7 +9,9 @@ facts:
   config_error: none    # Sentinel has no configuration check
   peer_addresses:
     about: The other Sentinels, at the addresses that this Sentinel has stored, and a master that it has stored by host name.
-    value: Peers.redis(other_sentinels, 'Sentinel', 'sentinel') + Start.sentinel_addresses(text, redis_sentinel_name)
+    value: >-
+      Peers.redis_bound(Peers.redis(other_sentinels, 'Sentinel', 'sentinel') + Start.sentinel_addresses(text, redis_sentinel_name),
+        text, version)
   peer_tls: Tls.not_compared(config['tls-replication'] | default('') == 'yes')
   identities: {function: identities.sentinel}
   start_requirements:

@@ -10,7 +10,7 @@ facts:
   stored_membership: none    # the servers do not vote
   peer_addresses:
     about: The master and the replicas, at the addresses that the Sentinels report.
-    value: Peers.redis(sentinel_words, 'replication', 'master|slave')
+    value: Peers.redis_bound(Peers.redis(sentinel_words, 'replication', 'master|slave'), text, version)
   identities: {function: identities.redis}
   start_requirements:
     about: The snapshot or the append-only files, the ACL file, the modules, the locale, the log file, the socket and the addresses in `bind`.

@@ -59,7 +59,7 @@ def link_facts(facts: ClusterFacts) -> Facts:
     gaps = {
         name: why
         for name, tested in zip(_NAMES, (links, needed), strict=True)
-        if (why := unknown or _untested(nodes, tested))
+        if (why := unknown or _untested(nodes, tested) or _ambiguous(networks, tested))
     }
     return Facts(values if links else dict.fromkeys(_NAMES), gaps)
 
@@ -71,6 +71,23 @@ def _untested(nodes: Mapping[str, Json], links: Sequence[Json]) -> Unknown | Non
     if names and len(nodes) > 1 and any(node["peer_probes"] for node in nodes.values()):
         return Unknown(f"no link of {', '.join(names)} was tested", gap=Gap.OUT_OF_SCOPE)
     return None
+
+
+def _ambiguous(networks: Mapping[str, Json], links: Sequence[Json]) -> Unknown | None:
+    """Return the gap of a link whose reset can come from either a closed port or a firewall."""
+    for link in links:
+        if link["unbound"] and not link["problem"]:
+            for node in (link["target"], link["source"]):
+                if str(link["port"]) in networks[node].get("resets", ()):
+                    reason = f"a firewall rule on {node} can reset connections to port {link['port']}, which looks like a closed port"
+                    return Unknown(reason, gap=Gap.OUT_OF_SCOPE)
+    return None
+
+
+def _is_reset(probe: Json, target_network: Json) -> bool:
+    """Return whether the target's firewall is certain to reject a probe."""
+    is_remote_ipv4 = not probe["local"] and ":" not in "".join(probe["addresses"])
+    return is_remote_ipv4 and bool(target_network.get("resets", {}).get(str(probe["port"])))
 
 
 def _links(nodes: Mapping[str, Json], networks: Mapping[str, Json]) -> Iterator[Json]:
@@ -85,7 +102,11 @@ def _links(nodes: Mapping[str, Json], networks: Mapping[str, Json]) -> Iterator[
             if target == source or (target and target not in networks):
                 continue  # `node-down` reports a node that is not running
             is_listening = target and port in networks[target]["listening"]
-            is_unbound = probe["result"] == "closed" and not is_listening
+            is_unbound = (
+                probe["result"] == "closed"
+                and not is_listening
+                and not _is_reset(probe, networks.get(target, {}))
+            )
             yield {
                 "name": f"[{host}]:{port}" if ":" in host else f"{host}:{port}",
                 "source": source,
@@ -120,6 +141,8 @@ def _problem(
     is_remote = target and target["machine"] != source["machine"]
     if is_remote and probe["local"] and probe["port"] in source["ports"].values():
         return "the address leads to the connecting node itself"
+    if probe["result"] == "closed" and target and _is_reset(probe, target["peer_probes"]):
+        return f"the firewall of {target['node']} rejects new connections with a TCP reset"
     if is_unbound and probe.get("on_demand"):
         return ""  # the reset shows that packets pass in both directions
     if is_unbound and target:

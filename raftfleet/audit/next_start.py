@@ -37,6 +37,7 @@ HOST_MODULES: Final = (
     "audit_java.py",
     "audit_credentials.py",
     "audit_reboot.py",
+    "audit_resets.py",
     "audit_start.py",
 )
 PROBE_TIMEOUT: Final = 3.3
@@ -107,6 +108,8 @@ def read_next_start(
     request = {
         "runtime_paths": paths if isinstance(paths, Mapping) else {},
         "targets": [(entry["host"], entry["port"]) for entry in addresses],
+        "sources": [entry.get("bind", "") for entry in addresses],
+        "on_demand_ports": sorted({e["port"] for e in (*own, *addresses) if e.get("on_demand")}),
         "peer_ports": [
             *{
                 entry["port"]
@@ -181,7 +184,8 @@ def _network(reply: Reply, addresses: Sequence[Mapping[str, Any]], source: objec
     if "probes" not in result:
         return _unknown(reply, result.get("error", ""))
     probes = [{**entry, **probe} for entry, probe in zip(addresses, result["probes"], strict=True)]
-    return {"probes": probes, "listening": result["listening"], "has_fault": "fault" in reply}
+    network = {"probes": probes, "listening": result["listening"], "has_fault": "fault" in reply}
+    return network | {"resets": result["resets"]} if result.get("resets") else network
 
 
 def _unit_access(reply: Reply, paths: object) -> object:

@@ -111,3 +111,42 @@ def test_zookeeper_needs_the_links_from_higher_to_lower_ids(broken, stranded) ->
             probe.update(entry)
     finding = check_rule("zookeeper", "cannot-rejoin", *facts)
     assert (finding and finding.nodes) == stranded
+
+
+def test_a_reset_from_a_firewall_is_not_an_open_path() -> None:
+    facts = nodes("13 23", "closed", (), on_demand=True, needed="inbound")
+    facts[2]["peer_probes"]["resets"] = {"3888": True}
+    finding = check_rule("etcd", "peer-unreachable", *facts)
+    assert "the firewall of n3 rejects" in finding.observations[0]
+    assert not finding.fix_restarts
+    assert check_rule("etcd", "cannot-rejoin", *facts).nodes == ("n3",)
+
+
+@pytest.mark.parametrize("node", [0, 2])
+def test_a_reset_that_can_come_from_a_firewall_is_unchecked(node: int) -> None:
+    facts = nodes("13", "closed", (), on_demand=True)
+    facts[node]["peer_probes"]["resets"] = {"3888": False}
+    rules = rules_of("etcd").only(lambda rule: rule.name == "peer-unreachable")
+    audit = evaluate(cluster_facts("etcd", *facts), rules)
+    assert (audit.findings, audit.passed) == ((), ())
+    assert "can reset connections to port 3888" in repr(audit)
+
+
+@pytest.mark.parametrize(
+    ("text", "version", "source"),
+    [
+        ("bind h0\nbind h1 h2", "6.2.14", "h1"),
+        ("bind * -::*", "6.2.14", None),
+        ("bind h1", "7.0.15", None),
+        ('bind h1\nbind-source-addr "h2"\n# bind-source-addr h3', "7.0.15", "h2"),
+    ],
+)
+def test_the_source_address_of_redis_depends_on_its_version(text, version, source) -> None:
+    assert peers.redis_bound([{}], text, version)[0].get("bind") == source
+
+
+@pytest.mark.parametrize(("host", "source"), [("h1", "h1"), ("0.0.0.0", None), ("[::]", None)])
+def test_galera_binds_only_its_group_communication(host, source) -> None:
+    planned = {"wsrep_cluster_address": "gcomm://h2", "wsrep_sst_method": "rsync"}
+    entries = peers.galera(planned, {"gmcast.listen_addr": f"tcp://{host}"}, {"base_host": "h1"})
+    assert [entry.get("bind") for entry in entries] == [source, None, None]

@@ -59,6 +59,8 @@ class Node:
             "directories": [self.data],
             "has_all_files": True,
             "peer_ports": [],
+            "sources": [""] * len(request.get("targets", ())),
+            "on_demand_ports": [],
             "runtime_paths": {},
             "configuration": [],
             "requirements": requirements,

@@ -90,13 +90,26 @@ def _outcome(probe: socket.socket) -> str:
     return "closed" if was_reset else "rejected"
 
 
-def _reach(addresses: list[str], port: int, owner: tuple[int, int], timeout: float) -> str:
+def _bind(probe: socket.socket, sources: list[str], address: str) -> None:
+    """Bind the first source that has a route to an address. Without one, the kernel chooses, as for Redis."""
+    for source in sources:
+        with suppress(OSError), socket.socket(probe.family, socket.SOCK_DGRAM) as route:
+            route.bind((source, 0))
+            route.connect((address, 1))
+            probe.bind((source, 0))
+            return
+
+
+def _reach(
+    addresses: list[str], port: int, sources: list[str], owner: tuple[int, int], timeout: float
+) -> str:
     """Return the best outcome among the addresses: `open`, `closed`, `timeout` or `rejected`."""
     with ExitStack() as stack:
         outcomes = {}
         for address in addresses:
             try:
                 probe = stack.enter_context(_probe_socket(address, owner))
+                _bind(probe, sources, address)
                 probe.connect((address, port))
             except BlockingIOError:
                 outcomes[probe] = ""
@@ -117,19 +130,28 @@ def _reach(addresses: list[str], port: int, owner: tuple[int, int], timeout: flo
 
 
 def probe_all(
-    targets: list[tuple[str, int]], owner: tuple[int, int], timeout: float, hosts_file: str = ""
+    targets: list[tuple[str, int, str]],
+    owner: tuple[int, int],
+    timeout: float,
+    hosts_file: str = "",
 ) -> list[dict[str, Any]]:
-    """Resolve and probe all hosts and ports concurrently. Raises `OSError` if the kernel cannot."""
+    """Resolve and probe all targets concurrently. Raises `OSError` if the kernel cannot.
+
+    A target has a host, a port, and a source address, which can be empty.
+    """
     with _probe_socket("127.0.0.1", owner) as unused:
         _outcome(unused)
     results: list[dict[str, Any]] = [
         {"result": "lookup-failed", "addresses": [], "local": False} for _ in targets
     ]
 
-    def probe(host: str, port: int, result: dict[str, Any]) -> None:
+    def probe(host: str, port: int, source: str, result: dict[str, Any]) -> None:
         # This thread reads the resolver's files with the node's permissions.
         LIBC.setfsgid(owner[1])
         LIBC.setfsuid(owner[0])
+        sources = []
+        with suppress(socket.gaierror):
+            sources = resolve(source, hosts_file) if source else []
         try:
             result["addresses"] = addresses = resolve(host, hosts_file)
         except socket.gaierror as error:
@@ -137,7 +159,7 @@ def probe_all(
                 result["result"] = "unresolved"
             return
         result["local"] = all(map(is_local, addresses))
-        result["result"] = _reach(addresses, port, owner, timeout)
+        result["result"] = _reach(addresses, port, sources, owner, timeout)
 
     threads = [
         threading.Thread(target=probe, args=(*target, result), daemon=True)

@@ -74,7 +74,8 @@ def _rules(path: str) -> str:
     return re.sub(r'#.*|comment +"[^"]*"', "", text)
 
 
-def _has_port(text: str, port: int) -> bool:
+def has_port(text: str, port: int) -> bool:
+    """Return whether a list of ports and port ranges contains a port."""
     ranges = re.findall(r"(\d+)(?: *[-:] *(\d+))?", text)
     return any(int(low) <= port <= int(high or low) for low, high in ranges)
 
@@ -99,7 +100,7 @@ def drops_port(rules: str, port: int) -> bool:
             r"established|icmp|udp|(iif|iifname|-i) \W?lo\b", rule
         ) and not re.search(r"new|tcp|!", rule)
         ports = re.search(r"(?<!! --)dports? ([\d,:-]+)(\s|$)", rule)
-        if is_unrelated or is_narrow or (ports and not _has_port(ports[1], port)):
+        if is_unrelated or is_narrow or (ports and not has_port(ports[1], port)):
             continue
         if re.search(r"\b(accept|include|return)\b", rule):
             return False
@@ -131,7 +132,7 @@ def _firewalld_accepts(port: int, etc: str) -> bool:
         text += read_text(f"{top}/services/{name}.xml") or read_text(
             f"/usr/lib/firewalld/services/{name}.xml"
         )
-    return bool(re.search("(?i)\\baccept\\b[^ ]|<include|<protocol", text)) or _has_port(
+    return bool(re.search("(?i)\\baccept\\b[^ ]|<include|<protocol", text)) or has_port(
         ",".join(re.findall(r' port="(.*?)"', text)), port
     )
 

@@ -20,6 +20,7 @@ from .audit_network import enter_network, listeners, probe_all
 from .audit_programs import check_held_resources, check_programs
 from .audit_reboot import check_reboot, competing_units
 from .audit_requirements import StartCheck
+from .audit_resets import firewall_resets
 from .audit_service import Process, Service
 from .audit_unit import check_unit, check_unit_as_user, read_only_paths, unit_access
 
@@ -33,14 +34,19 @@ def _listen_names(request: dict[str, Any]) -> list[dict[str, Any]]:
 
 
 def _network(pid: str, service: Service, request: dict[str, Any]) -> dict[str, Any]:
-    targets, owner = request["targets"], service.process.owner
+    targets = [
+        (host, port, source) for (host, port), source in zip(request["targets"], request["sources"])
+    ]
+    hosts = [host for host, _, _ in targets] + [*filter(None, request["sources"])]
+    owner = service.process.owner
     enter_network(pid)
-    if _listen_names(request) or any(is_name(host) for host, _ in targets):
+    if _listen_names(request) or any(map(is_name, hosts)):
         adopt_resolver(service, in_container=request["container"] or service.has_own_root)
         with suppress(OSError):  # root's groups could read more of the resolver's files
             os.setgroups(service.identity[2])
     return {
         "listening": sorted({port for _, port, _ in listeners()}),
+        "resets": firewall_resets(request["on_demand_ports"]),
         "probes": probe_all(targets, owner, request["timeout"], service.hosts_file)
         if targets
         else [],

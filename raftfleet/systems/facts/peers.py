@@ -20,6 +20,7 @@ __all__ = [
     "patroni",
     "rabbitmq",
     "redis",
+    "redis_bound",
     "robustmq",
     "split",
     "vault",
@@ -61,6 +62,10 @@ def _joined(host: str, port: object) -> str:
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
+def _bound(entries: list[Json], source: str) -> list[Json]:
+    return entries if source in _WILDCARDS else [{**entry, "bind": source} for entry in entries]
+
+
 def etcd(members: Sequence[Json], member_id: str) -> list[Json]:
     """Return the peer URLs that the cluster has stored for the member."""
     urls = [url for member in members if member["id"] == member_id for url in member["peer_urls"]]
@@ -77,6 +82,8 @@ def galera(planned: Json, planned_provider: Json, provider: Json) -> list[Json]:
     sst = planned.get("wsrep_sst_receive_address", "AUTO")
     transfer = {"advertised": True, "on_demand": True, "needed": "inbound"}
     addresses = at("group communication", seeds.split(","), base_port, needed="either")
+    if listener := split(planned_provider.get("gmcast.listen_addr", ""), base_port):
+        addresses = _bound(addresses, listener[0])
     addresses += at("IST", [ist], port + 1, **transfer)
     if re.match("rsync|mariabackup|xtrabackup", planned["wsrep_sst_method"]):
         addresses += at("SST", [_joined(host, 4444) if sst == "AUTO" else sst], 4444, **transfer)
@@ -146,6 +153,13 @@ def redis(response: str, purpose: str, roles: str) -> list[Json]:
     words = " ".join(re.sub(r"[$]\d+\r\n", "", response).split())
     pairs = re.findall(rf" ip (\S+) port (\d+) runid \w+ flags (?:{roles}) ", words)
     return at(purpose, sorted(_joined(*pair) for pair in pairs), needed="outbound")
+
+
+def redis_bound(entries: list[Json], text: str, version: str) -> list[Json]:
+    """Add the configured source address. Before Redis 7, that is the first address in `bind`."""
+    name = "bind" if re.match(r"[1-6][.]", version) else "bind-source-addr"
+    sources = re.findall(rf"""(?mi)^[ \t]*{name}[ \t]+["']?((?:[\w:][\w.:-]*)?)""", text)
+    return _bound(entries, sources[-1] if sources else "")
 
 
 def robustmq(valid_settings: Json | None) -> list[Json]:
