@@ -16,6 +16,7 @@ etcd:
   start-at-risk: unchecked
   start-at-risk-after-reboot: unchecked
   start-conflicts-with-state: unchecked
+  duplicate-identity: unchecked
   unit-changed: unchecked
   binary-replaced: unchecked
   missing-configuration: unchecked
