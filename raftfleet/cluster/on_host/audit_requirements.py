@@ -346,7 +346,7 @@ class StartCheck:
             self.bindable(addresses[0], origin, certain=need["certain"])
         elif is_name(host) and "localhost" not in host:
             # The listener can belong to a child process.
-            port = need["port"] or need.get("child_port")
+            port = need["port"] or need.get("bound_port")
             bound = sorted({address for address, number, _ in listeners() if number == port})
             # Most servers bind only the first address.
             prefers_loopback = addresses[0].startswith("127.") and self.process.precedes(

@@ -294,3 +294,9 @@ def test_peer_certificates_count_only_if_the_peers_verify_them() -> None:
 def test_only_a_file_that_is_newer_than_the_process_is_reported(changed: bool) -> None:
     node = {"running": True, "config_file": "/c", "config_file_status": {"changed": changed}}
     assert bool(check_rule("etcd", "config-file-changed", node)) == changed
+
+
+@pytest.mark.covers("duplicate-identity")
+def test_a_copied_name_refuses_no_drill() -> None:
+    finding = check_rule("etcd", "duplicate-identity", *[{"identities": {"name": "a"}}] * 2)
+    assert (finding.nodes, finding.refuses) == (("n1", "n2"), ())

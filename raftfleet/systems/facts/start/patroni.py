@@ -161,7 +161,7 @@ def _database_address(postgresql: Json, environment: Json) -> Iterator[Json]:
     if address := split(addresses.partition(",")[0], 5432):
         port = (split(addresses.rpartition(",")[2], 5432) or address)[1]
         yield need(
-            "listen", address[0], "postgresql.listen", port=0, child_port=port, certain=False
+            "listen", address[0], "postgresql.listen", port=0, bound_port=port, certain=False
         )
 
 

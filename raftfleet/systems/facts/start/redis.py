@@ -44,7 +44,9 @@ _CHOICES: Final = {
 }
 
 
-def redis_requirements(settings: Json, data_directories: Sequence[str]) -> list[Json]:
+def redis_requirements(
+    settings: Json, data_directories: Sequence[str], default_port: int
+) -> list[Json]:
     """Return the files and addresses of a server or a Sentinel. An address with a dash is optional."""
     ports = [
         int(port) for name in ("port", "tls-port") if (port := str(settings.get(name))).isdecimal()
@@ -63,6 +65,11 @@ def redis_requirements(settings: Json, data_directories: Sequence[str]) -> list[
         *setting_paths("output", settings, "logfile", "unixsocket"),
         # Releases before 6.2 skip an address that the host does not have.
         *(entry for port in ports for entry in listen("bind", hosts, port, certain=False)),
+        # The command line can set another port, so only the addresses are checked.
+        *(
+            {**entry, "port": 0, "bound_port": default_port}
+            for entry in listen("bind", () if ports else hosts, default_port, certain=False)
+        ),
     ]
 
 
@@ -98,7 +105,7 @@ def redis_server_requirements(
     """Return a server's files and addresses, the data that it loads, its modules and its locale."""
     get, release = named_files.get, _release(info)
     data = [get("dir", "")] if get("dir", "").startswith("/") else []
-    needs = redis_requirements(named_files, data)
+    needs = redis_requirements(named_files, data, 6379)
     if aof_manifest:
         needs += present(data, glob.escape(aof_manifest.removeprefix(f"{data[0]}/")))
         needs.append(

@@ -36,7 +36,7 @@ def _statements(text: str) -> list[list[str]]:
 def sentinel_requirements(config: Json, text: str) -> list[Json]:
     """Return a Sentinel's files, addresses, working directory and scripts."""
     return [
-        *redis_requirements(config, []),
+        *redis_requirements(config, [], 26379),
         *setting_paths("readable", config, "dir", certain=False),
         *(
             need("installed", path, f"sentinel {option}", certain=False)
