@@ -233,3 +233,9 @@ def test_the_name_and_the_definitions_of_the_next_start(renamed, definitions, ex
 def test_an_unreadable_cookie_is_reported_without_a_query() -> None:
     needs = GivenNode("rabbitmq", unreadable_login_files=["/cookie"])["start_requirements"]
     assert [need["kind"] for need in needs] == ["readable", "unknown"]
+
+
+@pytest.mark.covers("identities")
+def test_a_node_name_is_an_identity_only_with_its_host() -> None:
+    nodes = (GivenNode("rabbitmq", next_identity={"name": name}) for name in ("a", "a@h"))
+    assert [node["identities"] for node in nodes] == [{}, {"NODENAME": "a@h"}]
