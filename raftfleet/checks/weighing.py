@@ -138,9 +138,16 @@ def _why_tolerated(window: DrillFacts, check: Check, finding: Finding) -> str:
         return ""
     if name == "applied-monotonic" and _may_replay_log(window, finding):
         return "a power failure or an automatic restart can cause this"
+    if name == "stores-equal" and not drill.standard and _has_lost_writes(window, finding):
+        return "writes-survive reports this loss"  # one entry of `accepted_failures` covers it
     if name in enforced_checks(window):
         return ""
     return f"this drill does not list {name} under `expects:`"
+
+
+def _has_lost_writes(window: DrillFacts, finding: Finding) -> bool:
+    damaged = {defect.node for defect in window.stores_checked.defects}
+    return finding.node in damaged and "writes-survive" in enforced_checks(window)
 
 
 def _may_replay_log(window: DrillFacts, finding: Finding) -> bool:

@@ -58,8 +58,7 @@ def test_a_write_that_the_first_process_judged_is_found_lost_by_the_second(
     journal = cluster.let(1).read().let(9).read().end().journal()
     first, second = in_two_processes(journal, monkeypatch).drills
     assert not first.of(Severity.VIOLATION)
-    diverged, lost = second.of(Severity.VIOLATION)
-    assert diverged.check == "stores-equal"
+    (lost,) = second.of(Severity.VIOLATION)
     assert (lost.check, lost.node) == ("writes-survive", "n2")
     assert "early" in lost.message
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.explore.sequence_playbook import playbook
 from raftfleet.explore.sequences import Step
-from raftfleet.explore.trials import _drill_of_mix
+from raftfleet.explore.trials import _declaration
 from raftfleet.plan.dry_run import dry_run
 from raftfleet.session import shipped_drills
 from tests.features.messaging.test_run import ONLY_MESSAGES, session_with
@@ -24,7 +24,7 @@ def test_a_sequence_sends_messages_on_a_product_without_key_value_writes(
     (tmp_path / "systems").mkdir()
     (tmp_path / "systems/store.yml").write_text(ONLY_MESSAGES)
     sequence = (Step("freeze", "B"), Step("write", amount=5), Step("heal"))
-    (file := tmp_path / "sequence.yml").write_text(playbook(sequence, _drill_of_mix()))
+    (file := tmp_path / "sequence.yml").write_text(playbook(sequence, _declaration()))
     with session_with(tmp_path, raft_system="store") as session:
         (plan,) = dry_run(session, [shipped_drills.Step(file)])
     assert (plan.skipped, plan.failures) == ({}, [])

@@ -100,7 +100,7 @@ def test_the_log_rules_let_pass_what_a_healthy_product_writes(name: str, tmp_pat
 
 def test_the_log_rules_find_the_empty_snapshot(tmp_path: Path) -> None:
     modified = ModifiedRecording.at(REAL / "snapshot-rejoin", tmp_path / "r").expects("logs-clean")
-    violated = ("logs-clean", "writes-survive", "stores-equal")
+    violated = ("logs-clean", "writes-survive")
     assert findings_of(modified.judged(), "violation") == {(check, "n3") for check in violated}
 
 
