@@ -132,6 +132,11 @@ def test_a_replica_is_incomplete_only_if_it_has_caught_up() -> None:
     assert audit_of("robustmq", complete, behind["replica_data"]).findings == ()
 
 
+@pytest.mark.covers("applied_index")  # a released fact that no built-in rule reads
+def test_the_applied_index_is_available_to_rules_of_the_user() -> None:
+    assert broker(state={"last_applied": 20, "voters": [["1"]]})["applied_index"] == 20
+
+
 def test_an_audit_of_an_earlier_release_keeps_its_incomplete_replica() -> None:
     nodes = [{"tenant_count": n, "applied_index": 31, "membership": [*"123"]} for n in (9, 2, 9)]
     assert check_rule("robustmq", "incomplete-replica", *nodes).nodes == ("n2",)

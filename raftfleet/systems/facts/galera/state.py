@@ -43,7 +43,7 @@ def health(readiness: Mapping[str, str]) -> str:
 
 
 def objects(
-    output: str, readiness: Mapping[str, str], saved_counts: str | None
+    output: str, readiness: Mapping[str, str], saved_counts: str | None = None
 ) -> list[dict[str, Any]]:
     """Return the primary component, and the databases and tables in the output of `objects.sql`."""
     output += f"\n{saved_counts or ''}"
