@@ -299,7 +299,7 @@ _TABLE = {
                help="Number of rules in the latest audit, by result."),
         Metric("raftfleet_audit_finding_nodes", G, (*_CLUSTER, "rule", "result"),
                help="Number of nodes that a finding of the latest audit affects. The series ends "
-                    "when the finding is fixed."),
+                    "when the finding is fixed, or when its rule cannot be checked."),
         Metric("raftfleet_audit_errors", G, _CLUSTER,
                help="Number of hosts and nodes that the latest audit could not reach, plus its "
                     "internal errors."),
