@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.journal.values import describe_group
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Examines, Finding, Severity
 from .statuses import STATUSES
 
 if TYPE_CHECKING:
@@ -29,9 +29,15 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(_NAME, Severity.WARNING, text, group=group, t=min(nodes.values()))
 
 
+def _statuses(window: DrillFacts) -> int:
+    return STATUSES.count(window) if window.cluster and window.cluster.reports_alarms else 0
+
+
 NO_ALARMS = Check(
     _NAME,
     _judge,
     hint="see the system's manual for the meaning of the alarm and how to clear it",
-    examines=STATUSES,
+    examines=Examines(
+        STATUSES.noun, _statuses, absent="no node reported whether it has alarms", continuous=True
+    ),
 )

@@ -125,6 +125,7 @@ def describe_cluster(
         forwards_reads=system.forwards_reads,
         reads_any_replica=system.reads_any_replica,
         dynamic_groups=system.dynamic_groups,
+        reports_alarms=system.reports_alarms,
     )
 
 

@@ -59,6 +59,7 @@ def story_cluster(
         markers=MARKERS,
         exit_bound=2.0,
         watchdog=20.0,
+        reports_alarms=True,
         poll_period=POLL,
         cluster="raft",
         log_rules=RULES,

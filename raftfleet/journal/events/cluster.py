@@ -98,6 +98,8 @@ class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"
     """The product's settings that recommendations refer to, with the values that they propose."""
     dynamic_groups: bool = False
     """Whether Raft groups other than ``groups`` come and go, with replicas on only some nodes."""
+    reports_alarms: bool = False
+    """Whether a node's status includes its alarms."""
 
     @property
     def product(self) -> str:

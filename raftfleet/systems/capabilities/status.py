@@ -39,6 +39,8 @@ class StatusCapability(Protocol):
     """The minimum seconds between two status polls of a node, if a poll is costly for the product."""
     says_when_stuck: bool = False
     """Whether `status` can report that a failover is impossible (`GroupStatus.no_failover`)."""
+    reports_alarms: bool = False
+    """Whether `status` returns `GroupStatus.alarms`. Without them, `no-alarms` is not tested."""
     discards: bool = False
     """Whether a node can roll back already applied entries when it follows a new leader."""
     discards_late: bool = False

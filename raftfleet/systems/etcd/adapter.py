@@ -62,6 +62,7 @@ class Etcd(System):
     answers_alone = False
     logs_when_idle = False
     says_when_stuck = True
+    reports_alarms = True
     driver = "etcd"
     drops_writes = True
     keeps_learners = True
