@@ -19,10 +19,11 @@ from raftfleet.features.messaging import events as messaging
 from raftfleet.features.watches.events import WatchReceived
 from raftfleet.journal import events as ev
 from raftfleet.journal.reader import parse_journal
-from raftfleet.journal.values import RetentionLimit
+from raftfleet.journal.values import RetentionLimit, Role
 from raftfleet.report import junit_xml
 from raftfleet.testing.journal import Story, with_changes
 from tests.checks.broker_story import BrokerStory, crash
+from tests.checks.test_leader_steps_down import partitioned
 from tests.checks.test_verdict import good
 from tests.features.alerts.test_checks import journal as alerted
 from tests.features.messaging.story import ACKS_1, MessagingStory, drill
@@ -68,9 +69,15 @@ def without_quorum() -> Journal:
     return story.writer("n1").writes(3, "unknown").writer_stops("n1").end().journal()
 
 
+def stepped_down() -> Journal:
+    story = partitioned().let(2).say("n1", role=Role.CANDIDATE, leader=None).let(3)
+    return story.undo("partition", "n1").let(1).end().journal()
+
+
 BUILDERS: dict[str, Callable[[], Journal]] = {
     "core": lambda: good().end().journal(),
     "minority": without_quorum,
+    "partition": stepped_down,
     "etcd": lambda: stored("etcd-watches-locks"),
     "tasks": with_tasks,
     "topics": with_topics,
@@ -100,6 +107,8 @@ EVIDENCE: list[tuple[str, Any, str]] = [
     ("core", ev.NodeBusy, "no-busy-loop"),
     ("core", ev.LogCollected, "returns-to-normal"),
     ("minority", ev.WriteEnded, "acknowledged-by-majority"),
+    ("partition", ev.StatusSeen, "leader-steps-down"),
+    ("partition", ev.FaultConfirmed, "leader-steps-down"),
     ("etcd", ev.LogCollected, "logs-clean"),
     ("core", ev.SharedKeyUsed, "reads-and-writes-in-order"),
     ("etcd", ev.SharedLockUsed, "locks-hold"),

@@ -12,8 +12,10 @@ import pytest
 from msgspec.structs import replace
 
 from raftfleet.checks import Verdict, judge
+from raftfleet.claims import Holds
 from raftfleet.cli import run
 from raftfleet.history import read_history
+from raftfleet.history.detection import RUNS_TO_COMPARE
 from raftfleet.history.extract import entries_of, samples_of
 from raftfleet.history.stored_runs import abandoned_runs, mark_unfinished
 from raftfleet.journal import read_journal
@@ -154,3 +156,11 @@ def test_compare_and_export_accept_a_validation(path: Path) -> None:
     assert [f'drill="{stored.drill}"' in metrics for stored in read_history(path).runs] == [
         True
     ] * 3
+
+
+def test_no_regression_holds_only_once_the_history_has_enough_runs() -> None:
+    def holding() -> int:
+        claims = (claim for each in judge(drill("plain").journal).drills for claim in each.claims)
+        return sum(isinstance(c, Holds) and c.subject == "no-regression" for c in claims)
+
+    assert [holding() for _ in range(RUNS_TO_COMPARE)] == [0] * (RUNS_TO_COMPARE - 1) + [2]

@@ -111,3 +111,10 @@ def test_pruning_keeps_the_runs_that_happened_last(
         (made[-1] / "journal.jsonl").write_text('{"event":"run.ended","exit_code":0}\n')
     CliRunner().invoke(command, ["prune", "--keep", str(keep)], catch_exceptions=False)
     assert list_runs(tmp_path / "runs") == made[-keep:]
+
+
+def test_a_clock_that_was_only_seconds_ahead_hides_no_run(tmp_path: Path) -> None:
+    state, journal = MetricsState(tmp_path / "state.json"), run(2, 0)
+    assert export(state, run(1, 5), 1) == 1
+    arrival = Arrival(journal.events[-1].wall, just_ended=True)
+    assert shown(state.record_run(judge(journal), journal, arrival=arrival)) == 2

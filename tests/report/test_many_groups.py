@@ -75,3 +75,18 @@ def test_no_metric_is_labelled_with_the_name_of_a_queue(run: Run) -> None:
     dynamic = {sample.metric: sample.value for sample in samples if "(dynamic)" in sample.labels}
     assert dynamic["raftfleet_raft_has_leader"] == 0
     assert "raftfleet_failover_seconds" in dynamic
+
+
+@pytest.mark.parametrize("queues", [0, 3])
+def test_dynamic_groups_have_no_leader_once_every_node_is_down(queues: int) -> None:
+    story = BrokerStory().create_many(queues)
+
+    def has_leader() -> object:
+        samples = live_samples(story.state, DrillProgress(), story.now)
+        series = ("raftfleet_raft_has_leader", "(dynamic)")
+        return next(s.value for s in samples if (s.metric, *s.labels[1:]) == series)
+
+    assert has_leader() == 1
+    for node in story.nodes:
+        story.stop(node)
+    assert has_leader() == 0

@@ -93,3 +93,10 @@ def test_a_signal_ends_a_read_only_command_at_once(project: FleetProject) -> Non
     assert not dead.waited_out, "the command went on"
     assert ran.code == 130
     assert ran.err.strip() == "interrupted"
+
+
+def test_status_names_the_hosts_that_it_could_not_check_for_faults(project: FleetProject) -> None:
+    dead = project.fakes["gone"] = Dead()
+    ran = project.run("status").check(4)
+    dead.over.set()
+    assert "not checked for faults that are still active: gone" in ran.out + ran.err
