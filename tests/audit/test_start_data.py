@@ -11,7 +11,9 @@ from pathlib import Path
 
 import pytest
 
+from raftfleet.journal.audit import Gap
 from raftfleet.systems.facts import start
+from raftfleet.systems.facts.unknown import UnknownFactError
 
 SCRIPTS = Path(__file__).parents[2] / "config/audit"
 KAFKA = {
@@ -57,7 +59,14 @@ def accepts(needs, path: str, text: str) -> bool:
     ("change", "expected"),
     [
         ({}, ""),
-        ({"advertised.listeners": "${env:LISTENERS}"}, ""),
+        ({"listener.name.in.ssl.key.password": "${env:KEY}"}, ""),
+        (
+            {
+                "listener.name.in.ssl.key.password": "${env:KEY}",
+                "inter.broker.listener.name": "OUT",
+            },
+            "inter-broker",
+        ),
         ({"listeners": "IN://0.0.0.0:1,C://:2"}, "0.0.0.0"),
         ({"advertised.listeners": "IN://a:1,OUT://a:3"}, "not in listeners"),
         ({"listeners": "IN://:1,C://:2,OUT://:3"}, "no valid protocol"),
@@ -69,6 +78,15 @@ def accepts(needs, path: str, text: str) -> bool:
 def test_kafka_settings(change, expected) -> None:
     own, leader = start.kafka_logins(KAFKA | change, JAAS), start.kafka_logins(KAFKA, JAAS)
     assert_only(start.kafka_conflicts(KAFKA | change, own, leader, None), expected)
+
+
+@pytest.mark.parametrize(("change", "expected"), [({}, ""), ({"node.id": "3"}, "voters")])
+def test_kafka_listeners_from_a_config_provider_are_unchecked(change, expected) -> None:
+    properties = KAFKA | {"advertised.listeners": "${env:LISTENERS}"} | change
+    with pytest.raises(UnknownFactError) as raised:
+        start.kafka_conflicts(properties, {}, {}, None)
+    assert raised.value.unknown.gap is Gap.OUT_OF_SCOPE
+    assert_only(raised.value.partial or [], expected)
 
 
 @pytest.mark.parametrize("mechanism", ["PLAIN", "GSSAPI", "SCRAM-SHA-512"])

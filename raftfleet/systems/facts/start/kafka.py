@@ -6,6 +6,9 @@ import glob
 import re
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.journal.audit import Gap
+from raftfleet.systems.facts.unknown import UnknownFactError
+
 from .kafka_security import login_conflicts, protocols, security_requirements
 from .needs import Json, listen, need, own_data, present, setting_paths
 
@@ -83,11 +86,14 @@ def _stored_files(directory: str, metadata_directory: str) -> Iterator[Json]:
             )
 
 
+def _has_listener_variables(properties: Json) -> bool:
+    names = ("listeners", "listener.name", "listener.names", "protocol.map", "broker.protocol")
+    return any("${" in value for name, value in properties.items() if name.endswith(names))
+
+
 def _listener_conflicts(properties: Json) -> Iterator[str]:
     get = properties.get
-    if not get("listeners") or any(
-        "${" in v for name, v in properties.items() if "listener" in name
-    ):
+    if not get("listeners") or _has_listener_variables(properties):
         return
     listeners = protocols(properties)
     advertised = dict(
@@ -130,4 +136,8 @@ def kafka_conflicts(
     broker_id = properties.get("broker.id", "")
     if node_id.isdecimal() and broker_id.isdecimal() and int(node_id) != int(broker_id):
         conflicts.append(f"broker.id is {broker_id}, but node.id is {node_id}")
-    return conflicts + [f"{name} is in more than one log directory" for name in duplicates or ()]
+    conflicts += [f"{name} is in more than one log directory" for name in duplicates or ()]
+    if _has_listener_variables(properties):
+        reason = "a config provider supplies the settings of the listeners"
+        raise UnknownFactError(reason, partial=conflicts, gap=Gap.OUT_OF_SCOPE)
+    return conflicts
