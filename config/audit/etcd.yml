@@ -307,4 +307,5 @@ rules:
   duplicate-identity:
     extends: true
     consequence: after its next start, the copy appears under the other member's name. It keeps the member ID that is stored in its data
+    fix: in the configuration of the copy, restore the name that `etcdctl member list` shows for its peer URL
     refuses: []
