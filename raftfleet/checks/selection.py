@@ -25,6 +25,7 @@ __all__ = [
     "is_unassisted",
     "ran_task",
     "required_checks",
+    "requires_listings",
     "requires_logs",
     "verifies_writes",
 ]
@@ -55,6 +56,9 @@ _WITHOUT_RELIABLE_LOGS: Final = frozenset(
     }
 )
 """The tasks under which a node can log nothing, or lose its log."""
+_WITHOUT_NODE_FAULT: Final = frozenset(
+    {"raft_lose_store", "raft_maintenance", "raft_stop_store", "raft_switchover"}
+)
 
 
 def has_fault(window: DrillFacts, *kinds: str) -> bool:
@@ -77,6 +81,11 @@ def ran_task(window: DrillFacts, module: str) -> bool:
 def requires_logs(modules: Collection[str]) -> bool:
     """Return whether the standard checks need complete logs in a drill with these task modules."""
     return _WITHOUT_RELIABLE_LOGS.isdisjoint(modules)
+
+
+def requires_listings(modules: Collection[str]) -> bool:
+    """Return whether a drill with these task modules needs the adapter's `listing` and `peers`."""
+    return _WITHOUT_NODE_FAULT.isdisjoint(modules)
 
 
 def is_unassisted(window: DrillFacts) -> bool:
@@ -178,6 +187,13 @@ def _after_task(module: str) -> Standard:
     return Standard(f"If `{module}` ran.", lambda window: ran_task(window, module))
 
 
+def _of_listing(standard: Standard) -> Standard:
+    return standard._replace(
+        when=f"{standard.when} Evidence is not required with a planned operation or a fault of the DCS.",
+        conclusive=lambda window: requires_listings(window.derived(_modules)),
+    )
+
+
 _WITH_WRITES: Final = Standard("If the drill writes.", verifies_writes)
 _WHILE_UP: Final = Standard("Unless the drill leaves the cluster down.", _stays_up)
 
@@ -224,8 +240,8 @@ STANDARD: Final[Mapping[str, Standard]] = {
         _leaves_minority,
         lambda window: has_fault(window, "partition"),
     ),
-    "cache-agrees": _WITH_WRITES,
-    "node-list-complete": _WHILE_UP,
+    "cache-agrees": _of_listing(_WITH_WRITES),
+    "node-list-complete": _of_listing(_WHILE_UP),
     "logs-clean": Standard(
         "Except with a power failure, or a full or failing disk. Complete logs are not required with a reboot, a slow link, "
         "or a disk, CPU or clock fault.",

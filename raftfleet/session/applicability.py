@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from raftfleet.audit.host import read_host
 from raftfleet.checks.evidence import NEEDS
-from raftfleet.checks.selection import requires_logs
+from raftfleet.checks.selection import requires_listings, requires_logs
 from raftfleet.cluster import is_externally_managed
 from raftfleet.cluster.membership.operations import why_unsupported
 from raftfleet.drills.declaration import Declaration
@@ -153,8 +153,9 @@ def _first(reasons: Iterable[str]) -> str:
 
 def _why_unverifiable(system: System, drill: Declaration, playbook: Playbook) -> str:
     """Return why a product's adapter cannot supply the data for a drill's checks, or "" if it can."""
+    listings = ("cache-agrees", "node-list-complete") if requires_listings(playbook.modules) else ()
     standard = [
-        *(("progress", "cache-agrees", "node-list-complete") if not drill.why_unverified else ()),
+        *(("progress", *listings) if not drill.why_unverified else ()),
         *(("logs-clean",) if requires_logs(playbook.modules) else ()),
     ]
     standard = [name for name in standard if drill.standard and name not in drill.disables]

@@ -70,6 +70,21 @@ def test_missing_evidence_prevents_a_pass(removed: type[ev.Event], tmp_path: Pat
     assert with_only_tasks(stored(CRASH, tmp_path), removed).verdict is not Verdict.PASS
 
 
+@pytest.mark.parametrize(
+    ("name", "verdict"),
+    [(CRASH, Verdict.INCONCLUSIVE), ("compatibility/baseline/redis-switchover", Verdict.PASS)],
+)
+def test_an_adapter_without_listings_keeps_its_verdict(name, verdict, tmp_path: Path) -> None:
+    parts = {"listing", "peers"}
+
+    def change(event: ev.Event) -> ev.Event:
+        if isinstance(event, ev.ClusterDescribed):
+            return replace(event, lacks=(*parts,), inapplicable=(*{*event.inapplicable} - parts,))
+        return event
+
+    assert with_only_tasks(with_changes(stored(name, tmp_path), change)).verdict is verdict
+
+
 def gaps(story: Story) -> str:
     (drill,) = judge(story.let(1).end().journal()).drills
     return "\n".join(finding.message for finding in drill.of(Severity.GAP))
