@@ -289,6 +289,8 @@ def test_no_product_is_named_outside_its_adapter(package: str) -> None:
         for path in files
         if (products := products_in(code_of(path)))
     }
+    if package == "analysis":  # a word in the names of users' objects, on any product
+        assert named.pop("analysis/data_rotation.py") == {"tenant"}
     assert {path: named[path] for path in named.keys() - OF_ANSIBLE} == {}
 
 

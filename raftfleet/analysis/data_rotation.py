@@ -24,7 +24,9 @@ _MONTH_NUMBERS: Final = {
     form: number for number, month in enumerate(_MONTHS, 1) for form in (month, month[:3])
 }
 _ORDINAL: Final = re.compile(rf"\d{{1,20}}|(?<![a-z])(?:{'|'.join(_MONTH_NUMBERS)})(?![a-z])")
-_IDENTIFIER: Final = re.compile(r"(?<![a-z])(account|customer|db|node|org|shard|user|v)s?[-_]?$")
+_IDENTIFIER: Final = re.compile(
+    r"(?<![a-z])(account|customer|db|node|org|shard|tenant|user|v)s?[-_]?$"
+)
 """The words after which a number identifies an object, and does not show its age."""
 _YEAR: Final = re.compile(r"20\d\d")
 _DATE: Final = re.compile(r"(?<!\d)20\d\d((0[1-9]|1[0-2])\d*)?(?!\d)")

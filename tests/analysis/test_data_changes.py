@@ -127,6 +127,7 @@ def series(names, empty=""):
         ("e_2026_01", "e_2025_12 e_2026_02", "e_2026_03", 1),
         ("db0", "db1", "db2", 1),
         ("shard_1", "shard_2", "shard_3", 1),
+        ("tenant_1", "tenant_2", "tenant_3", 1),
         ("tenant_1.a", "tenant_2.a", "tenant_3.a", 1),
         ("orders_eu", "orders_us", "orders_za", 1),
     ],
