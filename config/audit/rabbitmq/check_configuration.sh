@@ -32,4 +32,6 @@ catch _:_ -> <<"the configuration check itself failed">> end,
 io:format("~s~n", [rabbit_json:encode(Result)]), halt().'
 
 export advanced_file conf_files ERL_CRASH_DUMP_SECONDS=0 ERL_LIBS="$libraries"
-exec "$erl" -noshell +S 1:1 +sbwt none -boot no_dot_erlang -kernel logger_level none -eval "$check"
+# With its default allocators and its tables of processes and ports, the VM takes over twice the memory.
+exec "$erl" -noshell +S 1:1 +sbwt none +P 1024 +Q 1024 +SDio 1 +Mea min \
+  -boot no_dot_erlang -kernel logger_level none -eval "$check"

@@ -10,9 +10,9 @@ Removals = fun() ->
           || {Labels, Counters} <- maps:to_list(Overview)];
         _ -> null end
       || Reply <- erpc:multicall(Nodes, rabbit_global_counters, overview, [], 50)]} end,
-% The highest number in a quorum queue's state is the time at which it last had a consumer.
+% The third field from the end of a quorum queue's state is the time at which it last had a consumer.
 Query = fun(State) ->
-  {rabbit_fifo:query_messages_total(State), rabbit_fifo:query_stat(State), lists:max(lists:filter(fun erlang:is_integer/1, tuple_to_list(State)))} end,
+  {rabbit_fifo:query_messages_total(State), rabbit_fifo:query_stat(State), case element(tuple_size(State) - 2, State) of Time when is_integer(Time) -> Time; _ -> 0 end} end,
 Count = fun
   (rabbit_quorum_queue, Server) ->
     {ok, {{Index, _}, {Total, {Ready, Consumers}, LastActive}}, _} = ra:local_query(Server, Query, 100),

@@ -1,15 +1,14 @@
 rabbitmq:
-  replicas-differ: unchecked
   queue-majority-in-one-zone:
-    warning: 10.77.120.11, 10.77.120.12, 10.77.120.13
+    warning: 10.77.251.11, 10.77.251.12, 10.77.251.13
     evidence:
     - the members of payments are rabbit@n1, rabbit@n2, rabbit@n3
   open-files-limit:
-    warning: 10.77.120.11, 10.77.120.12, 10.77.120.13, 10.77.120.14, 10.77.120.15
+    warning: 10.77.251.11, 10.77.251.12, 10.77.251.13, 10.77.251.14, 10.77.251.15
     evidence:
     - the node is allowed 1024 open files
     fix_restarts: true
   feature-flags-disabled:
-    warning: 10.77.120.11, 10.77.120.12, 10.77.120.13, 10.77.120.14, 10.77.120.15
+    warning: 10.77.251.11, 10.77.251.12, 10.77.251.13, 10.77.251.14, 10.77.251.15
     evidence:
     - the feature flag rabbitmq_4.2.0 is disabled
