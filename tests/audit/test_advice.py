@@ -61,7 +61,7 @@ def test_no_restart_is_advised_while_it_would_cause_damage(
         "do not apply this fix yet, because it restarts nodes. Resolve broken (n2) first"
     )
     assert "set it" not in findings["change"].fix
-    assert "do not stop" not in findings["broken"].fix
+    assert "do not apply this fix yet" not in findings["broken"].fix
 
 
 def test_two_fixes_do_not_wait_for_each_other(tmp_path: Path) -> None:

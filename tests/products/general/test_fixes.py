@@ -68,7 +68,9 @@ def test_data_that_a_stop_destroys_is_rescued(cluster: Cluster, path: str, setti
     findings = findings_of(cluster.audit())
     finding = findings.pop("data-lost-at-stop")
     assert finding.critical
-    assert all(f.fix.startswith("do not stop") for f in findings.values() if f.fix_restarts)
+    assert all(
+        f.fix.startswith("do not apply this fix yet") for f in findings.values() if f.fix_restarts
+    )
     refused = cluster.fleet.run("drill", "d-rolling", "-i", cluster.fleet.inventory)
     assert (refused.code, "--ignore-finding data-lost-at-stop" in refused.unwrapped) == (2, True)
 
