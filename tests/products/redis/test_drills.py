@@ -54,6 +54,12 @@ def test_a_replica_with_changed_data_is_found(cluster: Cluster) -> None:
     assert "writes-survive" in violated(
         cluster.fleet, str(cluster.fleet.write("changed.yml", CHANGED))
     )
+    # While the replica was writable, it can have accepted keys of the drill that only it has.
+    for host in ("n1", "n2", "n3"):
+        if keys := cluster.run(host, "keys 'raftfleet-*'").split():
+            cluster.run(host, "config set replica-read-only no")
+            cluster.run(host, f"del {' '.join(keys)}")
+            cluster.run(host, "config set replica-read-only yes")
 
 
 @pytest.mark.in_ci
