@@ -321,7 +321,7 @@ def test_data_directories_are_on_separate_disks(trio: Sandbox, on: OnHost, folde
     assert kind == "ext4"
     assert trio.disk_mb * 0.8 < int(size) <= trio.disk_mb
     device = on("n1", f"df --output=source {folder} | tail -1")
-    assert device not in on("n2", "ls /dev/loop*")
+    assert device not in on("n2", "ls /dev/loop*").split()
 
 
 def test_hosts_see_the_machines_package_database(on: OnHost) -> None:
