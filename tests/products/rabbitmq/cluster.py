@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 import warnings
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -155,7 +155,7 @@ class Cluster(ProductCluster):
     def busy_application(self) -> Iterator[None]:
         """Poll a queue in batches, let messages and queues expire, and rotate durable queues."""
         queues = {"jobs": QUORUM, "offers": QUORUM, "clicks": {"x-queue-type": "stream"}}
-        hosts, batches = [*self.hosts], list[str]()
+        hosts, batches, sessions = [*self.hosts], list[str](), list[str]()
         # A quorum queue can stay without a leader if the declaring node crashes meanwhile.
         follower = min({*hosts} - {self.leader()})
 
@@ -170,7 +170,8 @@ class Cluster(ProductCluster):
             while channel.basic_get("jobs", auto_ack=True)[0]:
                 pass
             expiring = QUORUM | {"x-expires": 4000}
-            channel.queue_declare(f"session-{number}", durable=True, arguments=expiring)
+            sessions.append(f"session-{number}")
+            channel.queue_declare(sessions[-1], durable=True, arguments=expiring)
             batches.append(f"batch-{number}")
             channel.queue_declare(batches[-1], durable=True, arguments=QUORUM)
             while batches[2:]:
@@ -188,11 +189,17 @@ class Cluster(ProductCluster):
                 return False
             return True
 
+        def clean_up() -> bool:
+            # A queue that was declared during a crash may never expire, and another can expire
+            # while it is being deleted.
+            with suppress(AMQPError):
+                self.delete(*queues, *batches, *sessions)
+            return self.evaluate("n1", "rabbit_amqqueue:count()") == "1"
+
         self.declare(queues)
         with repeating(step):
             yield
-        self.delete(*queues, *batches)
-        eventually(lambda: self.evaluate("n1", "rabbit_amqqueue:count()") == "1", 60)
+        eventually(clean_up, 60)
 
     @contextmanager
     def channel(self, host: str = "n2") -> Iterator[Any]:
