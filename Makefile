@@ -13,7 +13,7 @@ PYTEST  := $(BIN)/python -m pytest --dist loadfile --no-loadscope-reorder
 # The tests in these directories and files start no cluster.
 NO_CLUSTER := $(addprefix tests/,analysis cli conformance grafana inventory journal metrics modules portability report \
 	serve transport validate cluster/test_lock.py cluster/test_lock_hosts.py sandbox/test_create.py sandbox/test_hosts.py \
-	sandbox/test_network.py sandbox/test_remove.py systems/robustmq/test_recording.py checks explore features procedures session \
+	sandbox/test_network.py sandbox/test_remove.py systems/robustmq/test_recording.py checks explore features observe project results session \
 	systems/etcd/test_versions.py simulator/test_core_safety.py)
 # Without cached bytecode, every command and every test worker would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE

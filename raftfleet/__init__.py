@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 import logging
+from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from raftfleet.api.host_connection import fabric_connection
     from raftfleet.api.observation import observe
     from raftfleet.api.one_drill import drill
-    from raftfleet.session.host_connection import fabric_connection
 
 __all__ = ["__version__", "drill", "fabric_connection", "observe"]
 __version__ = "1.2.0"
 
 logging.getLogger(__name__).addHandler(logging.NullHandler())
+
+# The first import of a subpackage binds its name here, which would hide the function `observe`.
+import_module("raftfleet.observe")
+globals().pop("observe", None)
 
 
 def __getattr__(name: str) -> Any:
@@ -27,7 +32,7 @@ def __getattr__(name: str) -> Any:
 
         return observe
     if name == "fabric_connection":
-        from raftfleet.session.host_connection import fabric_connection  # noqa: PLC0415 - see above
+        from raftfleet.api.host_connection import fabric_connection  # noqa: PLC0415 - see above
 
         return fabric_connection
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -13,11 +13,11 @@ from raftfleet.audit import load_rules
 from raftfleet.drills.declaration import parse_declaration
 from raftfleet.inventory import load_inventory
 from raftfleet.journal.values import NodeIdentity
+from raftfleet.project.accepted_failures import parse_acceptances
+from raftfleet.project.audit_settings import parse_accepted_findings
+from raftfleet.project.shipped_drills import drills
 from raftfleet.serve.serve_yml import read_settings
-from raftfleet.session.accepted_failures import parse_acceptances
-from raftfleet.session.audit import parse_accepted_findings
 from raftfleet.session.playbooks import check_syntax
-from raftfleet.session.shipped_drills import drills
 from raftfleet.systems import Node, system_named
 from raftfleet.systems.described.reader import read_description
 from raftfleet.systems.robustmq.server_keys import checked, server_keys

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.errors import UsageError
-from raftfleet.session.fleet import Fleet
-from raftfleet.session.options import RunOptions
+from raftfleet.project.fleet import Fleet
+from raftfleet.project.options import RunOptions
 from raftfleet.session.session import Session
 
 if TYPE_CHECKING:
-    from raftfleet.session.fleet import Variables
+    from raftfleet.project.fleet import Variables
 
 FOLDER = Path(__file__).parents[1] / "inventory"
 

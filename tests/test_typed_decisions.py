@@ -10,12 +10,13 @@ import pytest
 
 import raftfleet
 from raftfleet.errors import HostKeyError, NodeError, TaskError, UnreachableError, try_all
+from raftfleet.journal.error_events import as_event
 from raftfleet.reasons import Cause, FaultSkipped, Reason, joined, prefixed
-from raftfleet.session.errors import as_event
 
 PACKAGE = Path(raftfleet.__file__).parent
 DECIDING = re.compile(
-    "(analysis|checks|drills|features|history|journal|metrics|plan|procedures|report|session|validate)/"
+    "(analysis|checks|commands|drills|features|history|journal|metrics"
+    "|observe|plan|preflight|project|report|results|session|validate)/"
 )
 TEXT = r"\.(?:aborted|message|problem|reason|what)\b"
 PHRASE = r'f?"[^"\n]*[a-z] [a-z][^"\n]*"'
@@ -38,7 +39,7 @@ def test_no_decision_matches_the_wording_of_a_message() -> None:
     }
     allowed = {
         "analysis/observation_gaps.py",  # the operating system's "Connection refused"
-        "session/fleet.py",  # avoids repeating a host's name in a message
+        "project/fleet.py",  # avoids repeating a host's name in a message
     }
     assert matching <= allowed, "record a field, or a Cause from raftfleet/reasons.py"
 

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any
 from raftfleet.drills.time_limits import limit
 from raftfleet.errors import InterruptedRun, TaskError
 from raftfleet.journal.events import ProcedureEnded
-from raftfleet.procedures.observation import observe_procedure
-from raftfleet.procedures.output import OutputRecorder
-from raftfleet.procedures.steps import ObservationSettings
+from raftfleet.observe.observation import observe_procedure
+from raftfleet.observe.output import OutputRecorder
+from raftfleet.observe.steps import ObservationSettings
 from raftfleet.session import Session
 
 from .one_drill import Drilled, result_of, run_options

@@ -7,10 +7,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.drills.time_limits import named_limit
+from raftfleet.project.ansible_cfg import ansible_settings
+from raftfleet.project.passwords import read_passwords
 from raftfleet.report.verdict_summary import DrillSummary, VerdictSummary, summarize_verdict
 from raftfleet.session import RunOptions, Session
-from raftfleet.session.ansible_cfg import ansible_settings
-from raftfleet.session.passwords import read_passwords
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

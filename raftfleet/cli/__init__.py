@@ -248,7 +248,7 @@ def _storage_error(error: OSError) -> UsageError:
 
 def _show_error(error: RaftfleetError, lines: JsonLines | None, argv: Sequence[str]) -> ExitCode:
     """Print an error, or all errors of a failed validation, and return the exit code."""
-    from raftfleet.session.errors import all_errors
+    from raftfleet.journal.error_events import all_errors
     from raftfleet.suggestions import runnable
 
     errors = all_errors(error)

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.journal.audit import Audit
-    from raftfleet.session.options import RunOptions
+    from raftfleet.project.options import RunOptions
 
     from .options import SharedOptions
 
@@ -76,11 +76,11 @@ def command(
     if an error in raftfleet kept a rule from being checked, 4 if a node could not be reached or
     denied access to its status, 6 with --strict if a rule is unchecked, and 0 in all other cases.
     """
+    from raftfleet.project.options import PROJECT
     from raftfleet.report import Terminal
     from raftfleet.report.audit import audit_json, audit_junit, audit_markdown, show_audit
+    from raftfleet.results.exports import Exports
     from raftfleet.session import ExportOptions
-    from raftfleet.session.exports import Exports
-    from raftfleet.session.options import PROJECT
 
     files["json"] = _json_path(json_file, hosts)
     _check_options(shared, files, from_file_and_hosts=bool(stored and hosts))
@@ -146,15 +146,15 @@ def _audits(
     shared: SharedOptions, hosts: Sequence[str], stored: Path | None
 ) -> tuple[list[Audit], list[str]]:
     """Return the audits, and a message for each discovered cluster that was left out."""
+    from raftfleet.commands.audit import audit_again, audit_clusters
     from raftfleet.report.audit import read_audits
-    from raftfleet.session.audit import audit_again, audit_clusters
 
     options = shared.for_session("audit", localhost=True, keep=False, read_only=True)
     if stored:
         return [audit_again(audit, options) for audit in read_audits(stored)], []
     if not _needs_discovery(shared, hosts, options):
         return audit_clusters(options), []
-    from raftfleet.discovery.audit import audit_hosts
+    from raftfleet.init.audit import audit_hosts
 
     return audit_hosts(options, hosts, shared.connection_variables())
 
@@ -162,8 +162,8 @@ def _audits(
 def _show_plan(
     shared: SharedOptions, hosts: Sequence[str], files: Mapping[str, Path | None]
 ) -> None:
+    from raftfleet.commands.audit_plan import audit_plan
     from raftfleet.redaction import escape_controls, mask_concealed
-    from raftfleet.session.audit_plan import audit_plan
 
     if given := [option for option, path in files.items() if path]:
         raise UsageError(f"--plan cannot be used with --{given[0]}", hint="leave out one of them")
@@ -175,7 +175,7 @@ def _show_plan(
 
 def _needs_discovery(shared: SharedOptions, hosts: Sequence[str], options: RunOptions) -> bool:
     """Return whether the clusters have to be discovered, and drop an inventory that does not apply."""
-    from raftfleet.session.fleet import offline_fleet
+    from raftfleet.project.fleet import offline_fleet
 
     if hosts and not shared.inventories:
         options.inventories = ()  # also ignore the default inventory from ansible.cfg

@@ -26,9 +26,9 @@ def command(shared: SharedOptions, name: str) -> int:
     node is stopped. The exit code is 0 if all sections work. Otherwise it is 2, and the failing
     line of the file is shown.
     """
+    from raftfleet.commands.check_system import check_system
     from raftfleet.report import Terminal
     from raftfleet.session import Session
-    from raftfleet.session.check_system import check_system
 
     terminal, problems, sections = Terminal(), 0, []
     with Session(shared.for_session("check-system", keep=False)) as session:

@@ -40,7 +40,7 @@ def _with_prefix(words: Iterable[str], typed: str) -> list[str]:
 
 def drill_names(_: click.Context, __: click.Parameter, typed: str) -> list[str]:
     """Return the names of the built-in drills that start with the typed text."""
-    from raftfleet.session.shipped_drills import SEQUENCES, drills
+    from raftfleet.project.shipped_drills import SEQUENCES, drills
 
     return _with_prefix([*drills(), *SEQUENCES], typed)
 
@@ -56,8 +56,8 @@ def run_names(context: click.Context, _: click.Parameter, typed: str) -> list[st
 def host_names(context: click.Context, _: click.Parameter, typed: str) -> list[str]:
     """Return shell completions for the last item in a comma-separated list of hosts and groups."""
     from raftfleet.inventory import load_inventory
-    from raftfleet.session.ansible_cfg import ansible_settings
-    from raftfleet.session.raftfleet_toml import default_inventories
+    from raftfleet.project.ansible_cfg import ansible_settings
+    from raftfleet.project.raftfleet_toml import default_inventories
 
     before, comma, last = typed.rpartition(",")
     with suppress(RaftfleetError, OSError):  # the command itself reports an invalid file

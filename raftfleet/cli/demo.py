@@ -19,15 +19,15 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    from raftfleet.commands.demo import Demo
     from raftfleet.sandbox import Sandbox
     from raftfleet.session import ExportOptions, RunOptions
-    from raftfleet.session.demo import Demo
 
     from .output import OutputOptions
 
 
 def _product_names(_: click.Context, __: click.Parameter, typed: str) -> list[str]:
-    from raftfleet.session.demo import demo_products
+    from raftfleet.commands.demo import demo_products
 
     return [name for name in demo_products() if name.startswith(typed)]
 
@@ -90,10 +90,10 @@ def command(
     """
     from msgspec.structs import replace
 
-    from raftfleet.session.ansible_cfg import AnsibleSettings
-    from raftfleet.session.demo import demo_products
-    from raftfleet.session.options import PROJECT, RunOptions
-    from raftfleet.session.shipped_drills import Step, drills, full_run
+    from raftfleet.commands.demo import demo_products
+    from raftfleet.project.ansible_cfg import AnsibleSettings
+    from raftfleet.project.options import PROJECT, RunOptions
+    from raftfleet.project.shipped_drills import Step, drills, full_run
     from raftfleet.shipped import shipped
 
     from .run_and_show import run_and_show
@@ -150,8 +150,8 @@ def command(
 
 
 def _chosen_demo(product: str | None, era: str, extra_vars: tuple[str, ...]) -> Demo:
-    from raftfleet.session.demo import product_demo, simulator_demo
-    from raftfleet.session.extra_vars import extra_variables
+    from raftfleet.commands.demo import product_demo, simulator_demo
+    from raftfleet.project.extra_vars import extra_variables
 
     variables = extra_variables(extra_vars)
     if product is None:
@@ -183,7 +183,7 @@ def _prepare_hosts(demo: Demo, options: RunOptions, output: OutputOptions) -> in
     Each of these is a separate run, because a run finds the nodes' systemd units when it begins.
     Returns the exit code of the first run that fails, or 0.
     """
-    from raftfleet.session.shipped_drills import Step
+    from raftfleet.project.shipped_drills import Step
     from raftfleet.shipped import shipped
 
     from .run_and_show import run_live

@@ -25,8 +25,8 @@ if TYPE_CHECKING:
     from raftfleet.cluster import RaftView
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.playbook import Playbook
+    from raftfleet.project.shipped_drills import Step
     from raftfleet.session import ExportOptions, RunOptions, Session
-    from raftfleet.session.shipped_drills import Step
 
     from .options import SharedOptions
     from .output import OutputOptions
@@ -106,8 +106,8 @@ def command(
     Ctrl-C undoes the faults before raftfleet exits. If raftfleet is killed, each host undoes them
     after 15 s. To undo them immediately, run `raftfleet heal`.
     """
-    from raftfleet.session.disk_space import check_free_space
-    from raftfleet.session.shipped_drills import steps_of
+    from raftfleet.preflight.disk_space import check_free_space
+    from raftfleet.project.shipped_drills import steps_of
 
     from .run_and_show import run_and_show
 
@@ -145,7 +145,7 @@ def command(
         return _show_plan(options, steps, rehearse=live)
     check_free_space(options.runs)  # a full disk has no room even for the run directory
     if repeat or resume:
-        from raftfleet.session.series import Request
+        from raftfleet.commands.series import Request
 
         from .repeat_and_show import repeat_and_show
 
@@ -166,8 +166,8 @@ def series_options(options: RunOptions) -> dict[str, str]:
     values. Secrets in `-e` values are masked.
     """
     from raftfleet.inventory import load_inventory
+    from raftfleet.project.secret_variables import register_secret_variables
     from raftfleet.redaction import without_secrets
-    from raftfleet.session.secret_variables import register_secret_variables
 
     if options.extra_vars:  # the products in the inventory declare which variables are secret
         inventory = load_inventory(options.inventories, merge=options.ansible.merge)
@@ -187,8 +187,8 @@ def series_options(options: RunOptions) -> dict[str, str]:
 
 def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) -> int:
     from raftfleet.plan.dry_run import dry_run, inspect_cluster, query_settings
+    from raftfleet.preflight.privileges import by_reason
     from raftfleet.session import Session
-    from raftfleet.session.privileges import by_reason
 
     from .plan_screen import plan_json, step_table, summary_lines
 
@@ -236,10 +236,11 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
 
 def _report_findings(session: Session, steps: Sequence[Step], say: Callable[[str], None]) -> None:
     """Print the audit's findings, and the single points of other clusters that a drill affects."""
+    from raftfleet.commands.audit import audit, audit_inventory
+    from raftfleet.commands.single_points import HOST_AND_ZONE_DRILLS, single_points
+    from raftfleet.project.audit_settings import is_audit_enabled
     from raftfleet.report.audit import finding_line, unchecked_line
     from raftfleet.report.text import one_line
-    from raftfleet.session.audit import audit, audit_inventory, is_audit_enabled
-    from raftfleet.session.single_points import HOST_AND_ZONE_DRILLS, single_points
 
     # A plan for nodes that raftfleet deploys also has to work before their hosts exist.
     is_running = session.fleet.externally_managed or session.recorder.cluster_state.live()
@@ -266,7 +267,7 @@ def _report_refusals(
     rehearse: bool,
 ) -> Iterator[ExitCode]:
     """Print why a feature would refuse each drill now, and yield an exit code for each refusal."""
-    from raftfleet.session.applicability import refusal_of
+    from raftfleet.commands.applicability import refusal_of
 
     if not (rehearse or session.fleet.externally_managed):
         return  # a plan for nodes that raftfleet deploys contacts no host
@@ -295,7 +296,7 @@ def _report_privileges(
 
 def _disk_full(runs: Path, say: Callable[[str], None]) -> Iterator[ExitCode]:
     """Print an error and yield an exit code if the disk for run directories is nearly full."""
-    from raftfleet.session.disk_space import check_free_space
+    from raftfleet.preflight.disk_space import check_free_space
 
     try:
         check_free_space(runs)

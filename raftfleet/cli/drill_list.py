@@ -6,12 +6,12 @@ from typing import TYPE_CHECKING
 
 import click
 
+from raftfleet.commands.applicability import assess
 from raftfleet.errors import ExitCode
+from raftfleet.project.shipped_drills import SEQUENCES, UPGRADE, drills, playbook_of
 from raftfleet.report import Terminal
 from raftfleet.report.text import one_line, wrapped
 from raftfleet.session import Session, Step
-from raftfleet.session.applicability import assess
-from raftfleet.session.shipped_drills import SEQUENCES, UPGRADE, drills, playbook_of
 
 from .json_option import print_json
 

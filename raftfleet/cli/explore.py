@@ -27,12 +27,12 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection
     from pathlib import Path
 
+    from raftfleet.commands.series import Request
     from raftfleet.explore.exploration import Exploration
     from raftfleet.explore.shrinking import Counterexample
     from raftfleet.explore.trials import Trial
     from raftfleet.report import Terminal
     from raftfleet.session import RunOptions, RunResult
-    from raftfleet.session.series import Request
 
     from .options import SharedOptions
     from .output import OutputOptions
@@ -141,8 +141,8 @@ def command(
     Each sequence runs as a separate drill with the checks of the `mix` drill. The shortest sequence
     that still fails is saved as a playbook, which you can run with `raftfleet drill`.
     """
+    from raftfleet.commands.series import Request, continue_series
     from raftfleet.redaction import without_secrets
-    from raftfleet.session.series import Request, continue_series
 
     from .drill import series_options
 
@@ -190,13 +190,13 @@ def _kinds_as_stored(kinds: tuple[str, ...]) -> str:
 
 
 def _begin(options: RunOptions, request: Request, kinds: tuple[str, ...], seed: int | None) -> Path:
+    from raftfleet.commands.series import begin_series
     from raftfleet.explore.applicability import describe_settings, exploration_limits
     from raftfleet.explore.trials import Plan, begin_exploration
+    from raftfleet.messages import warn
+    from raftfleet.preflight.disk_space import check_free_space
     from raftfleet.redaction import without_secrets
     from raftfleet.session import Session
-    from raftfleet.session.disk_space import check_free_space
-    from raftfleet.session.messages import warn
-    from raftfleet.session.series import begin_series
 
     check_free_space(options.runs)
     beyond_quorum = bool(request.words["--allow-quorum-loss"])
@@ -226,11 +226,11 @@ def _explore(
     """
     from raftfleet.explore.exploration import Exploration
     from raftfleet.explore.trials import OutOfTime, Runs, Trials, read_plan
+    from raftfleet.messages import warn
+    from raftfleet.project.shipped_drills import Step
     from raftfleet.report.scope_text import scope_text
+    from raftfleet.results.exports import write_series_junit
     from raftfleet.session.ctrl_c import signals_as_ctrl_c
-    from raftfleet.session.exports import write_series_junit
-    from raftfleet.session.messages import warn
-    from raftfleet.session.shipped_drills import Step
 
     from .run_and_show import run_live, show_notices
 

@@ -55,10 +55,10 @@ def command(
     from raftfleet.checks import judge
     from raftfleet.history.stored_runs import import_or_warn
     from raftfleet.journal import find_run, read_journal, runs_of
+    from raftfleet.messages import warn
     from raftfleet.metrics.run_samples import cluster_of
-    from raftfleet.session.exports import Exports
-    from raftfleet.session.messages import warn
-    from raftfleet.session.options import PROJECT
+    from raftfleet.project.options import PROJECT
+    from raftfleet.results.exports import Exports
 
     if delete and not exports.push_gateway:
         raise UsageError(

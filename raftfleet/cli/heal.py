@@ -29,8 +29,8 @@ def command(shared: SharedOptions, exports: ExportOptions) -> int:
     The exit code is 0 if everything was restored, 2 if another run is active or a node does not
     start, and 4 if a host is unreachable.
     """
+    from raftfleet.commands.heal import heal
     from raftfleet.session import Session
-    from raftfleet.session.heal import heal
 
     with Session(shared.for_session("heal", retry=False, exports=exports)) as session:
         return heal(session, click.echo)

@@ -17,8 +17,8 @@ from .password_options import password_arguments
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.discovery.attach import ClusterInitResult, EnvironmentInitResult
-    from raftfleet.discovery.cluster import FoundCluster
+    from raftfleet.init.attach import ClusterInitResult, EnvironmentInitResult
+    from raftfleet.init.cluster import FoundCluster
 
     from .options import SharedOptions
 
@@ -57,7 +57,7 @@ def command(
     The login options and the variables from -e are written too, except for secrets. Nothing is
     changed on the hosts, and no file is overwritten.
     """
-    from raftfleet.discovery.attach import ClusterInitResult, attach
+    from raftfleet.init.attach import ClusterInitResult, attach
 
     options = shared.for_session("init", localhost=True, keep=False, read_only=True)
     if hosts and not shared.inventories:
@@ -184,7 +184,7 @@ def _show_next_steps(
 
 def _show_endpoints(cluster: FoundCluster, *, written: bool, indent: str = "") -> None:
     """Print the endpoints that proxies provide. Print their YAML too, unless it was ``written``."""
-    from raftfleet.discovery.inventory_file import endpoints_text
+    from raftfleet.init.inventory_file import endpoints_text
 
     for note in cluster.proposal.notes:
         click.echo(f"{indent}{escape_controls(note)}")

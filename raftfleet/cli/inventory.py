@@ -12,11 +12,11 @@ import yaml
 from raftfleet.errors import UsageError, nearest
 from raftfleet.inventory import load_inventory
 from raftfleet.inventory.printing import InventoryPrinter
+from raftfleet.project.ansible_cfg import ansible_settings
+from raftfleet.project.extra_vars import extra_variables
+from raftfleet.project.fleet import offline_fleet
+from raftfleet.project.raftfleet_toml import default_inventories
 from raftfleet.session import RunOptions
-from raftfleet.session.ansible_cfg import ansible_settings
-from raftfleet.session.extra_vars import extra_variables
-from raftfleet.session.fleet import offline_fleet
-from raftfleet.session.raftfleet_toml import default_inventories
 
 from .options import CLUSTER, EXTRA_VARS, INVENTORIES, need_inventory
 from .password_options import given_passwords, password_options

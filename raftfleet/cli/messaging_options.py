@@ -30,7 +30,7 @@ class DrillCommand(click.Command):
 
 
 def _is_drill(word: str) -> bool:
-    from raftfleet.session.shipped_drills import SEQUENCES, drills
+    from raftfleet.project.shipped_drills import SEQUENCES, drills
 
     return word in {*drills(), *SEQUENCES} or word.endswith((".yml", ".yaml"))
 

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from click.decorators import FC
 
     from raftfleet.drills.time_limits import TimeLimit
-    from raftfleet.procedures.procedure import Procedure
+    from raftfleet.observe.procedure import Procedure
     from raftfleet.session import ExportOptions
 
     from .options import SharedOptions
@@ -114,9 +114,9 @@ def command(
     A command that exits with a status other than 0 fails. If raftfleet is killed, the command keeps
     running.
     """
-    from raftfleet.procedures.observation import observe_procedure
-    from raftfleet.procedures.procedure import Command, Manual
-    from raftfleet.procedures.steps import ObservationSettings
+    from raftfleet.observe.observation import observe_procedure
+    from raftfleet.observe.procedure import Command, Manual
+    from raftfleet.observe.steps import ObservationSettings
     from raftfleet.report import show_end
     from raftfleet.report.procedure_console import ProcedureConsole
     from raftfleet.session import Session

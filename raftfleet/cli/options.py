@@ -44,7 +44,7 @@ __all__ = [
 def _default_runs() -> Path:
     if not Path("raftfleet.toml").exists():
         return Path("runs")
-    from raftfleet.session.raftfleet_toml import project_settings
+    from raftfleet.project.raftfleet_toml import project_settings
 
     return project_settings(Path()).runs or Path("runs")
 
@@ -161,10 +161,10 @@ class SharedOptions(Record, frozen=True, kw_only=True):
         inventory, unless ``localhost`` is true. In that case, this machine is used as the only
         host.
         """
+        from raftfleet.project.ansible_cfg import ansible_settings
+        from raftfleet.project.extra_vars import extra_variables
+        from raftfleet.project.raftfleet_toml import default_inventories
         from raftfleet.session import RunOptions
-        from raftfleet.session.ansible_cfg import ansible_settings
-        from raftfleet.session.extra_vars import extra_variables
-        from raftfleet.session.raftfleet_toml import default_inventories
 
         ansible = ansible_settings()
         if not localhost:
@@ -302,7 +302,7 @@ def destination_options(function: Callable[..., int]) -> Callable[..., int]:
 
     @functools.wraps(function)
     def command(*arguments: Any, **values: Any) -> int:
-        from raftfleet.session.options import ExportOptions
+        from raftfleet.project.options import ExportOptions
 
         names = values.keys() & ExportOptions.__struct_fields__
         exports = ExportOptions(**{name: values.pop(name) for name in names})

@@ -119,15 +119,15 @@ def output_options(function: Callable[..., int]) -> Callable[..., int]:
 def _write_error_as_junit(error: Exception, path: Path) -> None:
     """Write a JUnit file that reports an error which prevented the run from starting."""
     from raftfleet.journal import Journal
-    from raftfleet.session.exports import write_junit
+    from raftfleet.results.exports import write_junit
 
     write_junit(Journal((error_event(error),), live=True), path)
 
 
 def error_event(error: Exception) -> RunError:
     """Convert an exception, including a Click usage error, to a journal event."""
+    from raftfleet.journal.error_events import as_event
     from raftfleet.journal.events import RunError
-    from raftfleet.session.errors import as_event
 
     if isinstance(error, click.ClickException):
         return RunError(message=error.format_message(), exit_code=ExitCode.USAGE)

@@ -9,8 +9,8 @@ import click
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from raftfleet.session.ansible_cfg import AnsibleSettings
-    from raftfleet.session.passwords import Passwords
+    from raftfleet.project.ansible_cfg import AnsibleSettings
+    from raftfleet.project.passwords import Passwords
 
 __all__ = ["given_passwords", "password_arguments", "password_options"]
 
@@ -82,7 +82,7 @@ def given_passwords(ansible: AnsibleSettings) -> Passwords:
     They are also put into effect for the running command. Only the first call prompts the user.
     """
     from raftfleet.inventory.vault import VAULT
-    from raftfleet.session.passwords import read_passwords
+    from raftfleet.project.passwords import read_passwords
 
     context = click.get_current_context()
     if _PASSWORDS not in context.meta:

@@ -37,9 +37,9 @@ def command(shared: SharedOptions, pattern: str, output: str) -> int:
     The exit code is 0 if all hosts are ready, and 4 if a host is unreachable. It is 2 if `become`
     fails on a host, or if a host is missing something that drills require.
     """
+    from raftfleet.commands.ping import hosts_of, ping_hosts
     from raftfleet.report import Terminal
     from raftfleet.session import Session
-    from raftfleet.session.ping import hosts_of, ping_hosts
 
     if output == "jsonl":
         refuse_json("--output jsonl")

@@ -90,7 +90,7 @@ def command(
     A node that a task stops outside a drill stays down until you run `raftfleet up`.
     """
     if syntax_check:
-        from raftfleet.session.ansible_cfg import ansible_settings
+        from raftfleet.project.ansible_cfg import ansible_settings
         from raftfleet.session.playbooks import check_syntax
 
         check_syntax(playbooks, ansible_settings())
@@ -131,8 +131,8 @@ def _explain(playbooks: Sequence[Path]) -> int:
     """Print which modules raftfleet runs itself, which Ansible runs, and which tasks cannot run."""
     from collections import Counter
 
+    from raftfleet.project.ansible_cfg import ansible_settings
     from raftfleet.report.text import one_line
-    from raftfleet.session.ansible_cfg import ansible_settings
     from raftfleet.session.playbooks import explain
 
     counts: dict[str, Counter[str]] = {}

@@ -9,16 +9,16 @@ from msgspec.structs import replace
 
 from raftfleet.analysis.percentiles import values_needed
 from raftfleet.clock import SystemClock
+from raftfleet.commands.left_down import nodes_left_down
+from raftfleet.commands.series import begin_series, continue_series, make_runs, read_series
 from raftfleet.errors import ExitCode, RaftfleetError, worst
+from raftfleet.messages import warn
+from raftfleet.project.shipped_drills import restart_step
 from raftfleet.report.series import show_run_of_series, show_series
 from raftfleet.report.summary_json import series_json
+from raftfleet.results.exports import write_series_junit
 from raftfleet.session import Session
 from raftfleet.session.ctrl_c import signals_as_ctrl_c
-from raftfleet.session.exports import write_series_junit
-from raftfleet.session.left_down import nodes_left_down
-from raftfleet.session.messages import warn
-from raftfleet.session.series import begin_series, continue_series, make_runs, read_series
-from raftfleet.session.shipped_drills import restart_step
 
 from .json_option import print_json, wants_json
 from .run_and_show import run_live, show_notices
@@ -28,8 +28,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from raftfleet.checks.series import Series
+    from raftfleet.commands.series import Request
     from raftfleet.session import RunOptions, RunResult, Step
-    from raftfleet.session.series import Request
 
     from .output import OutputOptions
 

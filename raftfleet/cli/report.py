@@ -56,7 +56,7 @@ def command(
     """
     from raftfleet.journal import find_run, is_series, read_journal
     from raftfleet.journal.run_folder import is_validation
-    from raftfleet.session.exports import write_junit
+    from raftfleet.results.exports import write_junit
 
     folder = find_run(run, runs)
     if (details or as_markdown) and output.lines is not None:
@@ -89,7 +89,7 @@ def _replay(folder: Path, runs: Path, output: OutputOptions, verbose: int) -> No
     from raftfleet.journal import read_journal
     from raftfleet.journal.events import RunEnded
     from raftfleet.report import show_end
-    from raftfleet.session.exports import write_index, write_junit, write_report
+    from raftfleet.results.exports import write_index, write_junit, write_report
 
     journal = read_journal(folder)
     judgement = judge(journal)
@@ -145,8 +145,8 @@ def _report_validation(folder: Path, output: OutputOptions, *, details: bool) ->
 
 
 def _report_series(folder: Path, output: OutputOptions) -> None:
-    from raftfleet.session.exports import write_series_page
-    from raftfleet.session.series import read_series
+    from raftfleet.commands.series import read_series
+    from raftfleet.results.exports import write_series_page
 
     from .repeat_and_show import show_result
 

@@ -15,8 +15,8 @@ from .json_option import print_json, wants_json
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
+    from raftfleet.project.shipped_drills import Step
     from raftfleet.session import RunOptions, RunResult
-    from raftfleet.session.shipped_drills import Step
 
     from .output import OutputOptions
 

@@ -155,7 +155,7 @@ def command(
     host and no dependency are drilled in parallel. An inconclusive drill is retried once. The
     clusters are left running.
     """
-    from raftfleet.session.exports import write_index
+    from raftfleet.results.exports import write_index
     from raftfleet.validate.screen import ProgressDisplay
     from raftfleet.validate.validator import Request, Validator
 

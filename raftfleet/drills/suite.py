@@ -45,7 +45,7 @@ REQUIREMENTS: Final = (
     "switchover",
     "zones",
 )
-"""The values of a drill's `requires:` list. `raftfleet.session.applicability` evaluates them."""
+"""The values of a drill's `requires:` list. `raftfleet.commands.applicability` evaluates them."""
 
 
 class Suite(Record, frozen=True):

@@ -5,10 +5,10 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
+from raftfleet.commands.applicability import why_fault_inapplicable
 from raftfleet.errors import UsageError
 from raftfleet.explore.sequences import KIND_NAMES, KINDS, MAX_NODES, Limits
 from raftfleet.redaction import is_secret_name, without_secrets
-from raftfleet.session.applicability import why_fault_inapplicable
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

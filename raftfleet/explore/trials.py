@@ -15,12 +15,12 @@ import msgspec
 from msgspec.structs import replace
 
 from raftfleet.checks import Severity, Verdict, halting_checks
+from raftfleet.commands.series import make_one_more, read_series
 from raftfleet.errors import TaskError, UsageError
 from raftfleet.explore.observed_states import states_seen
 from raftfleet.explore.sequence_playbook import playbook
 from raftfleet.explore.sequences import DOWN, NEEDS_RESTART, Limits, Step
 from raftfleet.journal import write_file
-from raftfleet.session.series import make_one_more, read_series
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -21,8 +21,8 @@ from raftfleet.errors import RaftfleetError
 from raftfleet.journal import Recorder, disagreement, lag
 from raftfleet.journal.events import StatusMissed, StatusSeen
 from raftfleet.metrics import Live, MetricValues
+from raftfleet.project.fleet import no_nodes
 from raftfleet.record import Record
-from raftfleet.session.fleet import no_nodes
 from raftfleet.session.session import Session
 from raftfleet.systems.protocol import AccessError
 

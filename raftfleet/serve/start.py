@@ -16,6 +16,7 @@ import msgspec
 
 from raftfleet.checks import Severity
 from raftfleet.clock import SystemClock
+from raftfleet.commands.audit import audit_clusters, read_rules
 from raftfleet.drills.declaration import Declaration
 from raftfleet.errors import ExitCode, SourceError, UsageError
 from raftfleet.history import history_path
@@ -25,14 +26,13 @@ from raftfleet.metrics import MetricValues
 from raftfleet.metrics.compact import compacted
 from raftfleet.metrics.state import MetricsState, state_path
 from raftfleet.metrics.zero_counters import zeros
+from raftfleet.preflight.disk_space import check_free_space
+from raftfleet.project.options import PROJECT
+from raftfleet.project.shipped_drills import steps_of
 from raftfleet.record import Record
+from raftfleet.results.exports import Exports
 from raftfleet.session import Session
-from raftfleet.session.audit import audit_clusters, read_rules
 from raftfleet.session.connections import Connections
-from raftfleet.session.disk_space import check_free_space
-from raftfleet.session.exports import Exports
-from raftfleet.session.options import PROJECT
-from raftfleet.session.shipped_drills import steps_of
 
 from .address import Address, listen, require_protection
 from .auditor import Auditor
@@ -50,8 +50,8 @@ from .web_server import WebServer
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from raftfleet.project.shipped_drills import Step
     from raftfleet.session import ExportOptions, RunOptions, RunResult
-    from raftfleet.session.shipped_drills import Step
 
     from .history_pages import ReportAccess
     from .serve_yml import Schedule

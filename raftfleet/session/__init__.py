@@ -14,12 +14,13 @@ This is equivalent to `raftfleet drill a-remove -i hosts.yml -e victim=leader`.
 
 from __future__ import annotations
 
-from .clusters import InventoryCluster
-from .fleet import list_clusters
-from .options import ExportOptions, RunOptions
-from .passwords import Passwords, VaultPassword
+from raftfleet.project.clusters import InventoryCluster
+from raftfleet.project.fleet import list_clusters
+from raftfleet.project.options import ExportOptions, RunOptions
+from raftfleet.project.passwords import Passwords, VaultPassword
+from raftfleet.project.shipped_drills import Step
+
 from .session import RunResult, Session
-from .shipped_drills import Step
 
 __all__ = [
     "ExportOptions",

@@ -22,12 +22,12 @@ if TYPE_CHECKING:
     from raftfleet.clock import SystemClock
     from raftfleet.cluster import Cluster, Control
     from raftfleet.inventory import Host
+    from raftfleet.project.fleet import Fleet, Variables
+    from raftfleet.project.options import RunOptions
     from raftfleet.systems import Node
 
     from .connections import Connections
     from .ctrl_c import SignalHandler
-    from .fleet import Fleet, Variables
-    from .options import RunOptions
     from .related import RelatedClusters
 
 __all__ = ["ClusterAccess"]
@@ -113,8 +113,7 @@ class ClusterAccess:
         """
         from raftfleet.cluster import Cluster, Holder  # noqa: PLC0415 - only for a cluster
         from raftfleet.cluster.watch.observer import PERIOD  # noqa: PLC0415
-
-        from .default_system import check_default_system  # noqa: PLC0415
+        from raftfleet.preflight.default_system import check_default_system  # noqa: PLC0415
 
         if not fleet.nodes:
             raise fleet.no_cluster()

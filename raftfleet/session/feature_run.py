@@ -23,13 +23,13 @@ if TYPE_CHECKING:
     from raftfleet.plan.dry_run import DryRun
     from raftfleet.plan.dry_run_cluster import DryRunCluster
     from raftfleet.playbook import Playbook
+    from raftfleet.project.fleet import Fleet
+    from raftfleet.project.options import RunOptions
     from raftfleet.systems import System
     from raftfleet.workload.participants import Participant
 
     from .connections import Connections
     from .ctrl_c import SignalHandler
-    from .fleet import Fleet
-    from .options import RunOptions
     from .related import RelatedClusters
 
 __all__ = ["FeatureRun", "FeatureRuns", "RunContext"]

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, NoReturn
 
 from raftfleet.drills import DrillExtension
 from raftfleet.errors import SourceError, UsageError
+from raftfleet.messages import warn
 from raftfleet.modules.ansible import ALTERNATIVES, ansible_modules
 from raftfleet.modules.ansible_library.ansible_functions import AnsibleFunctions
 from raftfleet.modules.ansible_library.installed_ansible import ansible_connection
@@ -22,12 +23,10 @@ from raftfleet.playbook.chain import chain
 from raftfleet.playbook.syntax.check_includes import RunCertainty
 from raftfleet.playbook.syntax.problems import MAY_BE_SKIPPED, ErrorCollector
 from raftfleet.playbook.templating.other_functions import set_ansible_fallback
+from raftfleet.project.ansible_cfg import AnsibleSettings
+from raftfleet.project.options import PROJECT
+from raftfleet.project.raftfleet_toml import project_settings
 from raftfleet.shipped import shipped
-
-from .ansible_cfg import AnsibleSettings
-from .messages import warn
-from .options import PROJECT
-from .raftfleet_toml import project_settings
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence

@@ -6,17 +6,15 @@ import threading
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import UsageError
-
-from .clusters import DEFAULT_GROUP
+from raftfleet.project.clusters import DEFAULT_GROUP
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from raftfleet.cluster import Control
     from raftfleet.cluster.related.topology import Topology
+    from raftfleet.project.fleet import Fleet
     from raftfleet.systems import Node, System
-
-    from .fleet import Fleet
 
 __all__ = ["RelatedClusters"]
 

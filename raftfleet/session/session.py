@@ -31,32 +31,42 @@ from raftfleet.errors import (
     UsageError,
 )
 from raftfleet.journal import Recorder, make_run_folder, set_latest
+from raftfleet.journal.error_events import all_errors, as_event
 from raftfleet.journal.events import DrillStarted, RunEnded, RunStarted
 from raftfleet.journal.old_formats import FORMAT
 from raftfleet.journal.run_folder import recorded_position
+from raftfleet.messages import say, warn
 from raftfleet.playbook import Engine, FactCache, Options, index_of_start_playbook, undefined
 from raftfleet.playbook.syntax.problems import raise_together
 from raftfleet.playbook.templating.other_functions import close_ansible_fallback
+from raftfleet.preflight.disk_space import check_free_space
+from raftfleet.preflight.privileges import (
+    by_reason,
+    find_watchdogs,
+    privileges_missing_for,
+    unsupported_faults,
+)
+from raftfleet.project.fleet import Fleet
+from raftfleet.project.options import PROJECT
+from raftfleet.project.playbook_kinds import (
+    acts_on_cluster,
+    begins_with_drill,
+    is_drill,
+    is_shipped,
+)
+from raftfleet.project.raftfleet_toml import project_settings
+from raftfleet.project.shipped_drills import steps_of
 from raftfleet.redaction import without_secrets
+from raftfleet.results.exports import Exports, write_junit
+from raftfleet.results.outcome import RunResult, finish
 from raftfleet.shipped import shipped
 
 from .cluster_access import ClusterAccess
 from .connections import Connections
 from .ctrl_c import SignalHandler
-from .disk_space import check_free_space
-from .errors import all_errors, as_event
 from .event_log import log_event
-from .exports import Exports, write_junit
-from .fleet import Fleet
-from .messages import say, warn
-from .options import PROJECT
-from .outcome import RunResult, finish
-from .playbook_kinds import acts_on_cluster, begins_with_drill, is_drill, is_shipped
 from .playbooks import read_playbook, read_playbooks, read_stubbed_playbook
-from .privileges import by_reason, find_watchdogs, privileges_missing_for, unsupported_faults
-from .raftfleet_toml import project_settings
 from .related import RelatedClusters
-from .shipped_drills import steps_of
 from .template_view import current_view
 from .variable_checks import check_variables, cluster_settings, misnamed_limits
 
@@ -75,11 +85,11 @@ if TYPE_CHECKING:
     from raftfleet.plan.dry_run import DryRun
     from raftfleet.playbook import Playbook, PlayExtension
     from raftfleet.playbook.module import Module
+    from raftfleet.project.options import RunOptions
+    from raftfleet.project.shipped_drills import Step
     from raftfleet.systems import Node
 
     from .feature_run import FeatureRuns
-    from .options import RunOptions
-    from .shipped_drills import Step
 
 __all__ = ["RunResult", "Session"]
 
@@ -272,14 +282,14 @@ class Session:
             and self.fleet.hosts
             and (drills := self.recorder.journal().of(DrillStarted))
         ):
-            from .accepted_failures import record_accepted_failures  # noqa: PLC0415 - for drills
+            from raftfleet.project.accepted_failures import record_accepted_failures  # noqa: PLC0415 - for drills
 
             # A failed drill ends the run, so only the last playbook can have failed.
             names = {self._playing[0].path.stem: drills[-1].drill} if self._playing else {}
             record_accepted_failures(self.fleet, self.recorder, names)
 
     def _is_observable(self) -> bool:
-        from .before_drill import is_observable  # noqa: PLC0415 - only for drills
+        from raftfleet.preflight.before_drill import is_observable  # noqa: PLC0415 - only for drills
 
         return not self.fleet.hosts or is_observable(self.control())
 
@@ -557,7 +567,7 @@ class Session:
         return DrillTarget(control.system, control.nodes, steps)
 
     def _fail_early(self, view: RaftView) -> None:
-        from .dry_run_first import dry_run_first  # noqa: PLC0415 - only for drills
+        from raftfleet.preflight.dry_run_first import dry_run_first  # noqa: PLC0415 - only for drills
 
         if self._playing is not None:
             step, playbook = self._playing

@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from .messages import warn
-from .playbook_kinds import acts_on_cluster, is_drill
-from .raftfleet_toml import project_settings
+from raftfleet.messages import warn
+from raftfleet.project.playbook_kinds import acts_on_cluster, is_drill
+from raftfleet.project.raftfleet_toml import project_settings
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
@@ -15,10 +15,10 @@ if TYPE_CHECKING:
     from raftfleet.drills.misplaced_settings import ClusterSettings
     from raftfleet.drills.misspelt_variables import MisnamedLimits
     from raftfleet.playbook import Playbook
+    from raftfleet.project.fleet import Fleet
+    from raftfleet.project.options import RunOptions
 
     from .feature_run import FeatureRuns
-    from .fleet import Fleet
-    from .options import RunOptions
 
 __all__ = ["check_variables", "cluster_settings", "misnamed_limits"]
 

@@ -14,20 +14,21 @@ import msgspec
 from raftfleet.analysis.roles import DATA_LEADER, FOLLOWER, LEADER, LEARNER
 from raftfleet.checks.recommendations import Recommendation, from_configuration
 from raftfleet.cluster import is_setup_missing, without_status
+from raftfleet.commands.applicability import assess, refusal_of
+from raftfleet.commands.audit import audit
+from raftfleet.commands.heal import heal
+from raftfleet.commands.left_down import nodes_left_down
 from raftfleet.errors import ExitCode, RaftfleetError, TaskError, UnreachableError, UsageError
 from raftfleet.journal.events import DrillStarted
+from raftfleet.messages import say, warn
+from raftfleet.project.accepted_failures import accepted_failures
+from raftfleet.project.audit_settings import is_audit_enabled
+from raftfleet.project.shipped_drills import drills, restart_step
 from raftfleet.record import Record
 from raftfleet.redaction import mask_concealed
 from raftfleet.report import LiveConsole, Terminal
 from raftfleet.report.event_warnings import warning_of
 from raftfleet.session import ExportOptions, Session
-from raftfleet.session.accepted_failures import accepted_failures
-from raftfleet.session.applicability import assess, refusal_of
-from raftfleet.session.audit import audit, is_audit_enabled
-from raftfleet.session.heal import heal
-from raftfleet.session.left_down import nodes_left_down
-from raftfleet.session.messages import say, warn
-from raftfleet.session.shipped_drills import drills, restart_step
 
 from .objectives import limits_of
 from .record import ClusterPlan, PlannedDrill
@@ -38,8 +39,8 @@ if TYPE_CHECKING:
     from raftfleet.cluster import Control
     from raftfleet.journal.events import Event
     from raftfleet.playbook import Playbook
+    from raftfleet.project.shipped_drills import Step
     from raftfleet.session import InventoryCluster, RunOptions
-    from raftfleet.session.shipped_drills import Step
 
     from .suite import SuiteDrill
 

@@ -16,7 +16,7 @@ from raftfleet.report.junit import Suite, suites_xml
 from raftfleet.report.junit_cases import Case
 from raftfleet.report.markdown import escaped
 from raftfleet.report.page.render import render
-from raftfleet.session.exports import write_report
+from raftfleet.results.exports import write_report
 
 from . import wording
 from .baseline import CHANGED, REGRESSED, RESULT

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from raftfleet.checks import Verdict
+from raftfleet.messages import say
 from raftfleet.report.audit import finding_line, show_finding, unchecked_line
 from raftfleet.report.text import aligned, one_line, wrapped
-from raftfleet.session.messages import say
 
 from .baseline import REGRESSED
 from .outcomes import Outcome

@@ -11,8 +11,8 @@ from raftfleet.drills.suite import LEVELS, OPT_INS
 from raftfleet.errors import UsageError
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.yaml_loader import load_yaml
+from raftfleet.project.shipped_drills import Step, drills, playbook_of
 from raftfleet.record import Record
-from raftfleet.session.shipped_drills import Step, drills, playbook_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence

@@ -11,17 +11,17 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from raftfleet.clock import SystemClock
+from raftfleet.commands.single_points import single_points
 from raftfleet.errors import UsageError
 from raftfleet.journal import make_run_folder, set_latest
+from raftfleet.messages import warn
+from raftfleet.preflight.disk_space import check_free_space
+from raftfleet.project.fleet import offline_fleet
+from raftfleet.project.options import PROJECT
+from raftfleet.project.raftfleet_toml import project_settings
 from raftfleet.record import Record
+from raftfleet.results.exports import Exports
 from raftfleet.session.ctrl_c import signals_as_ctrl_c
-from raftfleet.session.disk_space import check_free_space
-from raftfleet.session.exports import Exports
-from raftfleet.session.fleet import offline_fleet
-from raftfleet.session.messages import warn
-from raftfleet.session.options import PROJECT
-from raftfleet.session.raftfleet_toml import project_settings
-from raftfleet.session.single_points import single_points
 
 from .baseline import read_baseline
 from .record import Validation, blocker, resume_validation, write_validation

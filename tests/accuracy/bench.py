@@ -12,7 +12,7 @@ from raftfleet.cluster import Cluster, Control, make_nodes
 from raftfleet.cluster.process.start_script import START, start_file
 from raftfleet.journal import Recorder
 from raftfleet.journal.values import Interval
-from raftfleet.session.options import RunOptions
+from raftfleet.project.options import RunOptions
 from raftfleet.session.session import Session
 
 if TYPE_CHECKING:

@@ -21,8 +21,8 @@ from raftfleet.cluster.hosts.host_clocks import HostClocks
 from raftfleet.cluster.hosts.host_shell import HostShell
 from raftfleet.cluster.process.node_process import NodeProcess
 from raftfleet.journal import Recorder
+from raftfleet.project.options import RunOptions
 from raftfleet.sandbox.model import Init
-from raftfleet.session.options import RunOptions
 from raftfleet.session.session import Session
 from raftfleet.testing.system import FakeSystem, toy_node
 from raftfleet.transport import Command

@@ -14,8 +14,8 @@ from raftfleet.audit import evaluate, load_rules
 from raftfleet.cli import run
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.audit import AcceptedFinding, Unknown
+from raftfleet.project.audit_settings import parse_accepted_findings
 from raftfleet.report.audit import audit_json, audit_junit, audit_markdown
-from raftfleet.session.audit import parse_accepted_findings
 from raftfleet.systems import system_named
 from tests.audit.helpers import NOW, cluster_facts
 

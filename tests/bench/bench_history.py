@@ -59,7 +59,7 @@ def drill_share(path: Path) -> tuple[float, float]:
     wall, cpu = time.perf_counter(), time.process_time()
     from raftfleet.history.stored_runs import mark_unfinished
     from raftfleet.metrics.history_samples import history_metrics
-    from raftfleet.session.history import add_to_history
+    from raftfleet.results.history import add_to_history
 
     mark_unfinished(path, path.parent)
     assert add_to_history(judgement, recorder, path.parent) is not judgement

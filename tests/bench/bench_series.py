@@ -18,6 +18,7 @@ from pathlib import Path
 
 from raftfleet.checks import judge
 from raftfleet.clock import SystemClock
+from raftfleet.commands.series import Request, begin_series
 from raftfleet.errors import ExitCode
 from raftfleet.explore.exploration import Exploration
 from raftfleet.explore.sequences import DEFAULT_KINDS, Limits
@@ -25,9 +26,8 @@ from raftfleet.explore.trials import OutOfTime, Plan, Runs, Trials, begin_explor
 from raftfleet.journal import read_journal
 from raftfleet.journal.reader import JOURNAL
 from raftfleet.journal.run_folder import REPORT
+from raftfleet.results.exports import write_index
 from raftfleet.session import RunResult
-from raftfleet.session.exports import write_index
-from raftfleet.session.series import Request, begin_series
 from tests.report.page.browser import offline_browser
 
 RECORDED = Path(__file__).parents[1] / "compatibility/run"

@@ -20,10 +20,10 @@ from pathlib import Path
 
 from raftfleet.analysis.data_changes import compare_data
 from raftfleet.audit import Target, collect
+from raftfleet.commands.audit import for_audit, read_rules, selected_clusters
 from raftfleet.journal.codec import encode
 from raftfleet.journal.history_events import StateRecorded
 from raftfleet.session import RunOptions, Session
-from raftfleet.session.audit import for_audit, read_rules, selected_clusters
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.products.cluster import cluster_class
 

@@ -26,9 +26,9 @@ from pathlib import Path
 
 import yaml
 
+from raftfleet.commands.series import read_series
 from raftfleet.errors import ExitCode
 from raftfleet.journal import is_series, list_runs
-from raftfleet.session.series import read_series
 from tests.e2e.client_loop import ClientLoop, EtcdMember, PatroniMember
 from tests.published.page import defects
 from tests.published.trial import deployed, raftfleet

@@ -10,10 +10,10 @@ import pytest
 import yaml
 
 from raftfleet.cli import run
+from raftfleet.commands import demo
 from raftfleet.errors import ExitCode
 from raftfleet.inventory import load_inventory
 from raftfleet.sandbox import model, owner
-from raftfleet.session import demo
 from raftfleet.systems import system_names
 
 if TYPE_CHECKING:

@@ -15,11 +15,11 @@ from raftfleet.checks import judge
 from raftfleet.checks.evidence import EVIDENCE
 from raftfleet.cli import run
 from raftfleet.cli.explore import _kinds
+from raftfleet.commands.series import read_series
 from raftfleet.errors import ExitCode
 from raftfleet.explore.sequences import Limits
 from raftfleet.journal import list_runs, read_journal
 from raftfleet.session import RunResult
-from raftfleet.session.series import read_series
 
 if TYPE_CHECKING:
     from raftfleet.session import RunOptions
@@ -112,7 +112,7 @@ def test_it_ends_when_a_node_stays_down(
 def test_a_first_run_that_cannot_start_is_a_refusal(words, monkeypatch, capsys) -> None:
     monkeypatch.setattr("raftfleet.cli.run_and_show.run_live", Runs(interrupted=9))
     monkeypatch.setattr(
-        "raftfleet.session.series._with",
+        "raftfleet.commands.series._with",
         lambda series, _: replace(series, stopped="n3 not running"),
     )
     assert run(words) == ExitCode.TASK_FAILED

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from raftfleet.cli import run
+from raftfleet.commands import check_system
 from raftfleet.errors import SourceError
-from raftfleet.session import check_system
 
 STORED = Path(__file__).parents[1] / "compatibility"
 

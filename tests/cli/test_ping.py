@@ -161,7 +161,7 @@ def test_ping_fails_for_a_host_where_become_does_not_work(
     health = Health(
         host="here", connect=0.1, command=0.1, command_min=0.1, become="root", become_fails=fails
     )
-    monkeypatch.setattr("raftfleet.session.ping.probe", lambda _transport, become: health)  # noqa: ARG005
+    monkeypatch.setattr("raftfleet.commands.ping.probe", lambda _transport, become: health)  # noqa: ARG005
     project = fleet_project({"hosts.yml": "all: {hosts: {here: {ansible_connection: local}}}"})
     project.run("ping", "-i", "hosts.yml").check(code)
 

@@ -14,9 +14,9 @@ from raftfleet.cli import run
 from raftfleet.explore.sequence_playbook import playbook
 from raftfleet.explore.sequences import KINDS, OPERATIONS, Limits, describe, random_sequence
 from raftfleet.plan.dry_run import query_settings
+from raftfleet.project.shipped_drills import SEQUENCES, drills
 from raftfleet.report.text import cells
 from raftfleet.session import Session
-from raftfleet.session.shipped_drills import SEQUENCES, drills
 from raftfleet.shipped import shipped
 
 if TYPE_CHECKING:

@@ -9,9 +9,9 @@ import pytest
 import yaml
 
 from raftfleet.cli import run
+from raftfleet.commands.single_points import single_points
 from raftfleet.errors import UsageError
 from raftfleet.session import RunOptions
-from raftfleet.session.single_points import single_points
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -57,7 +57,7 @@ def planner(
     monkeypatch.setattr(
         "raftfleet.session.cluster_access.ClusterAccess.find_setups", lambda _s, _f, v: v
     )
-    monkeypatch.setattr("raftfleet.session.fleet.Fleet.externally_managed", False)
+    monkeypatch.setattr("raftfleet.project.fleet.Fleet.externally_managed", False)
     monkeypatch.setattr("raftfleet.session.connections.Connections.connect_all", None)
     monkeypatch.setattr("raftfleet.session.session.Session.check_failover", lambda *_: None)
     monkeypatch.setattr("raftfleet.plan.dry_run.query_settings", lambda _: [])

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from raftfleet.session import status
+from raftfleet.commands import status
 
 if TYPE_CHECKING:
     import pytest

@@ -16,10 +16,10 @@ import pytest
 
 from raftfleet.cli import run
 from raftfleet.inventory.vault_format import encrypt, parse_envelope
+from raftfleet.project.ansible_cfg import ansible_settings
+from raftfleet.project.extra_vars import extra_variables
+from raftfleet.project.passwords import read_passwords
 from raftfleet.session import Passwords, RunOptions, Session, VaultPassword
-from raftfleet.session.ansible_cfg import ansible_settings
-from raftfleet.session.extra_vars import extra_variables
-from raftfleet.session.passwords import read_passwords
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -10,7 +10,7 @@ from unittest.mock import MagicMock
 import pytest
 
 from raftfleet.drills.setup import set_up
-from raftfleet.procedures import steps
+from raftfleet.observe import steps
 from raftfleet.systems import AccessError
 
 

@@ -33,7 +33,7 @@ from raftfleet.faults import (
     Stop,
 )
 from raftfleet.faults.host_fault import HostFault
-from raftfleet.session.options import RunOptions
+from raftfleet.project.options import RunOptions
 from raftfleet.session.session import Session
 
 if TYPE_CHECKING:

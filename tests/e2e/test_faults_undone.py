@@ -20,7 +20,7 @@ import pytest
 from raftfleet.faults import Partition, inject, undo
 from raftfleet.faults import fault as fault_module
 from raftfleet.journal.values import Interval
-from raftfleet.session.options import RunOptions
+from raftfleet.project.options import RunOptions
 from raftfleet.session.session import Session
 
 from .conftest import SOAK, only_in_soak, sandbox_fleet

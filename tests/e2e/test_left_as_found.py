@@ -12,7 +12,7 @@ import pytest
 
 import raftfleet
 from raftfleet.errors import ExitCode
-from raftfleet.session.options import RunOptions
+from raftfleet.project.options import RunOptions
 from raftfleet.session.session import Session
 from raftfleet.systems import MARKER
 from raftfleet.transport import Command

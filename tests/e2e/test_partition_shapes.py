@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.faults import Partition, inject, undo
-from raftfleet.session.options import RunOptions
+from raftfleet.project.options import RunOptions
 from raftfleet.session.session import Session
 
 from .firewalls import firewalls_of_others

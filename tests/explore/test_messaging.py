@@ -8,7 +8,7 @@ from raftfleet.explore.sequence_playbook import playbook
 from raftfleet.explore.sequences import Step
 from raftfleet.explore.trials import _declaration
 from raftfleet.plan.dry_run import dry_run
-from raftfleet.session import shipped_drills
+from raftfleet.project import shipped_drills
 from tests.features.messaging.test_run import ONLY_MESSAGES, session_with
 
 if TYPE_CHECKING:

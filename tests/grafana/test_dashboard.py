@@ -24,9 +24,9 @@ from raftfleet.metrics.audit_samples import audit_metrics
 from raftfleet.metrics.backfill import write_openmetrics
 from raftfleet.metrics.compact import OPTIONAL, REQUIRED, compacted
 from raftfleet.metrics.http_server import MetricsServer
+from raftfleet.project.options import ExportOptions
+from raftfleet.results.exports import Exports
 from raftfleet.serve.past_drills import PastDrills
-from raftfleet.session.exports import Exports
-from raftfleet.session.options import ExportOptions
 from raftfleet.shipped import shipped
 from raftfleet.testing.history import START, noisy
 from raftfleet.testing.journal import Story

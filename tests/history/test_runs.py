@@ -21,7 +21,7 @@ from raftfleet.history.stored_runs import abandoned_runs, mark_unfinished
 from raftfleet.journal import read_journal
 from raftfleet.journal.values import Interval
 from raftfleet.report import junit_xml
-from raftfleet.session.outcome import finish
+from raftfleet.results.outcome import finish
 
 from .replay import JOURNALS, replayed
 

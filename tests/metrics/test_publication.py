@@ -33,11 +33,11 @@ from raftfleet.metrics import (
 from raftfleet.metrics.compact import REQUIRED, compacted
 from raftfleet.metrics.due_times import DUE, LAST_START
 from raftfleet.metrics.history_samples import history_metrics
+from raftfleet.project.options import ExportOptions
+from raftfleet.results.exports import Exports
 from raftfleet.serve.past_drills import PastDrills
 from raftfleet.serve.serve_yml import GRACE, Schedule
 from raftfleet.serve.timetable import Cron
-from raftfleet.session.exports import Exports
-from raftfleet.session.options import ExportOptions
 from raftfleet.testing.history import DAY, make_history, nightly, noisy
 from raftfleet.testing.journal import Story, with_changes
 from tests.metrics.servers import fetch

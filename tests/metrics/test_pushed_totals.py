@@ -19,8 +19,8 @@ from raftfleet.journal import events as ev
 from raftfleet.metrics import MetricsState, state_path
 from raftfleet.metrics.pushgateway import Pushgateway
 from raftfleet.metrics.state import single_run
-from raftfleet.session.exports import Exports
-from raftfleet.session.options import ExportOptions
+from raftfleet.project.options import ExportOptions
+from raftfleet.results.exports import Exports
 from raftfleet.testing.journal import Story
 from tests.metrics.servers import fetch, running, tool, until
 from tests.metrics.test_state import renamed

@@ -226,7 +226,7 @@ def patches() -> list[tuple[object, str, object]]:
 
 def install(path: Path, product: str) -> None:
     """Make this process record the audits of a product's systems in ``path``."""
-    session, recorded, lock = import_module("raftfleet.session.audit"), [], threading.Lock()
+    session, recorded, lock = import_module("raftfleet.commands.audit"), [], threading.Lock()
     collect = session.collect
 
     def collect_and_record(target, rules):

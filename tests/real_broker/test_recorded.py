@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from raftfleet.session.shipped_drills import drills
+from raftfleet.project.shipped_drills import drills
 
 from .expectations import Expected, read_expected
 from .page import PAGE, page

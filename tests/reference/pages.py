@@ -32,8 +32,8 @@ from raftfleet.modules.fabric.task import FabricTask
 from raftfleet.modules.raft import raft_modules
 from raftfleet.modules.raft.fault_module import WAITING, FaultModule
 from raftfleet.modules.raft.host_wide import HostWideModule
+from raftfleet.project import shipped_drills
 from raftfleet.report.finding_labels import check_name
-from raftfleet.session import shipped_drills
 from raftfleet.systems.described import keys
 
 from .audit_pages import audit_keys, audit_rules

@@ -8,7 +8,7 @@ import pytest
 
 from raftfleet.errors import ExitCode, SourceError
 from raftfleet.plan.dry_run import dry_run
-from raftfleet.session.shipped_drills import Step
+from raftfleet.project.shipped_drills import Step
 from tests.features.messaging.test_run import session_with
 
 if TYPE_CHECKING:

@@ -19,9 +19,9 @@ from raftfleet.journal.events import ClusterDescribed, RunEnded, RunError
 from raftfleet.journal.history_events import Moment, StateRecorded
 from raftfleet.journal.user_data import DataState
 from raftfleet.journal.values import Role
+from raftfleet.project.accepted_failures import accepted_failures
 from raftfleet.reasons import Cause, Reason
 from raftfleet.session import Session
-from raftfleet.session.accepted_failures import accepted_failures
 from raftfleet.testing.journal import Story, journal_bytes, with_changes
 from raftfleet.validate.jobs import Drill, Survey
 from raftfleet.validate.objectives import limits_of

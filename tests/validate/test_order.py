@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 from raftfleet.validate import jobs
 from raftfleet.validate.suite import select_drills
-from tests.session.test_applicability import offline_session
+from tests.cli.test_applicability import offline_session
 
 OWN_DRILL = """
 - hosts: raft

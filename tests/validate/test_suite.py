@@ -6,9 +6,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.commands import applicability
 from raftfleet.drills.suite import LEVELS, OPT_INS, REQUIREMENTS
 from raftfleet.plan.dry_run import dry_run
-from raftfleet.session import RunOptions, Session, applicability
+from raftfleet.session import RunOptions, Session
 from raftfleet.validate.record import ClusterPlan, PlannedDrill
 from raftfleet.validate.schedule import Schedule
 from raftfleet.validate.suite import select_drills

@@ -14,9 +14,9 @@ import pytest
 
 from raftfleet.errors import ExitCode
 from raftfleet.inventory.vault_format import encrypt
+from raftfleet.project.ansible_cfg import ansible_settings
+from raftfleet.project.passwords import read_passwords
 from raftfleet.session import RunOptions
-from raftfleet.session.ansible_cfg import ansible_settings
-from raftfleet.session.passwords import read_passwords
 from raftfleet.validate.worker import Failure, Finished
 from raftfleet.validate.workers import Workers
 from tests.e2e.daemon import until

@@ -11,8 +11,8 @@ from raftfleet.drills.declaration import Declaration, with_limits
 from raftfleet.errors import UsageError, nearest
 from raftfleet.journal.audit import Hazard
 from raftfleet.playbook.engine.interrupt import pause
-from raftfleet.session.audit import is_audit_enabled
-from raftfleet.session.cluster_variables import cluster_names
+from raftfleet.project.audit_settings import is_audit_enabled
+from raftfleet.project.cluster_variables import cluster_names
 from raftfleet.session.feature_run import FeatureRun
 
 from .events import DefectSuspected, RisksUnchecked

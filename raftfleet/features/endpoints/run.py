@@ -6,9 +6,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import ExitCode, UsageError
-from raftfleet.session.cluster_variables import cluster_variable
+from raftfleet.messages import say
+from raftfleet.project.cluster_variables import cluster_variable
 from raftfleet.session.feature_run import FeatureRun
-from raftfleet.session.messages import say
 
 from .plan import PlannedEndpoints
 
@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from raftfleet.cluster import Control
     from raftfleet.drills.declaration import Declaration
     from raftfleet.plan.dry_run_cluster import DryRunCluster
+    from raftfleet.project.fleet import Fleet
     from raftfleet.session.connections import Connections
-    from raftfleet.session.fleet import Fleet
     from raftfleet.workload.participants import Participant
 
     from .settings import Endpoint

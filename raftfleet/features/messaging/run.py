@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.api.settings import api_settings_of
 from raftfleet.errors import ExitCode, UsageError
-from raftfleet.session.cluster_variables import cluster_variable
+from raftfleet.messages import say
+from raftfleet.project.cluster_variables import cluster_variable
 from raftfleet.session.feature_run import FeatureRun
-from raftfleet.session.messages import say
 
 from .access import check_access
 from .participant import DrillMessaging

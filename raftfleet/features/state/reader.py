@@ -11,8 +11,8 @@ from raftfleet.history.audit_state import state_of
 from raftfleet.journal.audit import Gap
 from raftfleet.journal.history_events import StateRecorded
 from raftfleet.journal.user_data import DataState
-from raftfleet.session.audit import accepted_findings, is_audit_enabled
-from raftfleet.session.cluster_variables import cluster_names
+from raftfleet.project.audit_settings import accepted_findings, is_audit_enabled
+from raftfleet.project.cluster_variables import cluster_names
 
 from .read_state import read_state
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.drills.time_limits import limit
+from raftfleet.project.cluster_variables import cluster_names, cluster_switch, cluster_variable
 from raftfleet.record import Record
-from raftfleet.session.cluster_variables import cluster_names, cluster_switch, cluster_variable
 
 if TYPE_CHECKING:
-    from raftfleet.session.fleet import Fleet
+    from raftfleet.project.fleet import Fleet
 
 __all__ = ["StateSettings", "read_settings"]
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import UsageError
 from raftfleet.journal.log_rules import LogVerdict
-from raftfleet.session.cluster_variables import cluster_names, cluster_switch
+from raftfleet.project.cluster_variables import cluster_names, cluster_switch
 from raftfleet.session.feature_run import FeatureRun
 
 from .participant import ViolationWatcher

@@ -11,9 +11,9 @@ from raftfleet.features.audit.refusal import refusal
 from raftfleet.journal.audit import AuditFinding, Evidence, Hazard
 from raftfleet.plan.dry_run import dry_run
 from raftfleet.plan.hazards import PlannedHazard
+from raftfleet.project.shipped_drills import steps_of
 from raftfleet.reasons import Cause
 from raftfleet.session import RunOptions, Session
-from raftfleet.session.shipped_drills import steps_of
 from tests.cli.test_plan import INVENTORY
 
 WITH_COMMAND = """

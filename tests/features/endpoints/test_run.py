@@ -9,8 +9,8 @@ import pytest
 from raftfleet import redaction
 from raftfleet.errors import UsageError
 from raftfleet.features.endpoints.run import EndpointsRun
+from raftfleet.project.shipped_drills import Step
 from raftfleet.session import RunOptions, Session
-from raftfleet.session.shipped_drills import Step
 from raftfleet.shipped import shipped
 
 if TYPE_CHECKING:

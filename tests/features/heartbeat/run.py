@@ -2,7 +2,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from raftfleet.session.cluster_variables import cluster_variable
+from raftfleet.project.cluster_variables import cluster_variable
 from raftfleet.session.feature_run import FeatureRun
 from raftfleet.workload.participants import Participant
 

@@ -12,8 +12,8 @@ from raftfleet import redaction
 from raftfleet.errors import UsageError
 from raftfleet.features.messaging.run import MessagingRun
 from raftfleet.plan.dry_run import dry_run
+from raftfleet.project.shipped_drills import Step
 from raftfleet.session import RunOptions, Session
-from raftfleet.session.shipped_drills import Step
 from raftfleet.shipped import shipped
 from tests.systems.described.examples import STORE
 

@@ -1,0 +1,144 @@
+"""Audits the clusters of an inventory, with the rules and objectives that the user has set."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, Final
+
+import msgspec
+
+from raftfleet.audit import Target, collect, evaluate, load_rules
+from raftfleet.audit.declared import declared_facts, finds_single_points
+from raftfleet.checks.recommendations import from_configuration
+from raftfleet.cluster.inspection.tunable_settings import tunable_settings
+from raftfleet.drills.declaration import Declaration, with_limits
+from raftfleet.project.audit_settings import (
+    accepted_findings,
+)
+from raftfleet.project.fleet import offline_fleet
+from raftfleet.project.options import ExportOptions
+from raftfleet.project.secret_variables import system_folders
+from raftfleet.session.session import Session
+from raftfleet.systems import system_named
+from raftfleet.systems.unread_config import ASSUME_DEFAULTS
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from raftfleet.audit import Rule, RuleSet
+    from raftfleet.journal.audit import AcceptedFinding, Audit
+    from raftfleet.project.fleet import Fleet
+    from raftfleet.project.options import RunOptions
+
+__all__ = [
+    "audit",
+    "audit_again",
+    "audit_clusters",
+    "audit_inventory",
+    "for_audit",
+    "read_rules",
+    "selected_clusters",
+]
+
+_CONNECT_TIMEOUT: Final = 10
+
+
+def audit(
+    session: Session, only: Callable[[Rule], object] | None = None, missing: Sequence[str] = ()
+) -> Audit:
+    """Audit the session's cluster without changing it. ``only`` selects some of the rules.
+
+    ``missing`` has the reasons why the inventory may not list all nodes. Raises `SourceError` for
+    an invalid rule or acceptance, before any fact is read.
+    """
+    rules, accepted = read_rules(session)
+    target = Target(
+        name=session.related.selected_name,
+        cluster=session.control().cluster,
+        topology=session.related.topology(),
+        objectives=with_limits(
+            Declaration("", ()), _variables(session.fleet), *session.limits
+        ).budget,
+        accepted=accepted,
+        missing=tuple(missing),
+    )
+    rules = rules.only(only) if only else rules
+    return evaluate(collect(target, rules), rules)
+
+
+def audit_inventory(session: Session) -> Audit:
+    """Audit only the placement and the settings that the inventory declares. No host is contacted."""
+    rules, accepted = read_rules(session)
+    system, nodes = session.fleet.system, session.fleet.nodes
+    advice = from_configuration(tunable_settings(system, nodes, {}))
+    facts = declared_facts(
+        session.related.selected_name,
+        session.related.topology(),
+        system.votes(nodes[0]).to_go_on(len(nodes)),
+        now=round(session.clock.wall()),
+        recommendations=msgspec.to_builtins(advice),
+    )
+    facts = msgspec.structs.replace(
+        facts, system=system.name, product=system.name, accepted=accepted
+    )
+    return evaluate(facts, rules.only(finds_single_points))
+
+
+def read_rules(session: Session) -> tuple[RuleSet, tuple[AcceptedFinding, ...]]:
+    """Return the rules and the accepted findings of the session's cluster. No host is contacted."""
+    rules = load_rules(session.fleet.system, session.fleet.system_folders)
+    return rules, accepted_findings(session.fleet, rules)
+
+
+def _variables(fleet: Fleet) -> dict[str, Any]:
+    return fleet.variables(next(iter(fleet.hosts.values())))
+
+
+def for_audit(options: RunOptions) -> RunOptions:
+    """Return options for a session that stores nothing, and tolerates unreadable configuration."""
+    return replace(
+        options,
+        extra_vars={**options.extra_vars, ASSUME_DEFAULTS: True},
+        # Read-only commands otherwise give up on a host one second after the first has connected.
+        connection={"ansible_timeout": _CONNECT_TIMEOUT, **options.connection},
+        keep=False,
+        read_only=True,
+        retry=False,
+        junit=None,
+        exports=ExportOptions(),
+    )
+
+
+def selected_clusters(options: RunOptions) -> list[str | None]:
+    """Return the names of the clusters to audit. None stands for the inventory's default cluster."""
+    clusters = offline_fleet(options).clusters
+    if options.cluster or "raft_group" in options.extra_vars or not clusters:
+        return [options.cluster]
+    return [cluster.name for cluster in clusters]
+
+
+def audit_clusters(
+    options: RunOptions, missing: Mapping[str, Sequence[str]] | None = None
+) -> list[Audit]:
+    """Audit all clusters of an inventory in parallel, or the one that ``options`` selects.
+
+    If ``missing`` is given, its keys name the clusters to audit, and `audit` explains its values.
+    """
+    options = for_audit(options)
+    names: Sequence[str | None] = [*missing] if missing else selected_clusters(options)
+
+    def audit_one(name: str | None) -> Audit:
+        with Session(replace(options, cluster=name)) as session:
+            return audit(session, missing=(missing or {}).get(name or "", ()))
+
+    if len(names) == 1:
+        return [audit_one(names[0])]
+    with ThreadPoolExecutor(len(names), "audit") as pool:
+        return list(pool.map(audit_one, names))
+
+
+def audit_again(stored: Audit, options: RunOptions) -> Audit:
+    """Apply the current rules to the facts of an earlier audit, without contacting any host."""
+    folders = system_folders(options)
+    return evaluate(stored.facts, load_rules(system_named(stored.facts.system, folders), folders))

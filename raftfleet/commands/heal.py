@@ -1,0 +1,121 @@
+"""Undoes the changes that killed runs left on a cluster."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING
+
+from raftfleet.checks import judge
+from raftfleet.cluster.api.direct_address import direct_address
+from raftfleet.cluster.locking.heal import take_over
+from raftfleet.errors import ExitCode, worst
+from raftfleet.faults import undo_residue
+from raftfleet.journal import failover_obstacles
+from raftfleet.journal.events import RunEnded
+from raftfleet.messages import say
+from raftfleet.systems.protocol import AccessError
+from raftfleet.workload.residual_keys import find_residual_keys, remove
+
+from .status import advice_for_stuck_nodes
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from raftfleet.cluster import Control
+    from raftfleet.session.session import Session
+    from raftfleet.workload.residual_keys import ResidualKeys
+
+__all__ = ["heal"]
+
+
+def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
+    """Clean up after killed runs, for `raftfleet heal`, and return the exit code.
+
+    The function undoes the faults that those runs injected and deletes the test keys that they
+    wrote. It also releases the lock with which a run keeps other runs off the cluster. ``report``
+    is called with a line of text for each action.
+    """
+    control = session.control()
+    control.cluster.describe()
+    lock = control.cluster.lock
+    dead = take_over(lock, session.clock, stop=session.signals.stop) if lock else ""
+    if dead:
+        report(f"released the cluster lock of {dead}")
+    left, failed = control.cluster.find_residue()
+    for residue in left:
+        report(residue.describe())
+    control.look_at_reachable()
+    before = session.recorder.cluster_state
+    undo_residue(control, left, report)
+    unready = _finish_starts(control, report)
+    for error in failed.values():
+        say(f"a host could not be checked for faults that are still active: {error.message}")
+    codes = [error.exit_code for error in failed.values()]
+    nodes = [node.identity for node in session.fleet.nodes]
+    residual_keys = list(find_residual_keys(session.options.runs, nodes))
+    client_codes = [code for feature in session.features for code in feature.remove_residue(report)]
+    codes += client_codes
+    codes += [_remove_keys(control, keys, report) for keys in residual_keys]
+    control.waits.disagreement()
+    stuck = list(advice_for_stuck_nodes(control, before, session.options))
+    for line in stuck:
+        report(line)
+    if not (dead or left or unready or failed or residual_keys or client_codes or stuck):
+        report("nothing to heal")
+    cluster_state = session.recorder.cluster_state
+    if cluster_state.live() and len(cluster_state.leaders()) < len(cluster_state.groups):
+        for line in failover_obstacles(cluster_state):
+            say(f"without a leader: {line}")
+    code = worst(codes)
+    session.recorder.record(RunEnded(exit_code=code))
+    session.export(judge(session.recorder.journal()))
+    return code
+
+
+def _finish_starts(control: Control, report: Callable[[str], None]) -> list[str]:
+    """Run the product's post-start action, such as unsealing, on nodes that are up but not ready.
+
+    A host that restarts a node by itself cannot run that action. Returns the names of all nodes
+    that were not ready.
+    """
+    step = control.system.after_start
+    if step is None:
+        return []
+    control.look_at_reachable()
+    unready = control.recorder.cluster_state.not_ready()
+    for name, why in unready.items():
+        report(f"{name} is not ready, because {why}")
+    if names := [name for name in unready if step.is_needed(control.node(name))]:
+        control.start(names)
+        report(f"ran the step `{step.name}` on {', '.join(names)}")
+    return list(unready)
+
+
+def _remove_keys(control: Control, run: ResidualKeys, report: Callable[[str], None]) -> ExitCode:
+    """Delete the test keys that a killed run wrote to the cluster, and return an exit code.
+
+    Nothing is deleted if the run's journal does not record whether the user wanted to keep the keys
+    (`keep_data`).
+    """
+    if run.unclear:
+        report(
+            f"not removed: the keys of run {run.run} with the prefix {run.prefix}, because its "
+            "journal does not record whether keep_data was set"
+        )
+        return ExitCode.PASSED
+    try:
+        accesses = {name: access for name, (access, _) in control.accesses().items()}
+        system, clock = control.system, control.cluster.clock
+        locate = partial(direct_address, system, accesses)
+        done = control.recorder.record(remove(system, accesses, clock, run, locate))
+    except AccessError as error:
+        say(f"could not remove the keys of run {run.run}: {error}")
+        return ExitCode.UNREACHABLE
+    if done.count:
+        report(f"removed {done.count} keys that run {run.run} had written")
+    elif not done.left.count:
+        report(f"the keys of run {run.run} were already removed")
+    if done.left.count:
+        say(f"not removed: {done.left.count} keys remain, for example {done.left.examples[0]}")
+        return ExitCode.TASK_FAILED
+    return ExitCode.PASSED

@@ -1,0 +1,229 @@
+"""Runs a series: the same drills repeated as separate runs, with one overall verdict.
+
+A series directory contains the run directories, the parameters of the series in `series.json`, and
+the overall `summary.json` and `report.html`. The results are derived from the runs' journals, so a
+series can be resumed after raftfleet was killed.
+"""
+
+from __future__ import annotations
+
+import gc
+from typing import TYPE_CHECKING
+
+import msgspec
+from msgspec.structs import replace
+
+from raftfleet.checks import Verdict, judge
+from raftfleet.checks.parallel import can_fork, in_parallel
+from raftfleet.checks.series import PercentileLimit, Series, SeriesRun
+from raftfleet.errors import ExitCode, JournalError, UsageError
+from raftfleet.journal import (
+    is_series,
+    list_runs,
+    make_run_folder,
+    read_journal,
+    set_latest,
+    write_file,
+    write_summary,
+)
+from raftfleet.journal.compression import pack
+from raftfleet.journal.events import (
+    ClusterDescribed,
+    DrillEnded,
+    DrillStarted,
+    RunEnded,
+    RunError,
+)
+from raftfleet.journal.run_folder import SERIES
+from raftfleet.redaction import same_without_secrets
+from raftfleet.results.exports import write_index, write_series_page
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from pathlib import Path
+
+    from raftfleet.checks import Judgement
+    from raftfleet.clock import Clock
+    from raftfleet.journal import Journal
+    from raftfleet.session.session import RunResult
+
+__all__ = [
+    "Request",
+    "begin_series",
+    "continue_series",
+    "make_one_more",
+    "make_runs",
+    "read_series",
+]
+
+_UNPACKED = 20
+
+
+class Request(msgspec.Struct, frozen=True, kw_only=True):
+    """The parameters of a series of repeated runs (`drill --repeat`), stored in `series.json`.
+
+    ``drills`` names the drills of each run, and ``times`` is the number of runs. ``words`` maps
+    command-line options to their values. The series can be resumed only with the same values.
+    """
+
+    drills: str
+    times: int
+    words: dict[str, str]
+    limits: tuple[PercentileLimit, ...] = ()
+
+
+def begin_series(runs: Path, request: Request, clock: Clock) -> Path:
+    """Create the directory of a new series and return its path."""
+    parts = (request.words.get("--cluster"), request.drills, "series")
+    folder = make_run_folder(runs, "-".join(filter(None, parts)), clock)
+    write_file(folder / SERIES, msgspec.json.encode(request))
+    return folder
+
+
+def continue_series(runs: Path, request: Request, begin: str = "--repeat 50") -> Path:
+    """Find the latest series of repeated runs of these drills, and return its directory.
+
+    This implements `--continue`. The number of runs and the percentile limits in ``request``
+    replace the values stored in the series. If ``request.times`` is 0, the stored number of runs is
+    kept.
+
+    Raises `UsageError` if the series was started with different options or does not exist.
+    ``begin`` is the command-line option that the error suggests for starting a new series.
+    """
+    for folder in reversed(list_runs(runs)):
+        before = _request(folder) if is_series(folder) else None
+        if before is None or before.drills != request.drills:
+            continue
+        if before.words.get("--cluster") != request.words.get("--cluster"):
+            continue
+        for name in before.words.keys() | request.words.keys():
+            was, now = before.words.get(name, ""), request.words.get(name, "")
+            if not same_without_secrets(was, now):
+                option = f"with {name} {was}" if was else f"without {name}"
+                raise UsageError(
+                    f"cannot continue the series of repeated runs {folder.name} with different options: "
+                    f"it was started {option}",
+                    hint="use the same options, or omit `--continue` to start a new series",
+                )
+        again = replace(request, times=request.times or before.times)
+        write_file(folder / SERIES, msgspec.json.encode(again))
+        return folder
+    raise UsageError(
+        f"nothing to continue: `{runs}/` contains no earlier series of `{request.drills}` runs",
+        hint=f"start one with {begin}",
+    )
+
+
+def _request(folder: Path) -> Request:
+    return msgspec.json.decode((folder / SERIES).read_bytes(), type=Request)
+
+
+def read_series(folder: Path, *, brief: bool = False) -> Series:
+    """Load a series of repeated runs from its directory, and compute the verdict of each run.
+
+    If ``brief`` is true, only a summary of each run is kept, to save memory.
+    """
+    request = _request(folder)
+    runs = list_runs(folder)
+    judged = in_parallel(runs, _read_run) if can_fork() else map(_read_run, runs)
+    series = Series(folder.resolve().name, request.times, request.limits, (), brief=brief)
+    for run in judged:
+        series = _with(series, run)
+    return series
+
+
+def make_runs(folder: Path, series: Series, run: Callable[[Series], RunResult]) -> Iterator[Series]:
+    """Call ``run`` until the series has the requested number of runs.
+
+    The updated series is yielded after each run. The loop ends early if a run is interrupted. It
+    also ends if a run fails before injecting any fault, because the next run would fail too, and
+    if a health probe exceeds its limit or a drill leaves damage.
+    """
+    _write(series, folder)
+    while len(series.runs) < series.wanted:
+        result = run(series)
+        assert result.judgement is not None  # noqa: S101 - a stored run is always evaluated
+        series = _with(series, _run_or_why_not(result.journal, result.judgement))
+        series = replace(series, stopped=series.stopped or result.judgement.features.halted)
+        _write(series, folder)
+        set_latest(folder)
+        _pack_previous_run(series, folder)
+        gc.collect()  # a finished run leaves reference cycles, and automatic collection is rare
+        yield series
+        if series.stopped:
+            return
+
+
+def make_one_more(folder: Path, series: Series, run: Callable[[Series], RunResult]) -> Series:
+    """Perform one more run, add it to the series, and return the updated series.
+
+    The number of runs in `series.json` is updated to match.
+    """
+    request = replace(_request(folder), times=len(series.runs) + 1)
+    write_file(folder / SERIES, msgspec.json.encode(request))
+    (series,) = make_runs(folder, replace(series, wanted=request.times), run)
+    return series
+
+
+def _write(series: Series, folder: Path) -> None:
+    from raftfleet.report.summary_json import series_json  # noqa: PLC0415 - reports import Click
+
+    write_summary(folder, series_json(series))
+    write_series_page(series, folder)
+    write_index(folder.parent)
+
+
+def _pack_previous_run(series: Series, folder: Path) -> None:
+    """Compress the directory of the run before the latest one in a `--repeat` series.
+
+    This saves disk space. The first 20 runs that did not pass stay uncompressed for inspection.
+    """
+    earlier = [run.judgement for run in series.runs[:-1]]
+    not_passed = sum(judgement.verdict is not Verdict.PASS for judgement in earlier)
+    if earlier and (earlier[-1].verdict is Verdict.PASS or not_passed > _UNPACKED):
+        pack(folder / earlier[-1].run)
+
+
+def _with(series: Series, run: SeriesRun | str) -> Series:
+    if isinstance(run, str):
+        return replace(series, stopped=run)
+    before = series.runs[-1].cluster if series.runs else None
+    if before and run.cluster and _unstamped(before) == _unstamped(run.cluster):
+        run = replace(
+            run, cluster=before
+        )  # share the description, which is a large part of each run's memory
+    kept = run.in_brief() if series.brief else run
+    return replace(series, runs=(*series.runs, kept), stopped="")
+
+
+def _unstamped(event: ClusterDescribed) -> ClusterDescribed:
+    return replace(event, seq=0, t=0.0, u=0.0, wall=0.0)
+
+
+def _read_run(folder: Path) -> SeriesRun | str:
+    try:
+        journal = read_journal(folder)
+    except JournalError as error:  # for example, raftfleet was killed before it wrote the journal
+        return error.message
+    return _run_or_why_not(journal, judge(journal))
+
+
+def _run_or_why_not(journal: Journal, judgement: Judgement) -> SeriesRun | str:
+    """Return a finished run as a `SeriesRun`, or a message if it cannot count towards the series.
+
+    A run does not count if it was killed or interrupted, or if it failed before its first fault.
+    """
+    if journal.cut_short:
+        return "the last run was cut short"
+    if journal.of(RunEnded)[-1].exit_code == ExitCode.INTERRUPTED:
+        return "interrupted"
+    errors = [event.aborted for event in journal.of(DrillEnded) if event.aborted]
+    errors += [event.message for event in journal.of(RunError)]
+    if errors and not any(drill.evidence["strikes"] for drill in judgement.drills):
+        return f"the next run did not start: {errors[0]}"
+    clusters, drills = journal.of(ClusterDescribed), journal.of(DrillStarted)
+    return SeriesRun(
+        judgement,
+        clusters[-1] if clusters else None,
+        left_down=bool(drills) and drills[-1].leaves == "down",
+    )

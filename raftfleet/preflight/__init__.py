@@ -1,0 +1,1 @@
+"""The checks that can refuse a drill before its first fault."""

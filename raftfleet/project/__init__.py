@@ -1,0 +1,1 @@
+"""Reads the user's project: the options of a run, its settings files, clusters and passwords."""

@@ -1,0 +1,57 @@
+"""Reads whether a cluster is audited, and which findings the user has accepted."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+from raftfleet.journal.audit import AcceptedFinding
+
+from .acceptances import AcceptanceList
+from .cluster_variables import cluster_switch
+from .raftfleet_toml import project_settings
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.audit import RuleSet
+    from raftfleet.errors import Mark
+
+    from .fleet import Fleet
+
+__all__ = ["accepted_findings", "is_audit_enabled", "parse_accepted_findings"]
+
+_FINDINGS: Final = AcceptanceList("accepted_findings", "rule", ("nodes", "items"))
+
+
+def is_audit_enabled(fleet: Fleet) -> bool:
+    """Return False if `--no-audit` or `raft_audit` switches off the audits of a cluster."""
+    return cluster_switch(fleet, "raft_audit", default=True)
+
+
+def accepted_findings(fleet: Fleet, rules: RuleSet) -> tuple[AcceptedFinding, ...]:
+    """Return a cluster's accepted findings, from the inventory and from raftfleet.toml."""
+    in_inventory = fleet.variables(next(iter(fleet.hosts.values()))).get(_FINDINGS.variable) or ()
+    accepted = [*parse_accepted_findings(in_inventory, rules, None)]
+    if table := project_settings(Path()).table_of(fleet.cluster_names):
+        accepted += parse_accepted_findings(table.accepted_findings, rules, table.mark)
+    return tuple(accepted)
+
+
+def parse_accepted_findings(
+    entries: Any, rules: RuleSet, mark: Mark | None
+) -> Iterator[AcceptedFinding]:
+    """Parse the entries of `accepted_findings`, and raise `SourceError` if one is invalid."""
+    for entry in _FINDINGS.entries(entries, {"rule": rules.names}, mark):
+        yield AcceptedFinding(
+            rule=str(entry["rule"]),
+            reason=str(entry["reason"]),
+            expires=entry["expires"],
+            nodes=_names(entry.get("nodes")),
+            items=_names(entry.get("items")),
+        )
+
+
+def _names(given: object) -> tuple[str, ...]:
+    names = given if isinstance(given, list) else [given]
+    return tuple(str(name) for name in names if name is not None)

@@ -1,0 +1,112 @@
+"""Looking up the built-in drills, and the sequence of `drill full`."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+import yaml
+
+from raftfleet.checks import canonical_names
+from raftfleet.checks.selection import SAFETY
+from raftfleet.cli import run
+from raftfleet.errors import UsageError
+from raftfleet.project.shipped_drills import drills, full_run, playbook_of, steps_of
+from raftfleet.session.playbooks import check_syntax
+from raftfleet.shipped import shipped
+
+NAMED = {
+    "a-remove", "b-rejoin", "c-shutdown", "crash", "d-rolling", "e-stress", "f-state-machine",
+    "fast-restart", "freeze-leader", "isolate-follower", "isolate-leader", "one-way-partition",
+    "flapping-link", "mix", "quorum-loss", "snapshot-rejoin",
+}  # fmt: skip
+
+
+def test_every_playbook_with_a_drill_is_listed_with_a_description() -> None:
+    known = drills()
+    assert known.keys() >= NAMED
+    assert not {"start", "clean", "deploy"} & known.keys()
+    assert all(line and not line.startswith("#") for line in known.values())
+
+
+@pytest.mark.parametrize("path", sorted(shipped("playbooks").glob("*.yml")), ids=lambda p: p.stem)
+def test_every_playbook_that_ships_is_read_without_a_warning(
+    path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    check_syntax([path])
+    assert capsys.readouterr().err == ""
+
+
+def test_a_full_run_is_a_b_d_e_c_f_and_starts_what_c_left_down() -> None:
+    steps = full_run(rounds=2)
+    assert [step.path.stem for step in steps] == [
+        "a-remove", "a-remove", "b-rejoin", "d-rolling", "e-stress", "c-shutdown", "start",
+        "f-state-machine",
+    ]  # fmt: skip
+    assert [step.extra_vars["victim"] for step in steps[:2]] == ["follower", "leader"]
+    assert {step.path.stem for step in steps if "rounds" in step.extra_vars} == {
+        "e-stress",
+        "f-state-machine",
+    }
+
+
+def test_the_build_check_ends_with_a_snapshot_and_keeps_the_variables_of_the_user() -> None:
+    *before, last = steps_of(["build-check"], None, clean=False)
+    assert [step.path for step in before[1:]] == [step.path for step in full_run()]
+    assert (last.path.stem, last.extra_vars["snapshots"]) == ("snapshot-rejoin", 1)
+    assert last.extra_vars["known_defects"] == ["snapshot-empty"]
+    strict = steps_of(["build-check"], None, clean=False, given={"known_defects": ""})
+    assert "known_defects" not in strict[-1].extra_vars
+
+
+def test_the_cluster_is_wiped_only_with_clean() -> None:
+    assert next(step.path.stem for step in steps_of(["full"], None, clean=False)) == "start"
+    assert [step.path.stem for step in steps_of(["crash"], 3, clean=False)] == ["crash"]
+    begun = steps_of(["crash"], None, clean=True)
+    assert [step.path.stem for step in begun] == ["clean", "start", "crash"]
+
+
+def test_an_unknown_drill_is_refused_with_the_nearest_name() -> None:
+    with pytest.raises(UsageError) as refused:
+        playbook_of("e-stres")
+    assert "e-stress" in str(refused.value)
+    assert playbook_of("own/drill.yml") == Path("own/drill.yml")
+
+
+def test_the_list_needs_no_inventory(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["drill", "--list"]) == 0
+    printed = capsys.readouterr().out
+    assert {line.split()[0] for line in printed.splitlines()} >= NAMED
+
+
+def test_the_list_describes_every_drill_in_complete_sentences(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    assert run(["drill", "--list"]) == 0
+    lines = capsys.readouterr().out.splitlines()
+    assert [line.split()[0] for line in lines] == [*drills(), "full", "build-check"]
+    assert [line for line in lines if not line.endswith(".")] == []
+
+
+@pytest.mark.parametrize("details", ["", "#\n#   -e victim=n1   target node\n"])
+def test_a_description_is_the_whole_first_paragraph_of_the_header(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, details: str
+) -> None:
+    header = f"# Kill a node\n# and restart it.\n{details}"
+    (tmp_path / "wrapped.yml").write_text(f"{header}- hosts: raft\n  drill:\n# A later comment.\n")
+    monkeypatch.setattr("raftfleet.project.shipped_drills.shipped", lambda _: tmp_path)
+    assert drills() == {"wrapped": "Kill a node and restart it."}
+
+
+def test_wiping_a_part_of_a_cluster_is_refused(tmp_path: Path) -> None:
+    hosts = tmp_path / "hosts.yml"
+    hosts.write_text("raft: {hosts: {n1: {}}}\n")
+    code = run(["drill", "crash", "-i", str(hosts), "--clean", "-l", "n1"])
+    assert code == 5
+
+
+@pytest.mark.parametrize("name", drills())
+def test_every_drill_uses_the_standard_checks_and_keeps_the_safety_checks(name: str) -> None:
+    (play,) = yaml.safe_load(playbook_of(name).read_text(encoding="utf-8"))
+    assert "standard" in play["drill"].get("expects", ["standard"])
+    assert not {*canonical_names(play["drill"].get("disables", ()))} & {*SAFETY}
