@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        product: [etcd, galera, general, kafka, nats, patroni, rabbitmq, redis, robustmq, vault, zookeeper]
+        product: [etcd, galera, general, kafka, nats, patroni, rabbitmq, redis, robustmq, vault, zookeeper, core]
     container:
       # test.yml explains the image and the options.
       image: python:3.11-bookworm

@@ -17,3 +17,5 @@ LIVE_FILES = (
     "test_layouts.py",
 )
 """The files whose tests run the product, in the order in which they run."""
+CORE = "core"
+"""The release check's name for the tests in tests/e2e that are marked `release_check`."""

@@ -10,6 +10,7 @@ from xdist.scheduler import LoadFileScheduling
 from tests.products import DIRECTORY, LIVE_FILES
 from tests.requirements import STRICT
 
+pytest_plugins = ["tests.failed_runs"]
 pytest.register_assert_rewrite("tests.products.contract", "tests.products.cluster")
 
 # Beside a restarting RabbitMQ node, Patroni's drills have long observation gaps. Those of Redis pass.
@@ -25,6 +26,10 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption("--record", action="store_true", help="store the named audits as recordings")
 
 
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "release_check: a live test that runs only with --release")
+
+
 def is_live(item: pytest.Item) -> bool:
     return item.path.parent.parent == DIRECTORY and item.path.name in LIVE_FILES
 
@@ -35,9 +40,12 @@ def shares_cluster(item: pytest.Item) -> bool:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]):
-    for item in filter(is_live, items):
-        item.add_marker("hosts")
-        if not (config.option.release or item.get_closest_marker("in_ci")):
+    for item in items:
+        if is_live(item):
+            item.add_marker("hosts")
+            if not item.get_closest_marker("in_ci"):
+                item.add_marker("release_check")
+        if item.get_closest_marker("release_check") and not config.option.release:
             item.add_marker(pytest.mark.skip("make release-check runs it, or --release default"))
     yield
     items.sort(key=_position)

@@ -1,18 +1,25 @@
-"""A pytest plugin that stores each passed test in a file, and omits it from the next run."""
+"""A pytest plugin that stores the due tests and each passed test in a file."""
 
 from __future__ import annotations
 
+import fcntl
+from contextlib import contextmanager
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import msgspec
 import pytest
 
 from tests.products import FOR_EVERY_RELEASE
+from tests.products.digests import Digests
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
 
 
 class Passed(msgspec.Struct):
-    revision: str
     seconds: float
+    digests: dict[str, str] = {}
 
 
 class Progress(msgspec.Struct):
@@ -26,16 +33,24 @@ class Progress(msgspec.Struct):
     def load(cls, path: Path) -> Progress:
         return msgspec.json.decode(path.read_bytes(), type=cls) if path.exists() else cls()
 
-    def save(self, path: Path) -> None:
-        path.parent.mkdir(exist_ok=True)
-        (temporary := path.with_suffix(".new")).write_bytes(msgspec.json.encode(self))
-        temporary.replace(path)
+    @classmethod
+    @contextmanager
+    def editing(cls, path: Path) -> Iterator[Progress]:
+        """Load the file, and store it afterwards. Other processes wait in the meantime."""
+        with path.with_suffix(".lock").open("w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            yield (progress := cls.load(path))
+            (temporary := path.with_suffix(".new")).write_bytes(msgspec.json.encode(progress))
+            temporary.replace(path)
 
-    def discard_other_revisions(self, revision: str) -> int:
-        outdated = [name for name, result in self.passed.items() if result.revision != revision]
-        for name in outdated:
-            del self.passed[name]
-        return len(outdated)
+    def discard_outdated(self, product: str, digests: Digests) -> set[str]:
+        """Discard the results of code that has changed, and return the names of its digests."""
+        changed = set()
+        for name in self.passed.keys() & self.due:
+            if different := digests.of(product, name).items() - self.passed[name].digests.items():
+                changed |= {part for part, _ in different}
+                del self.passed[name]
+        return changed
 
     @property
     def remaining(self) -> list[str]:
@@ -56,33 +71,33 @@ class Progress(msgspec.Struct):
         return sum(self.passed[name].seconds for name in self.due if name in self.passed)
 
     def __str__(self) -> str:
-        revisions = [self.passed[name].revision for name in self.due if name in self.passed]
-        mixed = f", on {len({*revisions})} revisions of the code" if len({*revisions}) > 1 else ""
-        text = f"{len(revisions)} of {len(self.due)} tests passed in {self.seconds:.0f} s{mixed}"
-        return text if self.due else "not started"
+        passed = len(self.due) - len(self.remaining)
+        return f"{passed} of {len(self.due)} tests passed in {self.seconds:.0f} s"
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--progress", type=Path, help="the file with the passed tests")
-    parser.addoption("--revision", default="", help="identifies the code under test")
-    parser.addoption("--again", action="store_true", help="also run the tests that have passed")
+    parser.addoption("--product", default="", help="the product under test")
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]):
-    progress = Progress.load(config.option.progress)
-    # This precedes -k. A test that skips itself while it runs remains due.
-    progress.due = [
-        item.nodeid for item in items if not any(m.args[0] for m in item.iter_markers("skipif"))
-    ]
-    progress.save(config.option.progress)
-    yield
-    wanted = progress.due if config.option.again else progress.remaining
-    config.hook.pytest_deselected(items=[item for item in items if item.nodeid not in wanted])
-    items[:] = [item for item in items if item.nodeid in wanted]
-
-
+_DIGESTS = pytest.StashKey[Digests]()
 _REPORTS = pytest.StashKey[list[pytest.TestReport]]()
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    if not config.option.collectonly:
+        config.stash[_DIGESTS] = Digests(config.rootpath)
+
+
+def pytest_collection_finish(session: pytest.Session) -> None:
+    """With `--collect-only`, store the due tests. A test that skips itself later remains due."""
+    if session.config.option.collectonly:
+        with Progress.editing(session.config.option.progress) as progress:
+            progress.due = [
+                item.nodeid
+                for item in session.items
+                if not any(mark.args[0] for mark in item.iter_markers("skipif"))
+            ]
 
 
 @pytest.hookimpl(wrapper=True)
@@ -90,12 +105,10 @@ def pytest_runtest_makereport(item: pytest.Item):
     report, options = (yield), item.config.option
     (reports := item.stash.setdefault(_REPORTS, [])).append(report)
     if report.when == "teardown":
-        progress = Progress.load(options.progress)
-        progress.passed.pop(item.nodeid, None)
-        if [phase.outcome for phase in reports] == ["passed"] * 3:
-            progress.passed[item.nodeid] = Passed(
-                options.revision, sum(r.duration for r in reports)
-            )
-            progress.versions = dict(item.user_properties).get("versions", progress.versions)
-        progress.save(options.progress)
+        with Progress.editing(options.progress) as progress:
+            progress.passed.pop(item.nodeid, None)
+            if [phase.outcome for phase in reports] == ["passed"] * 3:
+                digests = item.config.stash[_DIGESTS].of(options.product, item.nodeid)
+                progress.passed[item.nodeid] = Passed(sum(r.duration for r in reports), digests)
+                progress.versions = dict(item.user_properties).get("versions", progress.versions)
     return report

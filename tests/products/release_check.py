@@ -8,116 +8,162 @@ releases. Passed tests are stored in .release-check/, so an interrupted check re
 from __future__ import annotations
 
 import argparse
-import hashlib
 import os
 import subprocess
 import sys
+from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from threading import Event
+from typing import NamedTuple
 
-import pytest
+from pytest import ExitCode  # noqa: PT013
 
-from tests.products import DIRECTORY, FOR_EVERY_RELEASE, LIVE_FILES, PRODUCTS, tested_versions
+from tests.products import CORE, DIRECTORY, FOR_EVERY_RELEASE, LIVE_FILES, PRODUCTS, tested_versions
 from tests.products.cluster import cluster_class
+from tests.products.digests import Digests
 from tests.products.progress import Progress
 from tests.requirements import STRICT
 
 REPOSITORY = DIRECTORY.parents[1]
 STATE = REPOSITORY / ".release-check"
-_TESTED = (
-    "raftfleet",
-    "config",
-    "roles",
-    "playbooks",
-    "inventory",
-    "tests/*.py",
-    "constraints.txt",
-)
+CHECKED = [*PRODUCTS, CORE]
 
 
-def revision() -> str:
-    """Return a digest of the code under test, including changes that are not committed."""
-    command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", *_TESTED]
-    digest = hashlib.sha256()
-    for name in sorted(subprocess.check_output(command, cwd=REPOSITORY, text=True).split("\0")):
-        if (path := REPOSITORY / name).is_file():
-            digest.update(name.encode() + path.read_bytes())
-    return digest.hexdigest()[:12]
+class Release(NamedTuple):
+    """A release of a product, and the arguments that select its tests."""
+
+    product: str
+    name: str
+    selection: list[str]
+
+    def __str__(self) -> str:
+        return f"{self.product} {self.name}"
+
+    @property
+    def path(self) -> Path:
+        return STATE / f"{self.product}-{self.name}.json"
+
+    def pytest(self, job: str, *arguments: str) -> bool:
+        """Run pytest, and return whether it succeeded. Otherwise, print its log."""
+        command = [sys.executable, "-m", "pytest", "-p", "tests.products.progress", *arguments]
+        command += [
+            f"--product={self.product}",
+            f"--release={self.name}",
+            f"--progress={self.path}",
+        ]
+        log = self.path.with_suffix(f".{job}.log")
+        with log.open("w") as output:
+            status = subprocess.call(
+                command,
+                cwd=REPOSITORY,
+                env=os.environ | {STRICT: "1"},
+                stdout=output,
+                stderr=output,
+            )
+        if failed := status not in {ExitCode.OK, ExitCode.NO_TESTS_COLLECTED}:
+            print(log.read_text(), flush=True)
+        return not failed
+
+    def collect(self) -> bool:
+        return self.pytest("collect", "--collect-only", "-q", *self.selection)
+
+    def progress(self, digests: Digests) -> Progress:
+        """Return the results that are valid for this code. The file keeps the outdated results."""
+        progress = Progress.load(self.path)
+        if changed := progress.discard_outdated(self.product, digests):
+            print(f"{self}: results are outdated by changes to: {', '.join(sorted(changed))}")
+        return progress
 
 
-def _run_pytest(arguments: list[str]) -> int:
-    command = [sys.executable, "-m", "pytest", "-p", "tests.products.progress", *arguments]
-    with subprocess.Popen(command, cwd=REPOSITORY, env=os.environ | {STRICT: "1"}) as process:
-        try:
-            return process.wait()
-        except KeyboardInterrupt:  # pytest has received it too, and removes its hosts
-            process.wait()
-            raise
+def releases_of(product: str) -> list[Release]:
+    if product == CORE:
+        return [Release(CORE, "default", ["tests/e2e", "-m", "release_check"])]
+    releases = []
+    for name in cluster_class(product).RELEASES:
+        files = [
+            DIRECTORY / product / file for file in (FOR_EVERY_RELEASE if releases else LIVE_FILES)
+        ]
+        releases.append(Release(product, name, [str(file) for file in files if file.exists()]))
+    return releases
 
 
-def check(product: str, options: argparse.Namespace, for_pytest: list[str]) -> dict[str, Progress]:
-    """Run the remaining tests of a product, and return its progress by release."""
-    results, code = {}, revision()
-    for number, release in enumerate(cluster_class(product).RELEASES):
-        path = STATE / f"{product}-{release}.json"
-        progress = Progress.load(path)
-        if not options.keep_results and (outdated := progress.discard_other_revisions(code)):
-            print(f"{product} {release}: the code has changed since {outdated} tests passed")
-        if not options.status and options.release in {None, release}:
-            progress.save(path)
-            files = [
-                DIRECTORY / product / name for name in (FOR_EVERY_RELEASE if number else LIVE_FILES)
-            ]
-            own = [f"--release={release}", f"--progress={path}", f"--revision={code}", "-v"]
-            status = _run_pytest([*(str(f) for f in files if f.exists()), *own, *for_pytest])
-            if (
-                status > pytest.ExitCode.TESTS_FAILED
-                and status != pytest.ExitCode.NO_TESTS_COLLECTED
-            ):
-                sys.exit(f"{product} {release}: pytest ended with the status {status}")
-            options.failed |= status == pytest.ExitCode.TESTS_FAILED
-            options.status = options.failed and "-x" in for_pytest
-            progress = Progress.load(path)
-        results[release] = progress
-    return results
+def jobs(tests: list[str]) -> dict[str, list[str]]:
+    """Divide tests into jobs, each of which has its own cluster. Drills and layouts take longest."""
+    by_job = defaultdict(list)
+    for test in tests:
+        file = Path(test.partition("::")[0])
+        by_job[
+            "contract" if file.name in FOR_EVERY_RELEASE else file.stem.removeprefix("test_")
+        ].append(test)
+    return dict(sorted(by_job.items(), key=lambda job: job[0] not in {"drills", "layouts"}))
+
+
+def check(releases: list[Release], options: argparse.Namespace, for_pytest: list[str]) -> bool:
+    """Run the remaining tests of these releases, and return whether all of them passed."""
+    digests, failed = Digests(REPOSITORY), Event()
+
+    def run(release: Release, job: str, tests: list[str]) -> None:
+        if not (failed.is_set() and "-x" in for_pytest):
+            print(f"{release}: running {job}", flush=True)
+            if not release.pytest(job, "-v", *tests, *for_pytest, "-k", options.k):
+                failed.set()
+
+    queue = []
+    for release in releases:
+        progress = release.progress(digests)
+        tests = progress.due if options.again else progress.remaining
+        queue += [(release, *job) for job in jobs(tests).items()]
+    # Ctrl-C cancels the queued jobs. It also reaches pytest, which then removes its hosts.
+    with ThreadPoolExecutor(options.clusters) as pool:
+        list(pool.map(lambda job: run(*job), queue))
+    return not failed.is_set()
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(
         description=__doc__,
-        epilog="Further options go to pytest, such as -x, -k EXPRESSION, --record and --again.",
+        epilog="Further options go to pytest, such as -x, -k EXPRESSION and --record.",
         allow_abbrev=False,
     )
-    parser.add_argument("products", nargs="*", metavar="PRODUCT", help=", ".join(PRODUCTS))
+    parser.add_argument("products", nargs="*", metavar="PRODUCT", help=", ".join(CHECKED))
     parser.add_argument("--release", help="run only this release")
     parser.add_argument("--status", action="store_true", help="run nothing, and list what remains")
-    parser.add_argument(
-        "--keep-results", action="store_true", help="resume although the code has changed"
-    )
+    parser.add_argument("--again", action="store_true", help="also run the tests that have passed")
+    parser.add_argument("--clusters", type=int, default=2, help="clusters at a time (default: 2)")
     parser.add_argument("-k", default="", help=argparse.SUPPRESS)
-    parser.set_defaults(failed=False)
     options, for_pytest = parser.parse_known_args()
-    if unknown := {*options.products} - {*PRODUCTS}:
-        parser.error(f"unknown product {min(unknown)}; known: {', '.join(PRODUCTS)}")
-    products = options.products or PRODUCTS
-    releases = [release for product in products for release in cluster_class(product).RELEASES]
-    if options.release not in {None, *releases}:
-        parser.error(f"unknown release {options.release}; known: {', '.join(releases)}")
-    lines, steps = [], []
+    if unknown := {*options.products} - {*CHECKED}:
+        parser.error(f"unknown product {min(unknown)}; known: {', '.join(CHECKED)}")
+    products = options.products or (PRODUCTS if "--record" in for_pytest else CHECKED)
+    releases = [release for product in products for release in releases_of(product)]
+    selected = [release for release in releases if options.release in {None, release.name}]
+    if not selected:
+        parser.error(
+            f"unknown release {options.release}; known: {', '.join(r.name for r in releases)}"
+        )
+    STATE.mkdir(exist_ok=True)
+    with ThreadPoolExecutor(options.clusters) as pool:
+        if not all(pool.map(Release.collect, releases)):
+            sys.exit("pytest could not collect the tests")
+    has_passed = options.status or check(selected, options, for_pytest)
+    lines, steps, digests = [], [], Digests(REPOSITORY)
     for product in products:
-        results = check(product, options, [*for_pytest, "-k", options.k])
-        if not options.status:
+        results = {str(release): release.progress(digests) for release in releases_of(product)}
+        if not options.status and product != CORE:
             tested_versions.update(product, [*results.values()])
-        for release, progress in results.items():
+        for name, progress in results.items():
             steps.append(progress)
-            lines += [f"{product} {release}: {progress}", *(f"  {n}" for n in progress.remaining)]
+            lines += [f"{name}: {progress}", *(f"  {test}" for test in progress.remaining)]
     is_complete = all(progress.is_complete for progress in steps)
     minutes = sum(progress.seconds for progress in steps) / 60
     print(
         *lines,
-        f"release check: {'passed' if is_complete else 'INCOMPLETE'}, {minutes:.0f} minutes",
+        f"release check: {'passed' if is_complete else 'INCOMPLETE'}, {minutes:.0f} cluster minutes",
         sep="\n",
     )
     is_selection = (options.k or options.release) and not options.status
-    return int(options.failed if is_selection else not is_complete)
+    return int(not (has_passed and (is_selection or is_complete)))
 
 
 if __name__ == "__main__":
