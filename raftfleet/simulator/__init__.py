@@ -5,7 +5,7 @@ imitates the real broker's command line, configuration file, ports, admin API, m
 lines. It does not carry MQTT or any other client messages.
 
 raftfleet packs this package into one executable file, and installs and runs that file in place of
-the real binary. The host needs only Python 3.9 or newer, so this package must not import the rest
+the real binary. The host needs only Python 3.11 or newer, so this package must not import the rest
 of raftfleet.
 
 The simulator reads the same ``server.toml`` as the real broker. Settings that exist only in the

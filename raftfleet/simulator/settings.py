@@ -7,10 +7,10 @@ against the working directory.
 from __future__ import annotations
 
 import json
+import re
+import tomllib
 from pathlib import Path
 from typing import TYPE_CHECKING
-
-from . import toml
 
 if TYPE_CHECKING:
     from .values import Json
@@ -251,13 +251,17 @@ def _version() -> str:
 
 def _read(path: str, missing: str) -> Json:
     try:
-        return toml.parse(Path(path).read_text(encoding="utf-8"))
+        text = Path(path).read_text(encoding="utf-8")
     except FileNotFoundError as error:
         raise SettingsError(missing) from error
     except (OSError, UnicodeDecodeError) as error:
         raise SettingsError(f"{path}: {error}") from error
-    except toml.TomlError as error:
-        raise SettingsError(str(error)) from error
+    try:
+        return tomllib.loads(text)
+    except tomllib.TOMLDecodeError as error:
+        lines, match = text.split("\n"), re.search(r"line \d+, column \d+", str(error))
+        place = match[0] if match else f"line {len(lines)}, column {len(lines[-1]) + 1}"
+        raise SettingsError(f"TOML parse error at {place}") from error
 
 
 def _merged(defaults: Json, given: Json, where: str) -> Json:

@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 import json
-import tomllib
 from pathlib import Path
 
 import pytest
 
-from raftfleet.simulator import toml
 from raftfleet.simulator.settings import DEFAULTS, Settings, SettingsError, load, load_outputs
-from tests.simulator.processes import LOGGER
 
 SAMPLE = """
 # a comment
@@ -99,6 +96,7 @@ def test_the_defaults_are_the_recorded_ones() -> None:
     ("text", "message"),
     [
         ("a = 1\nb = = 2\n", "TOML parse error at line 2, column 5"),
+        ("a = [1, 2", "TOML parse error at line 1, column 10"),
         ('broker_id = "1"', "invalid type for key `broker_id`"),
         ("broker_id = true", "invalid type for key `broker_id`"),
         ("meta_addrs = { 1 = 2 }", "invalid type for key `meta_addrs.1`"),
@@ -113,19 +111,3 @@ def test_an_invalid_configuration_is_refused(tmp_path: Path, text: str, message:
 def test_a_missing_logger_file_is_named() -> None:
     with pytest.raises(SettingsError, match=r'Logging configuration file "gone\.toml" does not'):
         load_outputs("gone.toml")
-
-
-@pytest.mark.parametrize("text", [SAMPLE, LOGGER, "", "a.'b c'.d = '\\n'\n[e.f]\ng = []\nh={}"])
-def test_the_fallback_parser_agrees_with_tomllib(text: str) -> None:
-    assert toml.parse_fallback(text) == tomllib.loads(text)
-
-
-@pytest.mark.parametrize(
-    "text",
-    ["a = ", "a = 1 b = 2", "[a", "a = [1, 2", 'a = "x', "= 1", "a = 1\na = 2", "a = {b = 1", "a"],
-)
-def test_the_fallback_parser_rejects_what_tomllib_rejects(text: str) -> None:
-    with pytest.raises(toml.TomlError, match=r"at line \d+, column \d+"):
-        toml.parse_fallback(text)
-    with pytest.raises(toml.TomlError, match=r"at line \d+, column \d+"):
-        toml.parse(text)

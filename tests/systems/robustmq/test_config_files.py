@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.simulator import toml as simulator_toml
 from raftfleet.systems.robustmq.config_files import files_of, toml
 from raftfleet.systems.robustmq.settings import settings_of
 
@@ -109,10 +108,3 @@ def test_the_files_name_the_node_and_their_writer(make_node: MakeNode) -> None:
 )
 def test_what_is_written_reads_back(table: dict[str, object]) -> None:
     assert tomllib.loads(toml(table)) == table  # type: ignore[arg-type]
-
-
-def test_the_simulator_reads_what_a_toml_parser_reads(make_node: MakeNode) -> None:
-    nodes = [make_node(1, robustmq_config={"admin": {"password": 'a\\"ü'}}), make_node(2)]
-    for path, text in files_of(settings_of(nodes[0], nodes), "").items():
-        if path.suffix == ".toml":
-            assert simulator_toml.parse(text) == tomllib.loads(text)
