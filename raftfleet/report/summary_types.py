@@ -1,4 +1,4 @@
-"""The types of `summary.json`, from which its published JSON Schema is generated.
+"""The types of `summary.json`, from which its content and its JSON Schema are generated.
 
 Times are seconds on the run's clock, like the `t` of journal events. A measurement is a pair of
 a lower and an upper bound, in which null stands for an unknown bound.
@@ -10,33 +10,32 @@ from typing import Annotated, Any, Literal, NotRequired, TypedDict
 
 import msgspec
 
+from raftfleet.analysis.failovers import Outcome
 from raftfleet.checks.finding import Severity
 from raftfleet.checks.verdict import Verdict
 
 from .feature_report import feature_reports
-from .json_values import PAIR, Seconds
+from .json_values import PAIR, From, OptionalText, Seconds
 
 __all__ = [
     "Claim",
     "Drill",
-    "Exit",
     "Failover",
     "Finding",
-    "Group",
-    "NotExercised",
     "Outage",
     "Percentile",
-    "Recommendation",
     "Rejoin",
     "Series",
-    "SeriesRun",
     "Summary",
-    "Terms",
     "Timeline",
     "summary_schema",
 ]
 
-Terms = Annotated[list[int | None], PAIR]
+Terms = Annotated[list[int | None], PAIR, From(lambda change: (change.old_term, change.new_term))]
+
+
+def _longest(measure: str) -> From:
+    return From(lambda drill: drill.longest.get(measure))
 
 
 class NotExercised(TypedDict):
@@ -48,8 +47,8 @@ class NotExercised(TypedDict):
 
     victim: str
     group: str
-    term: int
-    why: str
+    term: Annotated[int, From("old_term")]
+    why: Annotated[str, From("outcome")]
     unobserved: NotRequired[bool]
 
 
@@ -99,18 +98,18 @@ class Drill(TypedDict):
 
     drill: str
     verdict: Verdict
-    seconds: float | None
+    seconds: Annotated[float | None, From(lambda drill: drill.end - drill.start)]
     evidence: dict[str, int]
     needed: dict[str, int]
-    lost: NotRequired[dict[str, int]]
-    lost_as_configured: NotRequired[int]
+    lost: NotRequired[Annotated[dict[str, int], From("stores.lost")]]
+    lost_as_configured: NotRequired[Annotated[int, From("stores.lost_as_configured")]]
     write_rate: NotRequired[WriteRate | None]
     not_exercised: list[NotExercised]
-    longest_outage: NotRequired[Seconds | None]
-    counted_outage: NotRequired[Seconds | None]
-    counted_exit: NotRequired[Seconds | None]
-    counted_failover: NotRequired[Seconds | None]
-    journal_damaged: NotRequired[bool]
+    longest_outage: NotRequired[Annotated[Seconds | None, _longest("total outage")]]
+    counted_outage: NotRequired[Annotated[Seconds | None, _longest("outage")]]
+    counted_exit: NotRequired[Annotated[Seconds | None, _longest("exit")]]
+    counted_failover: NotRequired[Annotated[Seconds | None, _longest("failover")]]
+    journal_damaged: NotRequired[Annotated[bool, From("damaged")]]
     claims: NotRequired[list[Claim]]
 
 
@@ -128,7 +127,7 @@ class Finding(TypedDict):
     group: str | None
     t: float | None
     message: str
-    cause: str | None
+    cause: OptionalText
 
 
 class Recommendation(TypedDict):
@@ -164,12 +163,12 @@ class Failover(TypedDict):
     new_leader: str | None
     term: Terms
     cause: str
-    counted_from: str
-    seconds_after_exit: Seconds | None
-    agreed_after_exit: Seconds | None
+    counted_from: Annotated[str, From("counts_from")]
+    seconds_after_exit: Annotated[Seconds | None, From("elected")]
+    agreed_after_exit: Annotated[Seconds | None, From("agreed")]
     predicted: Seconds | None
-    place: str | None
-    censored: bool
+    place: Annotated[OptionalText, From("versus_expected")]
+    censored: Annotated[bool, From(lambda failover: failover.outcome is Outcome.CENSORED)]
     unobserved: NotRequired[bool]
 
 
@@ -177,9 +176,9 @@ Exit = TypedDict(
     "Exit",
     {
         "node": str,
-        "class": str,
-        "signal": str | None,
-        "seconds": Seconds | None,
+        "class": Annotated[str, From("kind")],
+        "signal": OptionalText,
+        "seconds": Annotated[Seconds | None, From("latency")],
         "status": int | None,
         "late": bool,
         "why": str,
@@ -191,15 +190,15 @@ Outage = TypedDict(
     "Outage",
     {
         "drill": str,
-        "via": str | None,
-        "from": float | None,
-        "to": float | None,
+        "via": OptionalText,
+        "from": Annotated[float | None, From("start")],
+        "to": Annotated[float | None, From(lambda outage: outage.end if outage.ended else None)],
         "seconds": float | None,
         "lasted": Seconds | None,
         "bounds": NotRequired[Seconds | None],
-        "unobserved_seconds": NotRequired[float | None],
-        "failed_writes": int,
-        "cause": str | None,
+        "unobserved_seconds": NotRequired[Annotated[float | None, From("unobserved")]],
+        "failed_writes": Annotated[int, From("failed")],
+        "cause": OptionalText,
     },
 )
 """A period without acknowledged writes through the node ``via``, or through any node if null.
@@ -215,7 +214,7 @@ class Group(TypedDict):
     group: str
     term: Terms
     new_leader: str | None
-    higher_term: Seconds | None
+    higher_term: Annotated[Seconds | None, From("raised")]
     elected: Seconds | None
     agreed: Seconds | None
 
@@ -226,7 +225,7 @@ class Timeline(TypedDict):
     drill: str
     victim: str
     cause: str
-    signal: Seconds | None
+    signal: Annotated[Seconds | None, From("signalled")]
     gone: Seconds | None
     last_write: Seconds | None
     groups: list[Group]
@@ -249,7 +248,7 @@ class Rejoin(TypedDict):
     started: Seconds | None
     ready: Seconds | None
     caught_up: Seconds | None
-    seconds: Seconds | None
+    seconds: Annotated[Seconds | None, From("lasted")]
 
 
 class SeriesRun(TypedDict):
@@ -258,12 +257,14 @@ class SeriesRun(TypedDict):
     Only ``total_outage`` includes the time in which the drill left no quorum.
     """
 
-    run: str
-    verdict: Verdict
-    failover: Seconds | None
-    outage: Seconds | None
-    total_outage: NotRequired[Seconds | None]
-    exit: NotRequired[Seconds | None]
+    run: Annotated[str, From("judgement.run")]
+    verdict: Annotated[Verdict, From("judgement.verdict")]
+    failover: Annotated[Seconds | None, From(lambda run: run.longest("failover"))]
+    outage: Annotated[Seconds | None, From(lambda run: run.longest("outage"))]
+    total_outage: NotRequired[
+        Annotated[Seconds | None, From(lambda run: run.longest("total outage"))]
+    ]
+    exit: NotRequired[Annotated[Seconds | None, From(lambda run: run.longest("exit"))]]
 
 
 class Percentile(TypedDict):
@@ -274,7 +275,7 @@ class Percentile(TypedDict):
 
     what: str
     percent: float
-    seconds: Seconds | None
+    seconds: Annotated[Seconds | None, From(lambda value: value.seconds if value.known else None)]
     between: Seconds
 
 

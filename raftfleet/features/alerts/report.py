@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, TypedDict
 from raftfleet.checks import Verdict
 from raftfleet.journal.values import Interval
 from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.json_values import Seconds, json_interval
+from raftfleet.report.json_values import OptionalText, Seconds, to_json
 from raftfleet.report.junit_cases import NOT_PASSED, Case
 from raftfleet.report.marks import Lane, Mark
 from raftfleet.report.rows import ResultRow
@@ -53,11 +53,11 @@ class Alert(TypedDict):
     deadline: float
     fired: str
     time_to_detection: Seconds | None
-    resolved: str | None
+    resolved: OptionalText
     time_to_resolve: Seconds | None
-    suppressed: str | None
-    starts_at: str | None
-    cause: str | None
+    suppressed: OptionalText
+    starts_at: OptionalText
+    cause: OptionalText
 
 
 class _Keys(TypedDict):
@@ -88,7 +88,7 @@ class AlertsReport(FeatureReport):
 
     def json(self, drill: DrillJudgement) -> _Keys:
         """Return the key `alerts`."""
-        return {"alerts": list(map(_json, drill.features[Alerts].alerts))}
+        return to_json(_Keys, drill.features[Alerts])
 
     def cases(self, drill: DrillJudgement) -> Iterator[Case]:
         """Yield a JUnit test case for each alert of a drill."""
@@ -137,21 +137,6 @@ def _marks(expected: AlertExpected, polls: Sequence[AlertPolled]) -> Iterator[Ma
                 text=f"{expected.alert} was {_STATES[state]}: {polls[last].error}".rstrip(": "),
                 label=_STATES[state],
             )
-
-
-def _json(alert: AlertResult) -> Alert:
-    return {
-        "name": alert.name,
-        "server": alert.server,
-        "deadline": alert.deadline,
-        "fired": str(alert.fired),
-        "time_to_detection": json_interval(alert.time_to_detection),
-        "resolved": str(alert.resolved) if alert.resolved else None,
-        "time_to_resolve": json_interval(alert.time_to_resolve),
-        "suppressed": alert.suppressed or None,
-        "starts_at": alert.starts_at or None,
-        "cause": alert.cause or None,
-    }
 
 
 def _verdict(alert: AlertResult) -> Verdict:

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypedDict
+from typing import TYPE_CHECKING, Annotated, TypedDict
 
 from raftfleet.checks import Verdict
 from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.json_values import json_interval, json_number
+from raftfleet.report.json_values import From, to_json
 from raftfleet.report.rows import ResultRow
 from raftfleet.report.text import duration_range
 
@@ -42,7 +42,7 @@ class Kubectl(TypedDict):
 class _Keys(TypedDict):
     """``kubectl`` holds the results of changes applied through the Kubernetes API servers."""
 
-    kubectl: list[Kubectl]
+    kubectl: Annotated[list[Kubectl], From("servers")]
 
 
 class KubernetesReport(FeatureReport):
@@ -57,7 +57,7 @@ class KubernetesReport(FeatureReport):
 
     def json(self, drill: DrillJudgement) -> _Keys:
         """Return the key `kubectl`."""
-        return {"kubectl": list(map(_json, drill.features[ApiServers].servers))}
+        return to_json(_Keys, drill.features[ApiServers])
 
 
 def _rows(servers: Sequence[AppliedChanges], checked: Verdict) -> Iterator[ResultRow]:
@@ -74,12 +74,3 @@ def _rows(servers: Sequence[AppliedChanges], checked: Verdict) -> Iterator[Resul
     text += f"; the slowest took {slowest:.1f} s" if slowest >= 1 else ""
     verdict = Verdict.PASS if all(server.recovered for server in servers) else Verdict.INCONCLUSIVE
     yield ResultRow("kubectl", text, Verdict.worst([verdict, checked]))
-
-
-def _json(changes: AppliedChanges) -> Kubectl:
-    return {
-        "server": changes.server,
-        "failed": json_interval(changes.failed),
-        "recovered": changes.recovered,
-        "slowest": None if changes.slowest is None else json_number(changes.slowest),
-    }

@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TYPE_CHECKING, TypedDict
+from typing import TYPE_CHECKING, Annotated, TypedDict
 
 from raftfleet.checks import Verdict
 from raftfleet.journal.values import Interval
 from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.json_values import Seconds, json_interval, json_number
+from raftfleet.report.json_values import (
+    From,
+    OptionalText,
+    Seconds,
+    to_json,
+)
 from raftfleet.report.junit_cases import NOT_PASSED, Case
 from raftfleet.report.marks import Lane, Mark
 from raftfleet.report.page.write_runs import Attempt, outcome_bars
@@ -47,9 +52,11 @@ class Probe(TypedDict):
     failed: Seconds | None
     longest: Seconds | None
     recovered: bool
-    exceeded_limit: bool
-    unknown_seconds: float | None
-    error: str | None
+    exceeded_limit: Annotated[
+        bool, From(lambda probe: probe.tripped is not None or probe.met is False)
+    ]
+    unknown_seconds: Annotated[float | None, From("unknown")]
+    error: Annotated[OptionalText, From(lambda probe: probe.error or probe.why_unknown)]
 
 
 class _Keys(TypedDict):
@@ -75,7 +82,7 @@ class ProbesReport(FeatureReport):
 
     def json(self, drill: DrillJudgement) -> _Keys:
         """Return the key `probes`."""
-        return {"probes": list(map(_json, drill.features[Probes].probes))}
+        return to_json(_Keys, drill.features[Probes])
 
     def cases(self, drill: DrillJudgement) -> Iterator[Case]:
         """Yield a JUnit test case for each health probe of a drill."""
@@ -106,20 +113,6 @@ class ProbesReport(FeatureReport):
                 if trip.probe == name
             ]
             yield Lane("Probes", name, marks)
-
-
-def _json(probe: ProbeResult) -> Probe:
-    return {
-        "name": probe.name,
-        "kind": probe.kind,
-        "limit": probe.limit,
-        "failed": json_interval(probe.failed),
-        "longest": json_interval(probe.longest),
-        "recovered": probe.recovered,
-        "exceeded_limit": probe.tripped is not None or probe.met is False,
-        "unknown_seconds": json_number(probe.unknown),
-        "error": probe.error or probe.why_unknown or None,
-    }
 
 
 def probe_verdict(probe: ProbeResult) -> Verdict:

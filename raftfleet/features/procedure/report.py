@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import math
 import shlex
-from typing import TYPE_CHECKING, Final, TypedDict
+from typing import TYPE_CHECKING, Annotated, Final, TypedDict
 
 from raftfleet.checks import Verdict
 from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.journal.values import Interval
 from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.json_values import Seconds, json_interval, json_number
+from raftfleet.report.json_values import (
+    From,
+    Seconds,
+    to_json,
+)
 from raftfleet.report.marks import Lane, Mark, in_rows
 from raftfleet.report.rows import ResultRow
 from raftfleet.report.text import one_line
@@ -55,8 +59,8 @@ class NodeChange(TypedDict):
     node: str
     kind: str
     at: Seconds | None
-    seconds: float | None
-    text: str
+    seconds: Annotated[float | None, From(lambda change: (change.until or math.inf) - change.at.lo)]
+    text: Annotated[str, From(lambda change: f"{change.node} {change.text}")]
 
 
 class SafetyMargin(TypedDict):
@@ -66,20 +70,20 @@ class SafetyMargin(TypedDict):
     wait for another node.
     """
 
-    spare_nodes: int
+    spare_nodes: Annotated[int, From("spare")]
     seconds: float | None
-    overlaps: list[str]
+    overlaps: Annotated[list[str], From(lambda margin: map(str, margin.overlaps))]
 
 
 class Procedure(TypedDict):
     """A procedure that `raftfleet observe` watched. A negative ``exit_status`` is a signal."""
 
-    command: list[str]
-    exit_status: int | None
+    command: Annotated[list[str], From("started.argv")]
+    exit_status: Annotated[int | None, From("ended.status")]
     seconds: float | None
     changes: list[NodeChange]
     margin: SafetyMargin | None
-    members: list[str] | None
+    members: Annotated[list[str] | None, From("recovery.members")]
     not_observed: list[str]
 
 
@@ -229,29 +233,9 @@ def _change_lines(procedure: ObservedProcedure) -> list[str]:
 
 
 def _json(procedure: ObservedProcedure) -> Procedure:
-    margin, recovery = procedure.margin, procedure.recovery
     start = Interval(procedure.started.t, procedure.started.t)
-    return {
-        "command": list(procedure.started.argv),
-        "exit_status": procedure.ended.status if procedure.ended else None,
-        "seconds": None if procedure.seconds is None else json_number(procedure.seconds),
-        "changes": [
-            {
-                "node": change.node,
-                "kind": change.kind,
-                "at": json_interval(change.at.minus(start)),
-                "seconds": json_number((change.until or math.inf) - change.at.lo),
-                "text": f"{change.node} {change.text}",
-            }
-            for change in procedure.changes
-        ],
-        "margin": {
-            "spare_nodes": margin.spare,
-            "seconds": json_number(margin.seconds),
-            "overlaps": list(map(str, margin.overlaps)),
-        }
-        if margin
-        else None,
-        "members": list(recovery.members) if recovery else None,
-        "not_observed": list(recovery.unobserved) if recovery else [],
-    }
+    changes = [
+        to_json(NodeChange, change, at=change.at.minus(start)) for change in procedure.changes
+    ]
+    not_observed = procedure.recovery.unobserved if procedure.recovery else ()
+    return to_json(Procedure, procedure, changes=changes, not_observed=not_observed)

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypedDict
+from typing import TYPE_CHECKING, Annotated, TypedDict
 
 from raftfleet.analysis.spans import longest_of
 from raftfleet.checks import Verdict
 from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.json_values import Seconds, json_interval
+from raftfleet.report.json_values import From, Seconds, to_json
 from raftfleet.report.rows import ResultRow
 from raftfleet.report.text import duration_range, one_line
 
@@ -33,17 +33,17 @@ class UnassistedIncident(TypedDict):
     also caught up. ``not_returned`` lists those that needed a repair or were not observed.
     """
 
-    incident: str
-    nodes: list[str]
-    not_returned: list[str]
-    time_to_return: Seconds | None
-    time_to_redundancy: Seconds | None
+    incident: Annotated[str, From("awaited.incident")]
+    nodes: Annotated[list[str], From(lambda incident: [n.node for n in incident.awaited.nodes])]
+    not_returned: Annotated[list[str], From(lambda incident: [n.node for n in incident.failed])]
+    time_to_return: Annotated[Seconds | None, From("back")]
+    time_to_redundancy: Annotated[Seconds | None, From("redundant")]
 
 
 class _Keys(TypedDict):
     """``assistance`` lists raftfleet's repairs, which a real incident would not get."""
 
-    unassisted_incidents: list[UnassistedIncident]
+    unassisted_incidents: Annotated[list[UnassistedIncident], From("incidents")]
     assistance: list[str]
 
 
@@ -74,11 +74,7 @@ class RecoveryReport(FeatureReport):
 
     def json(self, drill: DrillJudgement) -> _Keys:
         """Return the keys `unassisted_incidents` and `assistance`."""
-        result = drill.features[Recovery]
-        return {
-            "unassisted_incidents": list(map(_json, result.incidents)),
-            "assistance": list(result.assistance),
-        }
+        return to_json(_Keys, drill.features[Recovery])
 
 
 def _describe(incidents: Sequence[Incident]) -> str:
@@ -97,13 +93,3 @@ def _describe(incidents: Sequence[Incident]) -> str:
 def _sentence(actions: Sequence[str]) -> str:
     *first, last = dict.fromkeys(actions)
     return one_line(f"raftfleet {', '.join(first)} and {last}" if first else f"raftfleet {last}")
-
-
-def _json(incident: Incident) -> UnassistedIncident:
-    return {
-        "incident": incident.awaited.incident,
-        "nodes": [each.node for each in incident.awaited.nodes],
-        "not_returned": [each.node for each in incident.failed],
-        "time_to_return": json_interval(incident.back),
-        "time_to_redundancy": json_interval(incident.redundant),
-    }

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypedDict
+from typing import TYPE_CHECKING, Annotated, TypedDict
 
 from raftfleet.checks import Verdict
 from raftfleet.checks.finding import count_of
 from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.json_values import Seconds, json_interval
+from raftfleet.report.json_values import From, Seconds, to_json
 from raftfleet.report.rows import ResultRow
 from raftfleet.report.text import duration_range
 
@@ -33,11 +33,11 @@ class MeasuredRestore(TypedDict):
     could not be measured.
     """
 
-    cluster: str
+    cluster: Annotated[str, From("awaited.cluster")]
     recovery_time: Seconds | None
-    recovery_point: Seconds | None
-    acknowledged_writes: int | None
-    missing_writes: int | None
+    recovery_point: Annotated[Seconds | None, From("worst.age")]
+    acknowledged_writes: Annotated[int | None, From("worst.acknowledged")]
+    missing_writes: Annotated[int | None, From("worst.missing")]
     holes: int | None
 
 
@@ -66,7 +66,7 @@ class RestoreReport(FeatureReport):
 
     def json(self, drill: DrillJudgement) -> _Keys:
         """Return the key `restore`."""
-        return {"restore": next(map(_json, drill.features[Restores].measured), None)}
+        return to_json(_Keys, drill, restore=next(iter(drill.features[Restores].measured), None))
 
 
 def _rows(restore: Restore) -> Iterator[ResultRow]:
@@ -94,15 +94,3 @@ def _rows(restore: Restore) -> Iterator[ResultRow]:
         )
     elif restore.restored:
         yield ResultRow("holes", "none before the newest restored write")
-
-
-def _json(restore: Restore) -> MeasuredRestore:
-    data = restore.worst
-    return {
-        "cluster": restore.awaited.cluster,
-        "recovery_time": json_interval(restore.recovery_time),
-        "recovery_point": json_interval(data.age if data else None),
-        "acknowledged_writes": data.acknowledged if data else None,
-        "missing_writes": data.missing if data else None,
-        "holes": restore.holes,
-    }

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypedDict
+from typing import TYPE_CHECKING, Annotated, TypedDict
 
 from raftfleet.checks import Verdict
 from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.json_values import json_interval
+from raftfleet.report.json_values import From, to_json
 from raftfleet.report.rows import ResultRow
 from raftfleet.report.text import duration_range, one_line
 
@@ -40,9 +40,9 @@ class UnavailableTopics(TypedDict):
 class TopicAvailability(TypedDict):
     """The outages of the application's topics, and how many had their leaders observed or not."""
 
-    outages: list[UnavailableTopics]
-    observed: int
-    unobserved: int
+    outages: Annotated[list[UnavailableTopics], From(lambda topics: merged(topics.outages))]
+    observed: Annotated[int, From(lambda topics: len(topics.observed))]
+    unobserved: Annotated[int, From(lambda topics: len(topics.unobserved))]
 
 
 class _Keys(TypedDict):
@@ -72,18 +72,7 @@ class TopicsReport(FeatureReport):
 
     def json(self, drill: DrillJudgement) -> _Keys:
         """Return the key `topics`."""
-        topics = drill.features[Topics]
-        outages = [
-            UnavailableTopics(
-                names=list(outage.names),
-                reason=outage.reason,
-                lasted=json_interval(outage.lasted),
-                counted=json_interval(outage.counted),
-            )
-            for outage in merged(topics.outages)
-        ]
-        observed, unobserved = len(topics.observed), len(topics.unobserved)
-        return {"topics": {"outages": outages, "observed": observed, "unobserved": unobserved}}
+        return to_json(_Keys, drill, topics=drill.features[Topics])
 
 
 def _phrases(topics: Topics) -> Iterator[str]:

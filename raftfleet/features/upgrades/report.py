@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NotRequired, TypedDict
+from typing import TYPE_CHECKING, Annotated, NotRequired, TypedDict
 
 from raftfleet.analysis.outages import longest_bounds
 from raftfleet.checks import Verdict
 from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.json_values import Seconds, json_interval, json_number
+from raftfleet.report.json_values import (
+    From,
+    OptionalText,
+    Seconds,
+    to_json,
+)
 from raftfleet.report.rows import ResultRow
 from raftfleet.report.text import duration_range, one_line
 
@@ -31,19 +36,21 @@ class Upgrade(TypedDict):
 
     node: str
     back: bool
-    done: bool
-    old_version: str | None
-    new_version: str | None
-    seconds: float | None
-    outage: float | None
-    outage_bounds: NotRequired[Seconds | None]
+    done: Annotated[bool, From(lambda step: step.ended is not None)]
+    old_version: Annotated[OptionalText, From("old")]
+    new_version: Annotated[OptionalText, From("new")]
+    seconds: Annotated[
+        float | None, From(lambda step: None if step.ended is None else step.ended - step.began)
+    ]
+    outage: Annotated[float | None, From("outage.seconds")]
+    outage_bounds: NotRequired[Annotated[Seconds | None, From("outage.bounds")]]
 
 
 class _Keys(TypedDict):
     """``mixed_versions_seconds`` is how long nodes ran different versions."""
 
-    upgrades: list[Upgrade]
-    mixed_versions_seconds: float | None
+    upgrades: Annotated[list[Upgrade], From("steps")]
+    mixed_versions_seconds: Annotated[float | None, From("seconds")]
 
 
 class UpgradesReport(FeatureReport):
@@ -57,11 +64,7 @@ class UpgradesReport(FeatureReport):
 
     def json(self, drill: DrillJudgement) -> _Keys:
         """Return the keys `upgrades` and `mixed_versions_seconds`."""
-        upgrades = drill.features[result.Upgrades]
-        return {
-            "upgrades": list(map(_json, upgrades.steps)),
-            "mixed_versions_seconds": json_number(upgrades.seconds),
-        }
+        return to_json(_Keys, drill.features[result.Upgrades])
 
 
 def _rows(drill: DrillSummary) -> Iterator[ResultRow]:
@@ -85,16 +88,3 @@ def _rows(drill: DrillSummary) -> Iterator[ResultRow]:
         together = " and ".join(map(one_line, upgrades.mixed))
         text += f"; mixed versions ({together}) ran for {upgrades.seconds:.1f} s"
     yield ResultRow("upgrade", text, Verdict.FAIL if failed else Verdict.PASS)
-
-
-def _json(step: result.Upgrade) -> Upgrade:
-    return {
-        "node": step.node,
-        "back": step.back,
-        "done": step.ended is not None,
-        "old_version": step.old or None,
-        "new_version": step.new or None,
-        "seconds": None if step.ended is None else json_number(step.ended - step.began),
-        "outage": json_number(step.outage.seconds) if step.outage else None,
-        "outage_bounds": json_interval(step.outage.bounds) if step.outage else None,
-    }

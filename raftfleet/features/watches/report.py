@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypedDict
+from typing import TYPE_CHECKING, Annotated, TypedDict
 
 from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.json_values import json_number
+from raftfleet.report.json_values import From, to_json
 from raftfleet.report.rows import ResultRow
 
 from . import result
@@ -32,7 +32,7 @@ class Watches(TypedDict):
     """
 
     clients: int
-    events: int
+    events: Annotated[int, From("received")]
     resumed: int
     restarted: int
     longest_stall: float | None
@@ -63,18 +63,8 @@ class WatchesReport(FeatureReport):
 
     def json(self, drill: DrillJudgement) -> _Keys:
         """Return the key `watches`."""
-        return {"watches": next(map(_json, drill.features[result.Watches].drills), None)}
-
-
-def _json(watches: WatchSummary) -> Watches:
-    return {
-        "clients": watches.clients,
-        "events": watches.received,
-        "resumed": watches.resumed,
-        "restarted": watches.restarted,
-        "longest_stall": json_number(watches.longest_stall),
-        "stalled_on": watches.stalled_on,
-    }
+        watches = next(iter(drill.features[result.Watches].drills), None)
+        return to_json(_Keys, drill, watches=watches)
 
 
 def _line(drills: Sequence[WatchSummary]) -> str:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypedDict
+from typing import TYPE_CHECKING, Annotated, TypedDict
 
 from raftfleet.checks import Verdict
-from raftfleet.report.json_values import Seconds, json_interval
+from raftfleet.report.json_values import From, OptionalText, Seconds, to_json
 
 if TYPE_CHECKING:
     from raftfleet.checks import DrillJudgement
@@ -25,19 +25,19 @@ class Endpoint(TypedDict):
 
     name: str
     address: str
-    via: str | None
+    via: OptionalText
     verdict: Verdict
     recovered: bool | None
     outage: Seconds | None
-    outages: dict[str, Seconds | None]
-    counted_outage: Seconds | None
-    acknowledged_writes: int
+    outages: Annotated[dict[str, Seconds | None], From("longest")]
+    counted_outage: Annotated[Seconds | None, From("counted")]
+    acknowledged_writes: Annotated[int, From("acknowledged")]
     failed_writes: int
     failed_reads: int
     stale_reads: int
     lost: int | None
     lost_as_configured: int
-    last_error: str | None
+    last_error: OptionalText
 
 
 class EndpointKeys(TypedDict):
@@ -48,20 +48,4 @@ class EndpointKeys(TypedDict):
 
 def endpoint_json(endpoint: EndpointResult, drill: DrillJudgement) -> Endpoint:
     """Return the results of one of a drill's client endpoints for `summary.json`."""
-    return {
-        "name": endpoint.name,
-        "address": endpoint.address,
-        "via": endpoint.via or None,
-        "verdict": Verdict.of_client(endpoint, drill.findings),
-        "recovered": endpoint.recovered,
-        "outage": json_interval(endpoint.outage),
-        "outages": {name: json_interval(bounds) for name, bounds in endpoint.longest.items()},
-        "counted_outage": json_interval(endpoint.counted),
-        "acknowledged_writes": endpoint.acknowledged,
-        "failed_writes": endpoint.failed_writes,
-        "failed_reads": endpoint.failed_reads,
-        "stale_reads": endpoint.stale_reads,
-        "lost": endpoint.lost,
-        "lost_as_configured": endpoint.lost_as_configured,
-        "last_error": endpoint.last_error or None,
-    }
+    return to_json(Endpoint, endpoint, verdict=Verdict.of_client(endpoint, drill.findings))

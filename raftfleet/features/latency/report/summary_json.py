@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypedDict
+from typing import TYPE_CHECKING, Annotated, TypedDict
 
 from raftfleet.features.latency.analysis import Recovery
-from raftfleet.report.json_values import Seconds
+from raftfleet.report.json_values import From, OptionalText, Seconds, to_json
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from raftfleet.features.latency.analysis import PathLatency, Phase
+    from raftfleet.features.latency.analysis import PathLatency
 
 __all__ = ["Latency", "LatencyKeys", "LatencyPhase", "latency_json"]
 
@@ -25,8 +25,8 @@ class LatencyPhase(TypedDict):
     of acknowledged writes per second, and ``offered`` is the number of scheduled writes per second.
     """
 
-    start: float
-    end: float
+    start: Annotated[float, From(lambda phase: round(phase.start, 6))]
+    end: Annotated[float, From(lambda phase: round(phase.end, 6))]
     samples: int
     p50: float | None
     p99: float | None
@@ -48,9 +48,9 @@ class Latency(TypedDict):
     and the latency runs from a message's scheduled send to its delivery.
     """
 
-    endpoint: str | None
-    connection: str | None
-    fault: str | None
+    endpoint: OptionalText
+    connection: OptionalText
+    fault: OptionalText
     phases: dict[str, LatencyPhase]
     slow_above: float | None
     recovery: Recovery
@@ -67,35 +67,14 @@ class LatencyKeys(TypedDict):
 def latency_json(paths: Iterable[PathLatency]) -> list[Latency]:
     """Return a drill's latency figures for `summary.json`, with one entry per write path and fault."""
     return [
-        {
-            "endpoint": path.endpoint or None,
-            "connection": path.connection or None,
-            "fault": fault.fault or None,
-            "phases": {phase.name: _phase(phase) for phase in fault.phases},
-            "slow_above": _rounded(path.slow_above),
-            "recovery": fault.recovery,
-            "recovered_after": _rounded(fault.recovered_after),
-        }
+        to_json(
+            Latency,
+            fault,
+            endpoint=path.endpoint,
+            connection=path.connection,
+            slow_above=path.slow_above,
+            phases={phase.name: phase for phase in fault.phases},
+        )
         for path in paths
         for fault in path.faults
     ]
-
-
-def _phase(phase: Phase) -> LatencyPhase:
-    return {
-        "start": round(phase.start, 6),
-        "end": round(phase.end, 6),
-        "samples": phase.samples,
-        "p50": _rounded(phase.p50),
-        "p99": _rounded(phase.p99),
-        "max": _rounded(phase.max),
-        "failed": phase.failed,
-        "skipped": phase.skipped,
-        "unobserved": phase.unobserved,
-        "throughput": _rounded(phase.throughput),
-        "offered": _rounded(phase.offered),
-    }
-
-
-def _rounded(value: float | None) -> float | None:
-    return None if value is None else round(value, 6)

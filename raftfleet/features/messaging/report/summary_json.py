@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Literal, NotRequired, TypedDict
+from typing import TYPE_CHECKING, Annotated, Literal, NotRequired, TypedDict
 
 from raftfleet.checks.verdict import Verdict
-from raftfleet.report.json_values import json_interval
+from raftfleet.report.json_values import From, OptionalText, to_json
 
 if TYPE_CHECKING:
     from raftfleet.checks.verdict import DrillJudgement
-    from raftfleet.features.messaging.analysis.latency import EndToEnd
-    from raftfleet.features.messaging.analysis.stalls import Stall
-    from raftfleet.features.messaging.analysis.workloads import MessagingResult, PartitionResult
+    from raftfleet.features.messaging.analysis.workloads import MessagingResult
 
 __all__ = ["MessagingKeys", "messaging_json"]
 
@@ -39,8 +37,8 @@ class MessagingPartition(TypedDict):
     name: str
     acknowledged: int
     lost: int
-    producer_stall: _Bounds
-    consumer_stall: _Bounds
+    producer_stall: Annotated[_Bounds, From(lambda result: result.longest.get("producer"))]
+    consumer_stall: Annotated[_Bounds, From(lambda result: result.longest.get("consumer"))]
     latency: MessageLatency | None
 
 
@@ -53,13 +51,13 @@ class MessagingStall(TypedDict):
 
     side: Literal["producer", "consumer"]
     client: str
-    node: str | None
+    node: OptionalText
     partition: str
-    start: float
-    end: float | None
-    seconds: _Bounds
+    start: Annotated[float, From(lambda stall: round(stall.start, 6))]
+    end: Annotated[float | None, From(lambda stall: stall.end if stall.ended else None)]
+    seconds: Annotated[_Bounds, From("bounds")]
     on_faulty_node: bool
-    cause: str | None
+    cause: OptionalText
 
 
 class Messaging(TypedDict):
@@ -77,28 +75,28 @@ class Messaging(TypedDict):
     """
 
     name: str
-    settings: str
+    settings: Annotated[str, From("described.settings")]
     guarantees: dict[str, bool]
     verdict: Verdict
-    broken_before_fault: str | None
+    broken_before_fault: Annotated[OptionalText, From("broken_before")]
     recovered: bool | None
-    drain: str | None
+    drain: Annotated[str | None, From("drain.outcome")]
     acknowledged: int
-    verified: NotRequired[bool]
-    refused: int
-    unknown: int
-    lost: int
-    lost_as_configured: int
-    undelivered: int
-    late: int
-    phantom: int
-    duplicated: int
+    verified: NotRequired[Annotated[bool, From("is_verified")]]
+    refused: Annotated[int, From(lambda result: result.sends.get("refused", 0))]
+    unknown: Annotated[int, From(lambda result: result.sends.get("unknown", 0))]
+    lost: Annotated[int, From("losses.lost.count")]
+    lost_as_configured: Annotated[int, From("losses.as_configured.count")]
+    undelivered: Annotated[int, From("losses.undelivered.count")]
+    late: Annotated[int, From("losses.late")]
+    phantom: Annotated[int, From(lambda result: len(result.anomalies.phantom))]
+    duplicated: Annotated[int, From(lambda result: len(result.anomalies.duplicated))]
     redelivered: int
-    reordered: int
-    offset_conflicts: int
-    producer_stall: _Bounds
-    consumer_stall: _Bounds
-    counted_outage: _Bounds
+    reordered: Annotated[int, From(lambda result: len(result.anomalies.reordered))]
+    offset_conflicts: Annotated[int, From(lambda result: len(result.anomalies.conflicts))]
+    producer_stall: Annotated[_Bounds, From(lambda result: result.longest.get("producer"))]
+    consumer_stall: Annotated[_Bounds, From(lambda result: result.longest.get("consumer"))]
+    counted_outage: Annotated[_Bounds, From("counted")]
     latency: MessageLatency | None
     partitions: list[MessagingPartition]
     stalls: list[MessagingStall]
@@ -116,72 +114,8 @@ class MessagingKeys(TypedDict):
 
 def messaging_json(result: MessagingResult, drill: DrillJudgement) -> Messaging:
     """Return the results of one of a drill's messaging workloads for `summary.json`."""
-    described, losses, anomalies = result.described, result.losses, result.anomalies
-    return {
-        "name": result.name,
-        "settings": described.settings,
-        "guarantees": {
-            "no_loss": described.no_loss,
-            "no_duplicates": described.no_duplicates,
-            "ordered": described.ordered,
-        },
-        "verdict": Verdict.of_client(result, drill.findings),
-        "broken_before_fault": result.broken_before or None,
-        "recovered": result.recovered,
-        "drain": result.drain.outcome if result.drain else None,
-        "acknowledged": result.acknowledged,
-        "verified": result.is_verified,
-        "refused": result.sends.get("refused", 0),
-        "unknown": result.sends.get("unknown", 0),
-        "lost": losses.lost.count,
-        "lost_as_configured": losses.as_configured.count,
-        "undelivered": losses.undelivered.count,
-        "late": losses.late,
-        "phantom": len(anomalies.phantom),
-        "duplicated": len(anomalies.duplicated),
-        "redelivered": result.redelivered,
-        "reordered": len(anomalies.reordered),
-        "offset_conflicts": len(anomalies.conflicts),
-        "producer_stall": json_interval(result.longest.get("producer")),
-        "consumer_stall": json_interval(result.longest.get("consumer")),
-        "counted_outage": json_interval(result.counted),
-        "latency": _latency(result.latency),
-        "partitions": list(map(_partition, result.partitions)),
-        "stalls": list(map(_stall, result.stalls)),
+    guarantees = {
+        name: getattr(result.described, name) for name in ("no_loss", "no_duplicates", "ordered")
     }
-
-
-def _partition(partition: PartitionResult) -> MessagingPartition:
-    return {
-        "name": partition.name,
-        "acknowledged": partition.acknowledged,
-        "lost": partition.lost,
-        "producer_stall": json_interval(partition.longest.get("producer")),
-        "consumer_stall": json_interval(partition.longest.get("consumer")),
-        "latency": _latency(partition.latency),
-    }
-
-
-def _stall(stall: Stall) -> MessagingStall:
-    return {
-        "side": stall.side,
-        "client": stall.client,
-        "node": stall.node or None,
-        "partition": stall.partition,
-        "start": round(stall.start, 6),
-        "end": round(stall.end, 6) if stall.ended else None,
-        "seconds": json_interval(stall.bounds),
-        "on_faulty_node": stall.on_faulty_node,
-        "cause": stall.cause or None,
-    }
-
-
-def _latency(latency: EndToEnd | None) -> MessageLatency | None:
-    if latency is None:
-        return None
-    return {
-        "samples": latency.samples,
-        "p50": json_interval(latency.p50),
-        "p99": json_interval(latency.p99),
-        "max": json_interval(latency.max),
-    }
+    verdict = Verdict.of_client(result, drill.findings)
+    return to_json(Messaging, result, guarantees=guarantees, verdict=verdict)
