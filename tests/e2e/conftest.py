@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import yaml
 
+from raftfleet import sandbox
 from raftfleet.errors import ExitCode, SandboxError
 from raftfleet.sandbox.tools import require_systemd
 from tests import commands
@@ -120,6 +121,18 @@ class Fleet:
             warnings.warn(f"repeated after an observation gap:\n{output.text[-900:]}", stacklevel=2)
             output = self._run_once(words, timeout, prepare)
         return output
+
+    def ssh(self, host: str, line: str) -> Output:
+        """Run a shell command as root on a host, as `raftfleet sandbox ssh` does."""
+        result = subprocess.run(
+            sandbox.load(self.name).ssh_argv(host, [line]),
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            timeout=180,
+            check=False,
+        )
+        return Output(result.returncode, result.stdout.decode())
 
     def _only_unobserved(self) -> bool:
         """Return whether gaps in observation are all that kept the latest drill from passing."""

@@ -155,19 +155,6 @@ def test_init_finds_the_cluster_and_changes_nothing(members: Fleet) -> None:
     assert "found.yml already exists" in again.text
 
 
-def test_an_unprivileged_user_runs_a_drill_with_the_documented_privileges(attached: Fleet) -> None:
-    before = {host: on(attached, host, "find /etc -type f -exec sha256sum {} +") for host in HOSTS}
-    drill = ("drill", "crash", "-e", "victim=leader", "-i", attached.inventory)
-    plan = attached.run(*drill, "--plan")
-    assert plan.code == 0, plan.text
-    assert "blocker" not in plan.text
-    output = attached.run(*drill)
-    assert output.code == 0, output.text
-    assert before == {
-        host: on(attached, host, "find /etc -type f -exec sha256sum {} +") for host in HOSTS
-    }
-
-
 @only_in_soak
 def test_a_missing_privilege_is_reported_by_the_plan_and_blocks_the_drill(attached: Fleet) -> None:
     lines = documented_rights().splitlines(keepends=True)

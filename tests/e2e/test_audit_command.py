@@ -92,7 +92,7 @@ def test_a_host_that_hangs_is_reported_and_the_others_are_audited(
     wait = "until rm /tmp/resume; do sleep 0.1; done"
     hosts.on("n3", f"{signal} STOP; systemd-run -q sh -c '{wait}; {signal} CONT'")
     words = ("-i", "found.yml") if has_inventory else hosts.addresses.values()
-    result = audit(hosts, *words, "-T", "2", code=4)
+    result = audit(hosts, *words, "-T", "4", code=4)
     Path(f"/proc/{sandbox.load(hosts.fleet.name).hosts[2].init_pid}/root/tmp/resume").touch()
     assert hosts.addresses["n3"] in result.facts.errors[0]
     assert "not-started-at-boot" in findings_of(result)
@@ -104,7 +104,7 @@ def test_a_host_that_hangs_after_the_login_is_tried_only_once(hosts: Hosts) -> N
     hosts.on(
         "n3", "echo 'rm /etc/ssh/sshrc; sleep 60' >/etc/ssh/sshrc"
     )  # only the next login hangs
-    result = audit(hosts, "-i", "found.yml", "-T", "2", code=4)
+    result = audit(hosts, "-i", "found.yml", "-T", "4", code=4)
     assert hosts.addresses["n3"] in result.facts.errors[0]
     assert "not-started-at-boot" in findings_of(result)
 

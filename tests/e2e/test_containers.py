@@ -95,7 +95,7 @@ def members(fleet: Fleet) -> dict[str, str]:
 
 
 def on(fleet: Fleet, host: str, line: str) -> str:
-    output = fleet.run("sandbox", "ssh", "--name", fleet.name, host, line)
+    output = fleet.ssh(host, line)
     assert output.code == 0, output.text
     return output.text.strip()
 

@@ -44,7 +44,7 @@ ETC = "find /etc -xdev -printf '%p %m %u %T@ %l\\n' | sort | sha256sum; find /et
 
 
 def on(fleet: Fleet, host: str, line: str) -> str:
-    output = fleet.run("sandbox", "ssh", "--name", fleet.name, host, line)
+    output = fleet.ssh(host, line)
     assert output.code == 0, output.text
     return output.text.strip()
 
@@ -83,6 +83,8 @@ def existing_etcd(folder: Path) -> Iterator[Fleet]:
                 f"printf '[Service]\\nRestart=always\\n' >{RESTARTS}/restart.conf; "
                 "systemctl daemon-reload; systemctl enable -q etcd; systemctl start --no-block etcd",
             )
+        for name in addresses:
+            on(made, name, "systemctl start etcd")  # waits until the member is ready
         text = listed.replace("ansible_user: root", f"{THREE_LINES}ansible_user: root", 1)
         lines = [line for line in text.splitlines() if "raft_node_id" not in line]
         made.inventory.write_text("\n".join(lines).replace("    raft:", "    etcd:"))

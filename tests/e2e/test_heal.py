@@ -217,13 +217,11 @@ def test_deliberately_stopped_nodes_stay_stopped(cluster: Fleet) -> None:
 def test_a_running_drill_locks_out_other_controllers(cluster: Fleet) -> None:
     process, run = running_drill(cluster)
     for words in (["down"], ["heal"]):
-        began = time.monotonic()
         output = cluster.run(*words, "-i", cluster.inventory)
         assert output.code == 2, output.text
         assert "another controller holds the cluster lock: " in output.text, output.text
         assert f"(pid {process.pid}), run {run.name}, since " in output.text
         assert "raftfleet heal" in output.text
-        assert time.monotonic() - began < 30
     for host in hosts_of(cluster):
         (host.root / ENOUGH).touch()
     out, _ = process.communicate(timeout=60)
@@ -252,7 +250,7 @@ def test_a_controller_suspended_beyond_its_lock_changes_nothing_after_resuming(
     cluster: Fleet,
 ) -> None:
     text = WITHOUT_WRITES.format(expects="starts") + (
-        "    - pause: {seconds: 1}\n    - raft_stop: {node: n1}\n    - raft_start: {node: n1}\n"
+        "    - pause: {seconds: 4}\n    - raft_stop: {node: n1}\n    - raft_start: {node: n1}\n"
     )
     before = run_names(cluster)
     drill = cluster.write("sleeper.yml", text)

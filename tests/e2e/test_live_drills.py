@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from .conftest import FAULT_DRILLS, REPOSITORY, only_in_soak
+from .test_drills import DRILL
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -65,6 +66,20 @@ def slow_to_elect(fleet: Fleet) -> Iterator[Fleet]:
         yield fleet
     finally:
         fleet.run(*clean)
+
+
+def test_a_leader_brought_back_too_early_is_inconclusive(slow_to_elect: Fleet) -> None:
+    tasks = """
+    - raft_stop: {node: leader}
+      register: stopped
+    - raft_start: {node: "{{ stopped.node }}"}
+    - raft_wait: {for: agreement}
+"""
+    fleet = slow_to_elect
+    play = fleet.write("early.yml", DRILL.format(expects="leader-moves") + tasks)
+    output = fleet.run("play", play, "-i", fleet.inventory, "-e", json.dumps(LONG_LEASE))
+    assert output.code == 6, output.text
+    assert "not exercised" in output.text
 
 
 def test_a_quickly_restarted_leader_keeps_its_term(slow_to_elect: Fleet) -> None:

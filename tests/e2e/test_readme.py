@@ -12,7 +12,8 @@ from tests.requirements import need
 from .conftest import REPOSITORY, SOAK, only_in_soak
 from .daemon import Serving
 from .pages import commands, execute, start, with_options
-from .test_attach import allow, documented_rights, members  # noqa: F401 - a fixture
+from .test_attach import HOSTS, allow, documented_rights, members  # noqa: F401 - a fixture
+from .test_existing_cluster import on
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -55,8 +56,11 @@ def test_an_existing_cluster_is_drilled_validated_and_monitored(members: Fleet) 
     assert "critical data-lost-at-reboot" in audit.unwrapped
     members.write("raftfleet.toml", ACCEPTED)
     execute(INIT, folder)
-    execute(PLAN, folder)
+    checksums = "find /etc -type f -exec sha256sum {} +"
+    before = [on(members, host, checksums) for host in HOSTS]
+    assert "blocker" not in execute(PLAN, folder).text
     assert "verdict: PASS  crash on etcd" in execute(DRILL, folder).text
+    assert [on(members, host, checksums) for host in HOSTS] == before
     validation = execute(VALIDATE if SOAK else with_options(VALIDATE, "--plan"), folder)
     assert "isolate-leader" in validation.text
     execute(HISTORY, folder)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import re
-import time
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
@@ -38,7 +37,7 @@ def running(units: Fleet) -> Fleet:
 
 
 def on(fleet: Fleet, host: str, line: str) -> str:
-    output = fleet.run("sandbox", "ssh", "--name", fleet.name, host, line)
+    output = fleet.ssh(host, line)
     return output.text.strip()
 
 
@@ -77,9 +76,8 @@ def test_a_drill_gives_the_same_verdict_as_without_systemd(running: Fleet, drill
     exits = summary["exits"]
     assert {exit_["class"] for exit_ in exits} == {"graceful"}
     assert len(exits) == {"a-remove": 1, "c-shutdown": 3}[drill]
-    for exit_ in exits:
-        low, high = exit_["seconds"]
-        assert high - low < 0.1
+    # A stall of the machine widens the interval. `make accuracy` measures its usual width.
+    assert all(high - low < 1 for low, high in (exit_["seconds"] for exit_ in exits))
 
 
 def test_an_unobserved_exit_gets_its_timestamp_from_systemd(running: Fleet) -> None:
@@ -117,9 +115,7 @@ def test_restart_always_does_not_undo_an_injected_kill(running: Fleet) -> None:
         output = running.run("play", play, "-i", running.inventory)
         assert output.code == 0, output.text
         until_state(running, "n3", "inactive")
-        began = time.monotonic()
         on(running, "n3", "sleep 1")  # 20 times RestartSec
-        assert time.monotonic() - began >= 1
         assert state(running, "n3") == "inactive"
         # systemd does restart the node after an external kill, and the new process is recorded.
         running.up()

@@ -96,6 +96,6 @@ def with_files(fleet: Fleet, host: str, script: str, *folders: Path) -> None:
 
 def on(fleet: Fleet, host: str, line: str) -> str:
     """Run a shell command on a host and return its output."""
-    output = fleet.run("sandbox", "ssh", "--name", fleet.name, host, line)
+    output = fleet.ssh(host, line)
     assert output.code == 0, output.text
     return output.text.strip()

@@ -38,6 +38,11 @@ Host *
 NEW_KEY = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
 
 
+def _writing(path: str, text: str, redirection: str = ">") -> str:
+    encoded = base64.b64encode(text.encode()).decode()
+    return f"mkdir -p $(dirname {path}) && echo {encoded} | base64 -d {redirection}{path}"
+
+
 @dataclass(frozen=True)
 class Hosts:
     """Three hosts that boot systemd. ``addresses`` maps n1, n2 and n3 to their addresses.
@@ -53,13 +58,12 @@ class Hosts:
 
     def on(self, host: str, line: str) -> str:
         """Run a shell command as root on a host, and return its output."""
-        output = self.fleet.run("sandbox", "ssh", "--name", self.fleet.name, host, line)
+        output = self.fleet.ssh(host, line)
         assert output.code == 0, f"{host}: {line}\n{output.text}"
         return output.text.strip()
 
     def put(self, host: str, path: str, text: str, *, append: bool = False) -> None:
-        encoded, to = base64.b64encode(text.encode()).decode(), ">>" if append else ">"
-        self.on(host, f"mkdir -p $(dirname {path}); echo {encoded} | base64 -d {to}{path}")
+        self.on(host, _writing(path, text, ">>" if append else ">"))
 
     def until(self, host: str, line: str, seconds: int = 120) -> None:
         """Repeat a shell command on a host until it succeeds."""
@@ -89,9 +93,12 @@ class Hosts:
             extensions = f"-addext subjectAltName={names} -addext basicConstraints=CA:FALSE"
             create(host, f"-CA ca.crt -CAkey ca.key {extensions}")
             files = {"ca.crt": "ca.crt", "server.crt": f"{host}.crt", "server.key": f"{host}.key"}
-            for name, source in files.items():
-                self.put(host, f"{directory}/{name}", (folder / source).read_text())
-            self.on(host, f"chown -R {owner} {directory}; chmod 600 {directory}/server.key")
+            lines = [
+                _writing(f"{directory}/{name}", (folder / source).read_text())
+                for name, source in files.items()
+            ]
+            lines.append(f"chown -R {owner} {directory}; chmod 600 {directory}/server.key")
+            self.on(host, " && ".join(lines))
 
     def init(self, *options: str) -> Output:
         """Run `raftfleet init` with the hosts' addresses. It writes `hosts.yml`."""

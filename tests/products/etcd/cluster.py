@@ -62,8 +62,8 @@ def start_etcd(hosts: Hosts, tls: str = "", port: int = 2379, *, options: str = 
     for host, address in hosts.addresses.items():
         settings = SETTINGS.format(host=host, address=address, **common)
         hosts.put(host, FILE, settings + tls + options)
-        hosts.on(host, "install -d -o etcd -g etcd /var/lib/etcd; systemctl enable -q etcd")
-        hosts.on(host, "systemctl start --no-block etcd")
+        start = "systemctl enable -q etcd && systemctl start --no-block etcd"
+        hosts.on(host, f"install -d -o etcd -g etcd /var/lib/etcd; {start}")
     for host in hosts:
         hosts.until(host, "systemctl is-active etcd")
 

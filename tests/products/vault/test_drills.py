@@ -83,8 +83,8 @@ def test_drills_agree_with_the_cli(cluster: Cluster, drill: str) -> None:
     failovers = fleet.summary()["failovers"]
     assert failovers[0]["victim"] == before != failovers[0]["new_leader"]
     assert failovers[-1]["new_leader"] == active_address(cluster)
-    if drill == "crash":  # `init` has read the performance_multiplier of 3
-        assert failovers[0]["predicted"] == [pytest.approx(2.1), 18]
+    if drill == "crash":  # `init` has read the performance_multiplier of 2
+        assert failovers[0]["predicted"] == [pytest.approx(1.4), 13]
     assert cluster.cli("n1", "vault list cubbyhole", cluster.token)
     assert "not compared: replicas" in output.unwrapped
     assert (WARNING in output.unwrapped) == (drill != "isolate-leader")

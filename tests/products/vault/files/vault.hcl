@@ -12,7 +12,7 @@ listener "tcp" {
 storage "raft" {
   path    = "/opt/vault/data"
   node_id = "vault-$host"
-  performance_multiplier = 3
+  performance_multiplier = 2
   autopilot_reconcile_interval = "1s"
   autopilot_update_interval    = "1s"
 
