@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-pytestmark = pytest.mark.hosts
+pytestmark = [pytest.mark.hosts, pytest.mark.release_check]
 
 PAGE = (REPOSITORY / "docs/guides/write-a-description.md").read_text()
 EXAMPLE = REPOSITORY / "docs/examples/kv"

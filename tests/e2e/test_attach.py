@@ -236,6 +236,7 @@ def test_a_sudoers_file_with_the_size_before_the_file_name_still_fills_a_disk(
     assert "changed: [n1 -> n2]" in output.text, output.text
 
 
+@pytest.mark.release_check
 def test_init_supplements_an_existing_inventory(attached: Fleet) -> None:
     attached.write("ours.ini", "[db]\nn1\nn2\nn3\n")
     output = attached.run("init", "-i", "ours.ini", "db")

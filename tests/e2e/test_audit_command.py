@@ -84,6 +84,7 @@ def test_a_login_that_cannot_read_the_configuration_is_not_an_error(hosts: Hosts
 
 
 @pytest.mark.parametrize("has_inventory", [True, False])
+@pytest.mark.release_check
 def test_a_host_that_hangs_is_reported_and_the_others_are_audited(
     hosts: Hosts, has_inventory: bool
 ) -> None:

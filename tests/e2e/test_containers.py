@@ -170,6 +170,7 @@ def test_faults_reach_a_container_with_its_own_network_namespace(containers: Fle
     assert output.code == 0, output.text
 
 
+@pytest.mark.release_check
 def test_the_host_restarts_its_container_after_the_controller_was_killed(containers: Fleet) -> None:
     run = killed_drill(containers, deadman=True)
     victim = next(e["node"] for e in events(run) if e["event"] == "node.exited")
@@ -193,6 +194,7 @@ def test_an_audit_reads_the_restart_policy_and_the_volume(containers: Fleet) -> 
     assert "not-started-at-boot" in {unchecked.rule for unchecked in audit.unchecked}
 
 
+@pytest.mark.release_check
 def test_init_detects_the_container(containers: Fleet) -> None:
     listed = containers.run("sandbox", "inventory", "--name", containers.name).text
     plain = containers.write("plain.yml", re.sub(r"\n +raft_node_id: .*", "", listed))

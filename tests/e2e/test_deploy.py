@@ -53,6 +53,7 @@ def test_a_directory_without_our_marker_is_not_wiped(cluster: Fleet) -> None:
         assert cluster.run(*ssh, give).code == 0
 
 
+@pytest.mark.release_check
 def test_a_modified_binary_is_uploaded_again(cluster: Fleet) -> None:
     assert cluster.run("down", "-i", cluster.inventory).code == 0
     spoil = "echo >> /opt/robustmq/bin/broker-server"

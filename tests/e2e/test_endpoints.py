@@ -128,6 +128,7 @@ def test_a_pinned_proxy_fails_the_drill_and_a_correct_one_passes(proxied: Proxie
     assert not drill_keys(addresses["balanced"])
 
 
+@pytest.mark.release_check
 def test_only_a_silent_host_finds_connections_that_never_time_out(proxied: Proxied) -> None:
     fleet, addresses = proxied
     endpoints = {

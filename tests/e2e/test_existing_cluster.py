@@ -107,6 +107,7 @@ def test_the_leader_is_killed_and_kept_down_without_changing_etc(existing: Fleet
     assert {host: on(existing, host, ETC) for host in before} == before
 
 
+@pytest.mark.release_check
 def test_a_graceful_stop_shows_that_the_next_leader_was_there_before_the_exit(
     existing: Fleet,
 ) -> None:

@@ -188,6 +188,7 @@ def test_heal_keeps_the_keys_of_a_killed_drill_with_keep_data(cluster: Fleet) ->
     assert "not removed" not in output.text
 
 
+@pytest.mark.release_check
 def test_a_killed_drill_is_inconclusive_and_up_leaves_nothing_to_heal(cluster: Fleet) -> None:
     judged = cluster.run("analyze", killed_drill(cluster, target="leader"))
     assert judged.code == 6, judged.text

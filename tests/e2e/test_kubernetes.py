@@ -108,6 +108,7 @@ def test_init_and_drills_work_with_become(planes: Fleet, tmp_path: Path) -> None
 
 @pytest.mark.parametrize("fault", ["stop", pytest.param("kill", marks=only_in_soak)])
 @pytest.mark.parametrize("_", range(5 if SOAK else 1))
+@pytest.mark.release_check
 def test_a_host_restores_its_manifest_after_the_controller_was_killed(
     planes: Fleet, fault: str, _: int
 ) -> None:

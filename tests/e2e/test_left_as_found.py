@@ -199,6 +199,7 @@ def test_a_rehearsal_shows_the_leaders_and_changes_nothing(
     assert looking.control().look() == lives
 
 
+@pytest.mark.release_check
 def test_a_rehearsal_reports_an_unhealthy_cluster(cluster: Fleet, looking: Session) -> None:
     assert cluster.run("down", "-i", cluster.inventory, "-l", "n3").code == 0
     output = cluster.run("drill", "b-rejoin", "--rehearse", "-i", cluster.inventory)

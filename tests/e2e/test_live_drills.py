@@ -82,6 +82,7 @@ def test_a_leader_brought_back_too_early_is_inconclusive(slow_to_elect: Fleet) -
     assert "not exercised" in output.text
 
 
+@pytest.mark.release_check
 def test_a_quickly_restarted_leader_keeps_its_term(slow_to_elect: Fleet) -> None:
     summary = drilled(slow_to_elect, "fast-restart", "-e", json.dumps(LONG_LEASE))
     assert summary["failovers"] == []

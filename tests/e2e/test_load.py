@@ -63,6 +63,7 @@ def load_keys(fleet: Fleet) -> list[str]:
     return [key for key in listed.split() if "_load-" in key]
 
 
+@pytest.mark.release_check
 def test_a_deleted_key_of_the_load_generator_fails_the_drill(etcd: Fleet) -> None:
     playbook = etcd.write("lose.yml", PAUSE + LOSE)
     once = ("-e", "write_key_count=100000")

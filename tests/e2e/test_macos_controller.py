@@ -61,6 +61,7 @@ def test_init_and_status_find_the_cluster(mac: FromMacos) -> None:
     assert "leader" in mac.succeeds("status", "-i", bare, "-i", "found.yml")
 
 
+@pytest.mark.release_check
 def test_a_drill_passes_and_can_be_reported(mac: FromMacos) -> None:
     mac.succeeds("drill", "crash", "-i", mac.inventory, "-e", "victim=leader")
     assert len(mac.summary()["failovers"]) == 1

@@ -16,7 +16,7 @@ from .test_existing_cluster import on
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-pytestmark = pytest.mark.hosts
+pytestmark = [pytest.mark.hosts, pytest.mark.release_check]
 
 UNIT = """\
 [Service]

@@ -15,7 +15,7 @@ from tests.requirements import need
 if TYPE_CHECKING:
     from pathlib import Path
 
-pytestmark = pytest.mark.hosts
+pytestmark = [pytest.mark.hosts, pytest.mark.release_check]
 
 RUN = """\
 mkdir -p /etcd

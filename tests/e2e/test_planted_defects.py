@@ -55,6 +55,7 @@ def test_an_isolated_leader_that_serves_writes_and_reads_is_detected(faulty: Fle
     assert {ALONE, LOST, OUTDATED} <= violated(faulty, "isolate-leader", words)
 
 
+@pytest.mark.release_check
 def test_fail_fast_ends_the_build_check_at_a_hanging_exit(tmp_path: Path) -> None:
     with sandbox_fleet(tmp_path, f"hangs-{os.getpid()}") as made:
         words = ("-i", made.inventory, "-e", "robustmq_simulator_defects=exit-hangs")

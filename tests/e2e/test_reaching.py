@@ -195,6 +195,7 @@ def test_token_authentication_works_and_leaks_no_secret(
     assert right.run("down", "-i", right.inventory).code == 0
 
 
+@pytest.mark.release_check
 def test_a_drill_under_tls_through_ssh(five: tuple[Sandbox, Fleet], tmp_path: Path) -> None:
     made, fleet = five
     plain = inventory(made, fleet, "ssh")
@@ -232,6 +233,7 @@ def test_a_drill_under_tls_through_ssh(five: tuple[Sandbox, Fleet], tmp_path: Pa
     assert "certificate is not trusted: Hostname mismatch" in output.text, output.text
 
 
+@pytest.mark.release_check
 def test_hosts_are_reached_over_ipv6_and_the_broker_over_ipv4(five: tuple[Sandbox, Fleet]) -> None:
     made, fleet = five
     if made.host("n1").address6 is None:

@@ -90,6 +90,7 @@ def test_the_first_task_of_a_play_sees_the_leader(cluster: Fleet) -> None:
     assert "changed: [" in output.text
 
 
+@pytest.mark.release_check
 def test_a_refused_upgrade_prints_only_the_reason(cluster: Fleet) -> None:
     output = cluster.run("drill", "upgrade", "-i", cluster.inventory, "-e", "order=n1,n4")
     assert output.code == 2, output.text

@@ -222,6 +222,7 @@ _LAST = 'raftfleet_failover_last_seconds{{drill="{}",group="{}",cause="{}"}}'
 
 
 @pytest.mark.skipif(not shutil.which("prometheus"), reason="run: apt-get install prometheus")
+@pytest.mark.release_check
 def test_values_scraped_by_prometheus_match_the_journal(
     cluster: Fleet, schedule: Path, tmp_path: Path
 ) -> None:

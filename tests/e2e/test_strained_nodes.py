@@ -77,6 +77,7 @@ IDLE = """#!/bin/sh
 """A stub that, as python3, runs the packet delay script with no delay, and fails as tc."""
 
 
+@pytest.mark.release_check
 def test_a_node_behind_a_slow_link_loses_no_writes(cluster: Fleet) -> None:
     with firewalls_of_others(hosts_of(cluster)):
         output = cluster.run("drill", "slow-link", "-i", cluster.inventory, *SLOW, "-e", "loss=1")
@@ -213,6 +214,7 @@ def test_a_node_with_a_bad_disk_loses_nothing(cluster: Fleet, drill: str) -> Non
     assert is_clean(cluster, "n2")
 
 
+@pytest.mark.release_check
 def test_a_disk_fault_on_an_idle_node_is_reported_as_having_no_effect(cluster: Fleet) -> None:
     """Outside of a drill nothing is written."""
     need("strace")

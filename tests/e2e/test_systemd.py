@@ -147,6 +147,7 @@ def dropped_in(fleet: Fleet, host: str, *lines: str) -> Iterator[None]:
         on(fleet, host, f"rm -r {folder}; systemctl daemon-reload")
 
 
+@pytest.mark.release_check
 def test_the_recorded_exit_status_is_that_of_the_node_process(running: Fleet) -> None:
     """Neither a failing ExecStopPost nor a blocked automatic restart counts as an exit."""
     more = ("Restart=always", "RestartSec=50ms", 'ExecStopPost=/bin/sh -c "exit 7"')
@@ -163,6 +164,7 @@ def test_the_recorded_exit_status_is_that_of_the_node_process(running: Fleet) ->
     running.up()
 
 
+@pytest.mark.release_check
 def test_a_start_that_systemd_skips_is_not_recorded_as_a_start(running: Fleet) -> None:
     assert running.run("down", "-i", running.inventory).code == 0
     known = "cd /run/raftfleet/clusters/raft/n1 && tail -n +1 life-* exit-* counter"
@@ -220,6 +222,7 @@ def test_a_unit_that_is_bound_to_the_node_is_listed_and_restarted(running: Fleet
         on(running, "n2", "systemctl stop sidecar")
 
 
+@pytest.mark.release_check
 def test_a_manual_stop_and_start_are_detected(running: Fleet) -> None:
     on(running, "n1", "systemctl stop robustmq-n1")
     assert running.run("status", "-i", running.inventory).code == 2

@@ -21,7 +21,7 @@ from tests.e2e.test_unit_side_effects import drill, write
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-pytestmark = pytest.mark.hosts
+pytestmark = [pytest.mark.hosts, pytest.mark.release_check]
 
 UNIT = """\
 [Service]

@@ -11,7 +11,7 @@ from .test_controller_ends import running
 if TYPE_CHECKING:
     from .conftest import Fleet
 
-pytestmark = pytest.mark.hosts
+pytestmark = [pytest.mark.hosts, pytest.mark.release_check]
 
 
 def test_up_waits_for_a_leader_only_once_a_quorum_is_running(cluster: Fleet) -> None:

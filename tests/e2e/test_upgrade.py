@@ -66,6 +66,7 @@ def with_a_broken_program(fleet: Fleet) -> list[str]:
     return ["drill", "upgrade", *inventories, "-e", "order=n2,n3,n1"]
 
 
+@pytest.mark.release_check
 def test_a_binary_that_does_not_start_is_rolled_back_and_the_upgrade_stops(
     cluster: Fleet,
 ) -> None:
@@ -90,6 +91,7 @@ def end_after_a_failed_start(fleet: Fleet, how: signal.Signals) -> int:
     return drill.returncode
 
 
+@pytest.mark.release_check
 def test_an_interrupted_upgrade_restores_the_old_binary_if_the_new_one_did_not_start(
     cluster: Fleet,
 ) -> None:

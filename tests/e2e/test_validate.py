@@ -111,6 +111,7 @@ def test_a_missed_objective_fails_and_the_clusters_are_left_running(staging: Fle
         assert f"{name}-crash" in staging.run("runs", "--cluster", name).text
 
 
+@pytest.mark.release_check
 def test_a_critical_finding_fails_a_validation_whose_drills_pass(staging: Fleet) -> None:
     staging.write("pass.yml", WITHOUT_FAULT)
     words = ("validate", "-i", staging.inventory, "--cluster", "east", "--drill", "pass.yml")

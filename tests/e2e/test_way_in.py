@@ -60,6 +60,7 @@ def test_every_file_that_is_listed_exists(title: str) -> None:
 
 
 @pytest.mark.hosts
+@pytest.mark.release_check
 def test_a_drill_passes_through_every_file_of_the_list(
     cluster: Fleet, monkeypatch: pytest.MonkeyPatch
 ) -> None:

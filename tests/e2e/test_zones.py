@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
     from tests.e2e.conftest import Fleet
 
-pytestmark = pytest.mark.hosts
+pytestmark = [pytest.mark.hosts, pytest.mark.release_check]
 
 ZONES = {"n1": "a", "s1": "a", "n2": "b", "s2": "b", "s3": "c"}
 

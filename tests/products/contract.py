@@ -1,6 +1,6 @@
 """The tests that every product passes on each of its releases.
 
-CI runs those marked `in_ci` on every product, and all of them on etcd and RobustMQ.
+CI runs those marked `in_ci` on every product, and all of them on etcd.
 """
 
 from __future__ import annotations

@@ -15,7 +15,7 @@ from .hosts import empty_hosts
 if TYPE_CHECKING:
     from pathlib import Path
 
-pytestmark = pytest.mark.hosts
+pytestmark = [pytest.mark.hosts, pytest.mark.release_check]
 
 
 def test_the_slow_node_of_a_rolling_restart_exceeds_the_limit(tmp_path: Path) -> None:

@@ -94,6 +94,7 @@ def read_until(process: subprocess.Popen[str], text: str) -> None:
     assert any(text in line for line in process.stdout), f"the command ended without {text!r}"
 
 
+@pytest.mark.release_check
 def test_the_rolling_restart_with_ansible_passes(station: Workstation) -> None:
     observed = station.observe(example("rolling-restart.yml"))
     assert observed.nodes("restarted") == list(MEMBERS)

@@ -8,7 +8,7 @@ from .test_etcd import MEMBERS, list_live_and_restored, station
 from .workstation import FILES
 
 __all__ = ["station"]
-pytestmark = pytest.mark.hosts
+pytestmark = [pytest.mark.hosts, pytest.mark.release_check]
 
 QUICKLY = "--watch 1 -e raft_state_timeout=2"
 HEALTH = "facts: {health: {command: cat /run/damage 2>/dev/null, value: answer}}"

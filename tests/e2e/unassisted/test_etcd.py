@@ -52,6 +52,7 @@ def drop_in(hosts: Hosts, text: str) -> Iterator[None]:
     hosts.on("n2", f"rm {DROP_IN}; systemctl daemon-reload")
 
 
+@pytest.mark.release_check
 def test_a_supervisor_restarts_a_killed_leader(hosts: Hosts) -> None:
     summary = passes(hosts.fleet, "crash-restart", "-e", "max_time_to_redundancy=60")
     assert [incident["incident"] for incident in summary["unassisted_incidents"]] == ["crash"]

@@ -128,7 +128,7 @@ def test_drills_with_faults_pass(etcd: Fleet, drill: str) -> None:
     assert output.code == 0, output.text
 
 
-@on_both_versions(pytest.mark.in_ci)
+@on_both_versions()
 def test_without_a_quorum_nothing_is_acknowledged(etcd: Fleet) -> None:
     output = etcd.run("drill", "quorum-loss", "-i", etcd.inventory, "-e", "tries=1")
     assert output.code == 0, output.text

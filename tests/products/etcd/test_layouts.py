@@ -52,7 +52,6 @@ def hosts(tmp_path: Path) -> Iterator[Hosts]:
         yield made
 
 
-@pytest.mark.in_ci
 def test_tls_and_a_password(hosts: Hosts) -> None:
     """The members' configuration does not name their CA."""
     listener = "import socket, time; s = socket.create_server(('', 7199)); time.sleep(600)"

@@ -43,7 +43,6 @@ def test_two_nodes_and_an_arbitrator(cluster: Cluster) -> None:
     cluster.restart("n3")
 
 
-@pytest.mark.in_ci
 def test_the_bundled_role(tmp_path: Path) -> None:
     need("galera_new_cluster")
     with shipped_fleet(tmp_path, "galera") as fleet:

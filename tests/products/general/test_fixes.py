@@ -55,7 +55,7 @@ def assert_advises_restart(cluster: Cluster, *rules: str):
 @pytest.mark.parametrize(
     ("path", "setting"),
     [
-        pytest.param("/var/tmp/db", "PrivateTmp=yes", marks=pytest.mark.in_ci),
+        ("/var/tmp/db", "PrivateTmp=yes"),
         ("/run/etcd/db", "RuntimeDirectory=etcd"),
         ("/opt/db", "TemporaryFileSystem=/opt:mode=777"),
         (f"{DATA}/db", f"ExecStopPost=rm -r {DATA}/db"),

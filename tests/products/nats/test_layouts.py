@@ -131,7 +131,6 @@ def violations_of(nats: Fleet, drill: str) -> list[dict[str, Any]]:
     ]
 
 
-@pytest.mark.in_ci
 def test_the_role_deploys_a_sound_cluster(tmp_path: Path) -> None:
     need("nats-server")
     with shipped_fleet(tmp_path, "nats", server_program=str(server_binary())) as nats:

@@ -94,7 +94,6 @@ def fleet(
 class TestBundledInventory:
     NODES, DCS_HOSTS = 3, 0
 
-    @pytest.mark.in_ci
     def test_the_audit_finds_nothing_critical(self, fleet: Fleet) -> None:
         assert_fit_for_production(fleet, "patroni")
 

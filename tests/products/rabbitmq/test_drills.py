@@ -87,7 +87,6 @@ def messaging(fleet: Fleet) -> dict[str, Any]:
     return result
 
 
-@pytest.mark.in_ci
 def test_a_purge_loses_messages_and_a_failover_does_not(cluster: Cluster) -> None:
     rabbitmq = cluster.fleet
     rabbitmq.write("purge.py", PURGE)

@@ -70,7 +70,6 @@ def rabbitmq(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
 
 
 class TestRole:
-    @pytest.mark.in_ci
     def test_the_role_passes_the_audit(self, rabbitmq: Fleet) -> None:
         path = rabbitmq.folder / "audit.json"
         output = rabbitmq.run("audit", "-i", rabbitmq.inventory, "--json", path)

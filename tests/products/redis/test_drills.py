@@ -62,7 +62,6 @@ def test_a_replica_with_changed_data_is_found(cluster: Cluster) -> None:
             cluster.run(host, "config set replica-read-only yes")
 
 
-@pytest.mark.in_ci
 def test_maintenance_rewrites_only_the_files_that_the_servers_keep(cluster: Cluster) -> None:
     cluster.run("n3", "config set save ''")
     assert maintain(cluster.fleet) == [*["bgsave"] * 2, *["bgrewriteaof"] * 3]

@@ -296,12 +296,10 @@ class TestSentinelsElsewhere:
         output = pair.run("drill", drill, "-i", pair.inventory, *victim)
         assert output.code == 0, output.text
 
-    @pytest.mark.in_ci
     @pytest.mark.parametrize("system", ["redis", "redis-sentinel"])
     def test_the_audit_finds_no_weakness(self, pair: Fleet, system: str) -> None:
         assert_fit_for_production(pair, system)
 
-    @pytest.mark.in_ci
     def test_init_finds_the_sentinels(self, pair: Fleet) -> None:
         hosts = yaml.safe_load(pair.inventory.read_text())["all"]
         groups = hosts["children"]

@@ -111,7 +111,6 @@ def test_a_sealed_node_does_not_return_by_itself(
     cluster.check_user_data()
 
 
-@pytest.mark.in_ci
 def test_a_sealed_node_is_reported_and_healed(cluster: Cluster) -> None:
     fleet, standby = cluster.fleet, cluster.settle()[1]
     message = f"{cluster.hosts.addresses[standby]} is not ready, because it is sealed"

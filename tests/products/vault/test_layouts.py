@@ -5,7 +5,6 @@ from __future__ import annotations
 import subprocess
 from typing import TYPE_CHECKING
 
-import pytest
 import yaml
 
 from tests.audit.helpers import findings_of
@@ -21,7 +20,6 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-@pytest.mark.in_ci
 def test_the_role_deploys_a_sound_cluster_and_is_idempotent(tmp_path: Path) -> None:
     need("openssl")
     with vault_hosts(tmp_path) as (fleet, text):

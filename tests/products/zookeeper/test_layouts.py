@@ -29,7 +29,6 @@ MODE_OVER_TLS = """echo srvr | timeout 10 openssl s_client -quiet -connect 127.0
 -cert /etc/zk/server.pem 2>/dev/null | grep Mode:"""
 
 
-@pytest.mark.in_ci
 def test_audits_leave_no_mark_on_a_tls_port(cluster: Cluster) -> None:
     def snapshot() -> object:
         return cluster.snapshot(), [cluster.hosts.on(host, MODE_OVER_TLS) for host in cluster.hosts]
@@ -110,7 +109,6 @@ def test_an_ensemble_under_an_init_script(tmp_path: Path) -> None:
         assert hosts.addresses["n1"] not in findings["not-started-at-boot"].nodes
 
 
-@pytest.mark.in_ci
 def test_the_bundled_role(tmp_path: Path) -> None:
     need(C_CLIENT)
     with shipped_fleet(tmp_path, "zookeeper") as fleet:
