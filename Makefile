@@ -19,7 +19,7 @@ NO_CLUSTER := $(addprefix tests/,analysis cli conformance grafana inventory jour
 unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: help demo test test-rest test-all lint docs release-check recordings portability soak real-broker published accuracy bench screenshots clean \
-	quick slow-with-clusters slow-without-clusters python packages
+	quick slow-with-clusters slow-without-clusters set-up python packages
 .DEFAULT_GOAL := help
 
 help:
@@ -56,12 +56,17 @@ test: packages-test $(VENV)/.dev
 quick:
 	@$(PYTEST) -n 3 -m quick
 
-test-rest: packages-all $(VENV)/.dev
+# apt and pip run in parallel.
+set-up: python
+	@$(MAKE) --no-print-directory --jobs 2 packages-all $(VENV)/.dev
+
+test-rest: set-up
+	@$(BIN)/python -m tests.products.download
 	@$(MAKE) --no-print-directory --keep-going --jobs 1 slow-with-clusters slow-without-clusters
 
 # Two clusters saturate two cores, so nothing runs beside them. On an overloaded machine, drills are inconclusive.
 slow-with-clusters:
-	@$(PYTEST) -n 2 -m "not quick" $(addprefix --ignore=,$(NO_CLUSTER))
+	@RAFTFLEET_TEST_AUDITS=1 $(PYTEST) -n 2 -m "not quick" $(addprefix --ignore=,$(NO_CLUSTER))
 
 slow-without-clusters:
 	@$(PYTEST) -n 3 -m "not quick" $(NO_CLUSTER)

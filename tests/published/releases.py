@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fcntl
 import re
 import shutil
 import subprocess
@@ -61,8 +62,16 @@ def go_installed(package: str, version: str) -> Path:
 def _made(name: str, files: Mapping[str, str], command: str) -> Path:
     """Run a build command in a directory with ``files``, and cache its output, `made`."""
     target = cache_folder() / name
-    if target.exists():
-        return target
+    target.parent.mkdir(parents=True, exist_ok=True)
+    with target.with_name(f"{name}.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not target.exists():
+            _build(target, files, command)
+    return target
+
+
+def _build(target: Path, files: Mapping[str, str], command: str) -> None:
+    name = target.name
     folder = target.with_name(f"{name}.build")
     folder.mkdir(parents=True, exist_ok=True)
     for file, text in files.items():
@@ -75,7 +84,6 @@ def _made(name: str, files: Mapping[str, str], command: str) -> Path:
         raise RaftfleetError(f"{name} could not be built: {lines[-1]}")
     (folder / "made").rename(target)
     shutil.rmtree(folder)
-    return target
 
 
 def zookeeper(version: str) -> dict[str, str]:
