@@ -225,21 +225,15 @@ class Control:
         self.waits.first_statuses(without=failed)
         return failed
 
-    def await_steady(self, precheck: Callable[[RaftView], None] | None = None) -> str | None:
+    def await_steady(self, view: RaftView | None = None) -> str | None:
         """Wait until the running nodes agree on the leader and the rest of the cluster state.
 
         Returns None on success, or a message that explains why they do not agree. Externally managed
-        nodes also have to be running, unless this run stopped them.
-
-        ``precheck`` is an optional check that raises an error if the drill cannot run on this
-        cluster. It is called with the cluster state after the wait, and also before the wait if a
-        node is down.
+        nodes also have to be running, unless this run stopped them. ``view`` is a recent result of `look`.
         """
-        view = self.look()
+        view = self.look() if view is None else view
         if not view.up:
             return Reason(f"no node is up: {', '.join(view.down)} not running", Cause.NO_NODE_UP)
-        if precheck and view.down:
-            precheck(view)
         if others := stopped_by_others(self.nodes, view.down, self.stopped):
             return f"{describe_stopped_by_others(others)}; {HOW_TO_PROCEED}"
         # Without a quorum of running nodes, no election can complete.
@@ -249,8 +243,6 @@ class Control:
             unsteady = describe_no_status(self.cluster, errors)
         elif unsteady and view.down:
             unsteady += f" ({', '.join(view.down)} not running)"
-        if precheck:
-            precheck(self.view)
         return Reason(unsteady, Cause.NO_NODE_UP) if unsteady and not self.view.up else unsteady
 
     def _awaits_after_start(self) -> bool:

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator
     from contextlib import AbstractContextManager
 
-    from raftfleet.cluster import Control, RaftView
+    from raftfleet.cluster import Control
 
     from .declaration import Declaration
 
@@ -35,30 +35,19 @@ __all__ = ["LiveSteps"]
 
 
 class LiveSteps:
-    """Carries out the `DrillSteps` of one drill.
-
-    ``admit`` is called once the cluster is healthy, and can raise an error to refuse the drill.
-    ``precheck`` is called with the cluster state before the tasks run, and can raise an error to
-    prevent the drill. ``join`` returns the parts that features take in the drill.
-    """
+    """Carries out the `DrillSteps` of one drill. ``join`` returns the features' parts in it."""
 
     def __init__(
-        self,
-        drill: Declaration,
-        control: Control,
-        precheck: Callable[[RaftView], None] | None = None,
-        join: Callable[[], Participants] = Participants,
-        admit: Callable[[], None] | None = None,
+        self, drill: Declaration, control: Control, join: Callable[[], Participants] = Participants
     ) -> None:
         self.drill = drill
         self._control = control
-        self._precheck, self._admit = precheck, admit
         self._join = join
         self._kept_faults: Collection[tuple[str, str]] = ()
 
     @contextmanager
     def prepared(self) -> Iterator[str]:
-        """Lock and observe the cluster, and record the start of the drill once it is healthy."""
+        """Lock and observe the cluster, and undo the residue of other runs."""
         control, drill = self._control, self.drill
         control.system.check(control.nodes)
         if reason := control.unobservable:
@@ -76,20 +65,24 @@ class LiveSteps:
             control.recorder.record(UndoIncomplete(text=warning))
         with set_up(control, keep=drill.keep_data), control.cluster.observing():
             control.inconclusive_reason = ""
-            unsteady = control.await_steady(self._precheck)
-            if self._admit and not unsteady:
-                self._admit()
-            if not unsteady and control.cluster.settings.unknown:
-                control.cluster.settings.compare_running()  # the nodes may have been starting before
-                control.cluster.describe()
-            control.cluster.sample()  # observation coverage is measured from this sample
-            control.recorder.record(self._started())
-            self._kept_faults = injected(control)  # they were active before the drill
-            yield (
-                self._no_steady_state(unsteady)
-                if unsteady
-                else control.inconclusive_reason or control.cluster.settings.unknown
-            )
+            yield ""
+
+    def admit(self) -> str:
+        """Wait until the cluster is healthy. Return why it is not, or ""."""
+        return self._control.await_steady() or ""
+
+    def start(self, unsteady: str) -> str:
+        """Record the start of the drill. Return why it cannot continue, or ""."""
+        control = self._control
+        if not unsteady and control.cluster.settings.unknown:
+            control.cluster.settings.compare_running()  # the nodes may have been starting before
+            control.cluster.describe()
+        control.cluster.sample()  # observation coverage is measured from this sample
+        control.recorder.record(self._started())
+        self._kept_faults = injected(control)  # they were active before the drill
+        if unsteady:
+            return self._no_steady_state(unsteady)
+        return control.inconclusive_reason or control.cluster.settings.unknown
 
     @staticmethod
     def _no_steady_state(reason: str) -> str:

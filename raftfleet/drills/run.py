@@ -24,10 +24,17 @@ class DrillSteps(Protocol):
     drill: Declaration
 
     def prepared(self) -> AbstractContextManager[str]:
-        """Lock and observe the cluster, undo the residue of other runs and wait until it is healthy.
+        """Lock and observe the cluster, and undo the residue of other runs.
 
-        The value of the context is the reason why the drill cannot start, or "".
+        The value of the context is the reason why the drill cannot start, or "". With a reason, the
+        start is already recorded, and only `end` follows.
         """
+
+    def admit(self) -> str:
+        """Return why the cluster is unhealthy, or "". Raise the dry run's or the audit's refusal."""
+
+    def start(self, unsteady: str) -> str:
+        """Record the start, given the result of `admit`. Return why the drill cannot continue."""
 
     def join(self) -> Participants:
         """Return the parts that features take in the drill, and make them available to its tasks."""
@@ -82,8 +89,8 @@ def run_drill(steps: DrillSteps, tasks: Callable[[], None]) -> None:
     cleanup.
     """
     with steps.prepared() as unprepared:
-        if unprepared:
-            steps.end(unprepared)
+        if reason := unprepared or steps.start(steps.admit()):
+            steps.end(reason)
             return
         features = steps.join()
         try:

@@ -79,7 +79,7 @@ class ObservingSteps(LiveSteps):
 
     @contextmanager
     def prepared(self) -> Iterator[str]:
-        """Observe the cluster, and record the start once the running nodes agree on a leader."""
+        """Observe the cluster, and wait until the running nodes agree on a leader."""
         control, cluster = self._control, self._control.cluster
         control.system.check(control.nodes)
         control.recorder.mark_in_progress()
@@ -103,13 +103,20 @@ class ObservingSteps(LiveSteps):
             if not is_missing:
                 cleanup.enter_context(setup)
             with following_nodes(cluster):
-                cluster.await_fresh_status()
-                cluster.sample()
-                self._expected = ExpectedMembers(
-                    control.recorder.cluster_state, self._settings.retired
-                )
-                control.recorder.record(self._started())
                 yield ""
+
+    def admit(self) -> str:
+        """Wait for a recent status of each node. The user's procedure is never refused."""
+        self._control.cluster.await_fresh_status()
+        return ""
+
+    def start(self, unsteady: str) -> str:
+        """Record the start, and remember the members that have to exist at the end."""
+        control = self._control
+        control.cluster.sample()
+        self._expected = ExpectedMembers(control.recorder.cluster_state, self._settings.retired)
+        control.recorder.record(self._started())
+        return unsteady
 
     def _await_steady(self) -> str:
         """Return why the running nodes do not agree, or "". Other nodes are allowed to be down."""

@@ -42,14 +42,23 @@ class PlannedSteps:
 
     @contextmanager
     def prepared(self) -> Iterator[str]:
-        """Describe the wait for a healthy cluster."""
+        """Mark the following steps as part of a drill."""
         cluster = self._cluster
         cluster.in_drill, cluster.verification = True, self.drill.verification
-        cluster.note("all", "query the nodes, and wait until they agree", cluster.wait_timeout)
         try:
             yield ""
         finally:
             cluster.in_drill = False
+
+    def admit(self) -> str:
+        """Describe the wait for a healthy cluster."""
+        cluster = self._cluster
+        cluster.note("all", "query the nodes, and wait until they agree", cluster.wait_timeout)
+        return ""
+
+    def start(self, unsteady: str) -> str:
+        """Do nothing: a dry run has no journal."""
+        return unsteady
 
     def join(self) -> Participants:
         """Return the features' participants, and make them available to the drill's tasks."""

@@ -75,14 +75,12 @@ if TYPE_CHECKING:
     from types import TracebackType
 
     from raftfleet.checks import Judgement
-    from raftfleet.cluster import Control, MissingPrivilege, RaftView, TaskControl
+    from raftfleet.cluster import Control, MissingPrivilege, TaskControl
     from raftfleet.cluster.inspection.watchdogs import Watchdog
-    from raftfleet.drills.declaration import Declaration
     from raftfleet.drills.misspelt_variables import MisnamedLimits
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Host
     from raftfleet.journal import ClusterState, Journal
-    from raftfleet.plan.dry_run import DryRun
     from raftfleet.playbook import Playbook, PlayExtension
     from raftfleet.playbook.module import Module
     from raftfleet.project.options import RunOptions
@@ -130,7 +128,6 @@ class Session:
         self._codes: list[ExitCode] = []
         self._playbook_folders: set[Path] = set()
         self._playing: tuple[Step, Playbook] | None = None
-        self._predict: Callable[[], DryRun]
         self._cleanup = ExitStack()
         self.watchdogs: Mapping[str, Watchdog] = {}
         self._unsupported: Mapping[tuple[str, str], str] = {}
@@ -556,28 +553,15 @@ class Session:
         return misnamed_limits(self.options, self._playbook_folders)
 
     def _drill_target(self) -> DrillTarget:
-        from raftfleet.drills.live_steps import LiveSteps  # noqa: PLC0415 - only for drills
+        from .drill_steps import PlaybookSteps  # noqa: PLC0415 - only for drills
 
+        if self._playing is None:
+            raise RuntimeError("a drill started outside `Session.run`")
         control = self.control()
-
-        def steps(drill: Declaration) -> LiveSteps:
-            join = partial(self.features.join, control, drill)
-            return LiveSteps(drill, control, self._fail_early, join, self._admit)
-
+        steps = partial(
+            PlaybookSteps, self, self.features, self._playing, check_support=bool(self._unsupported)
+        )
         return DrillTarget(control.system, control.nodes, steps)
-
-    def _fail_early(self, view: RaftView) -> None:
-        from raftfleet.preflight.dry_run_first import dry_run_first  # noqa: PLC0415 - only for drills
-
-        if self._playing is not None:
-            step, playbook = self._playing
-            self._predict = dry_run_first(
-                self, step, playbook, view, check_support=bool(self._unsupported)
-            )
-
-    def _admit(self) -> None:
-        if self._playing is not None:
-            self.features.admit(self.control(), self._playing[1], self._predict)
 
     @cached_property
     def limits(self) -> tuple[Mapping[str, TimeLimit], Mapping[str, TimeLimit]]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import contextmanager
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
+from unittest.mock import MagicMock
 
 import pytest
 from msgspec.structs import replace
@@ -16,6 +17,7 @@ from raftfleet.drills.run import run_drill
 from raftfleet.errors import AuthenticationError, InterruptedRun, NodeError, TaskError
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import DrillEnded, DrillStarted, NodeStopIntent, WritesSkipped
+from raftfleet.session.drill_steps import PlaybookSteps
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -118,9 +120,7 @@ class Scene:
     def accesses(self) -> dict[str, object]:
         return {}
 
-    def await_steady(self, precheck: Any = None) -> str | None:
-        if precheck:
-            precheck("who is up")
+    def await_steady(self, _view: object = None) -> str | None:
         return self._unsteady
 
     def restart(self, names: list[str]) -> None:
@@ -293,14 +293,40 @@ def test_without_a_steady_state_nothing_is_touched() -> None:
     assert "n3 not running" in ended.aborted
 
 
-def test_a_failed_precheck_ends_the_drill_before_any_change() -> None:
+def playbook_steps(scene: Scene, down: str = "", up: str = "n1") -> tuple[PlaybookSteps, MagicMock]:
+    """Return the steps of a drill, and a mock of its `wait`, its `dry_run` and its `audit`."""
+    calls = MagicMock()
+    calls.wait.side_effect, scene.await_steady = scene.await_steady, calls.wait
+    scene.view = SimpleNamespace(up=up.split(), down=down.split())
+    scene.look = lambda: scene.view
+    session, features = MagicMock(control=lambda: scene), MagicMock(admit=calls.audit)
+    steps = PlaybookSteps(session, features, (None, None), DRILL, check_support=False)
+    steps._dry_run = calls.dry_run
+    return steps, calls
+
+
+@pytest.mark.parametrize(
+    ("up", "down", "unsteady", "order"),
+    [
+        ("n1 n2", "", "", "wait dry_run audit"),
+        ("n1", "n2", "", "dry_run wait dry_run audit"),
+        ("n1 n2", "", "no leader", "wait dry_run"),
+        ("", "n1 n2", "no node is up", "wait"),
+    ],
+)
+def test_the_order_of_admission(up: str, down: str, unsteady: str, order: str) -> None:
+    steps, calls = playbook_steps(Scene(unsteady=unsteady), down, up)
+    assert steps.admit() == unsteady
+    assert [name for name, *_ in calls.mock_calls] == order.split()
+
+
+@pytest.mark.parametrize("refusing", ["dry_run", "audit"])
+def test_a_refusal_ends_the_drill_before_any_change(refusing: str) -> None:
     scene = Scene()
-
-    def refuse(view: object) -> None:
-        raise TaskError(f"not with {view}")
-
-    with pytest.raises(TaskError, match="not with who is up"):
-        run_drill(LiveSteps(DRILL, scene, refuse), scene.stops("n1"))
+    steps, calls = playbook_steps(scene)
+    getattr(calls, refusing).side_effect = TaskError("refused")
+    with pytest.raises(TaskError, match="refused"):
+        run_drill(steps, scene.stops("n1"))
     assert not [call for call in scene.did if call.startswith(("write", "tasks", "restart"))]
     assert not scene.recorder.journal().of(DrillStarted)
 

@@ -1,0 +1,84 @@
+"""The steps of a playbook's drill, which its dry run or a feature can refuse before any fault."""
+
+from __future__ import annotations
+
+from functools import cache, partial
+from typing import TYPE_CHECKING
+
+from raftfleet.cluster.inspection.watchdogs import HostResetError
+from raftfleet.drills.live_steps import LiveSteps
+from raftfleet.plan.dry_run import dry_run
+from raftfleet.plan.dry_run_cluster import is_predictable
+from raftfleet.preflight.privileges import unsupported_faults
+from raftfleet.project.playbook_kinds import is_shipped
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from raftfleet.cluster import RaftView
+    from raftfleet.drills.declaration import Declaration
+    from raftfleet.plan.dry_run import DryRun, Session, Step
+    from raftfleet.playbook import Playbook
+
+    from .feature_run import FeatureRuns
+
+__all__ = ["PlaybookSteps"]
+
+
+class PlaybookSteps(LiveSteps):
+    """A playbook's drill. ``check_support`` is true if a fault was unsupported as the run began."""
+
+    def __init__(
+        self,
+        session: Session,
+        features: FeatureRuns,
+        playing: tuple[Step, Playbook],
+        drill: Declaration,
+        *,
+        check_support: bool,
+    ) -> None:
+        control = session.control()
+        super().__init__(drill, control, partial(features.join, control, drill))
+        self._session, self._features, self._check_support = session, features, check_support
+        self._step, self._playbook = playing
+
+    def admit(self) -> str:
+        """Wait until the cluster is healthy, do the dry run, and let the audit refuse the drill."""
+        control = self._control
+        view = control.look()
+        if view.up and view.down:
+            self._dry_run(view)  # a refusal is likely, and need not follow a long wait
+        unsteady = control.await_steady(view)
+        if view.up:
+            predict = self._dry_run(control.view)
+            if not unsteady:
+                self._features.admit(control, self._playbook, predict)
+        return unsteady or ""
+
+    def _dry_run(self, view: RaftView) -> Callable[[], DryRun]:
+        """Raise the error with which a safety check, such as the quorum guard, would refuse a fault.
+
+        If the hosts support none of the faults, the drill is marked as inconclusive. Returns a
+        function that supplies the dry run. An unpredictable playbook gets one only on demand.
+        """
+        session, playbook = self._session, self._playbook
+        # The tasks of `import_tasks` are already included in `modules`.
+        predictable = is_predictable(playbook.modules - {"import_tasks"})
+        # Check again, because an earlier playbook of this run may have installed the missing tools.
+        check_again = self._check_support and predictable
+        unsupported = unsupported_faults(session.control, [playbook]) if check_again else {}
+
+        @cache
+        def predict() -> DryRun:
+            state = session.recorder.cluster_state
+            return next(dry_run(session, [self._step], view, unsupported, state, supervised=True))
+
+        if not (predictable or (session.watchdogs and is_shipped(playbook))):
+            return predict
+        plan = predict()
+        if plan.refused and (predictable or isinstance(plan.refused, HostResetError)):
+            raise plan.refused
+        if predictable and plan.skipped and not any(action.harm for action in plan.actions):
+            for reason in plan.inconclusive_reasons:
+                self._control.declare_inconclusive(reason)
+        return predict
