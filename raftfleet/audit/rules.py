@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from raftfleet.errors import nearest
 from raftfleet.inventory import load_yaml, mark_of
 from raftfleet.journal.audit import Gap, Hazard, Unknown
-from raftfleet.playbook.templating.check_syntax import names_in
+from raftfleet.playbook.templating.check_syntax import cached_on_disk, names_in
 from raftfleet.record import Record
 from raftfleet.shipped import shipped
 from raftfleet.systems.described.adapter import Described
@@ -192,6 +192,11 @@ def load_rules(system: System, folders: Iterable[Path] = ()) -> RuleSet:
 
     Raises `SourceError` with the location of the first mistake.
     """
+    with cached_on_disk(f"rules of {system.name}"):
+        return _load_rules(system, folders)
+
+
+def _load_rules(system: System, folders: Iterable[Path]) -> RuleSet:
     places = [shipped("config", "audit"), *(folder / "audit" for folder in reversed([*folders]))]
     paths = [place / f"{name}.yml" for place in places for name in ("all", system.name)]
     files = {

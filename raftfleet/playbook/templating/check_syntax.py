@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 import functools
+import hashlib
 import re
+from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import TYPE_CHECKING, Final
 
+import jinja2
 from jinja2 import Environment, TemplateSyntaxError, meta, nodes
 from jinja2.lexer import Lexer
 
+from raftfleet.disk_cache import DiskCache
 from raftfleet.errors import nearest
 from raftfleet.inventory.positions import mark_at_offset
 from raftfleet.playbook.spelling import nearest_spelling
@@ -25,7 +30,7 @@ if TYPE_CHECKING:
 
     from raftfleet.inventory.yaml_loader import MarkedStr
 
-__all__ = ["check_expression", "check_names", "check_template", "names_in"]
+__all__ = ["cached_on_disk", "check_expression", "check_names", "check_template", "names_in"]
 
 _BEFORE: Final = "{{ "
 _CACHED: Final = 4096
@@ -50,6 +55,10 @@ _NO_PLUGIN_HINT: Final = "compute the value with other filters, or in a module o
 
 
 _Problem = tuple[str, int, str | None, bool]  # message, index, hint, unsupported
+_Outline = tuple[frozenset[str] | None, frozenset[str], frozenset[str]]
+"""The names of a template's variables (None if it assigns any), filters and tests."""
+_OUTLINES: Final = DiskCache(__file__, jinja2.__version__)
+_STORED: Final[ContextVar[dict[bytes, _Outline]]] = ContextVar("stored outlines")
 
 
 class _OffsetLexer(Lexer):
@@ -128,18 +137,45 @@ def check_names(text: MarkedStr, known: Collection[str], *, expression: bool = F
             raise TemplatingError(message, mark_at_offset(text, at), hint=hint)
 
 
-@functools.lru_cache(maxsize=_CACHED)
 def names_in(template: str) -> frozenset[str]:
     """Return the names of the variables that a template uses."""
-    names = [*_parsed(template).find_all(nodes.Name)]
-    if all(name.ctx == "load" for name in names):  # Jinja's analysis compiles the template
-        return frozenset({name.name for name in names} - _environment().globals.keys())
+    return _names_in(str(template))  # for `lru_cache`, a subclass of `str` is another key
+
+
+@functools.lru_cache(maxsize=_CACHED)
+def _names_in(template: str) -> frozenset[str]:
+    variables, _, _ = _outline(template)
+    if variables is not None:  # Jinja's analysis compiles the template
+        return variables.difference(_environment().globals)
     return frozenset(meta.find_undeclared_variables(_environment().parse(template)))
 
 
+@contextmanager
+def cached_on_disk(name: str) -> Iterator[None]:
+    """Spare later runs the parsing of the templates that are checked in the block."""
+    stored = _OUTLINES.get(name) or {}
+    count, token = len(stored), _STORED.set(stored)
+    try:
+        yield
+    finally:
+        _STORED.reset(token)
+    if len(stored) > count:
+        _OUTLINES.set(name, stored if len(stored) < _CACHED else {})
+
+
 @functools.lru_cache(maxsize=16)  # the checks of one template follow each other
-def _parsed(template: str) -> nodes.Template:
-    return _environment().parse(template)
+def _outline(template: str) -> _Outline:
+    stored = _STORED.get({})
+    digest = hashlib.sha256(template.encode(errors="surrogatepass")).digest()
+    if digest not in stored:
+        used = [*_environment().parse(template).find_all((nodes.Name, nodes.Filter, nodes.Test))]
+        variables, filters, tests = (
+            frozenset(node.name for node in used if isinstance(node, kind))
+            for kind in (nodes.Name, nodes.Filter, nodes.Test)
+        )
+        assigns = any(isinstance(node, nodes.Name) and node.ctx != "load" for node in used)
+        stored[digest] = (None if assigns else variables, filters, tests)
+    return stored[digest]
 
 
 def _raise(problem: _Problem | None, text: MarkedStr, before: int) -> None:
@@ -163,8 +199,10 @@ def _first_problem(text: str, *, names: bool) -> _Problem | None:
     if _SIMPLE.fullmatch(text):
         return None
     try:
-        parsed = _parsed(text)
-        return _unknown_name(parsed, text) if names else None
+        _, filters, tests = _outline(text)
+        known = _environment()
+        are_known = filters <= known.filters.keys() and tests <= known.tests.keys()
+        return _unknown_name(known.parse(text), text) if names and not are_known else None
     except TemplateSyntaxError as error:
         return f"{_SYNTAX}: {_plain_message(str(error.message))}", error.lineno, None, False
     except RecursionError:

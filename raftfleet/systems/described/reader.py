@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from raftfleet.errors import SourceError
 from raftfleet.inventory.marked import MarkedDict, mark_of
 from raftfleet.journal.values import Chooser
+from raftfleet.playbook.templating.check_syntax import cached_on_disk
 from raftfleet.portability import LinuxSignal
 from raftfleet.systems.drivers import DRIVERS
 
@@ -71,7 +72,8 @@ def read_description(given: Any, name: str = "") -> Description:
     ``name`` is the file name without `.yml`, or "" for a description in the inventory. Raises
     `SourceError` with the location of the first mistake.
     """
-    return _Reader(Section(given, "", keys.TOP, mark_of(given)), name).description()
+    with cached_on_disk(f"description of {name}"):
+        return _Reader(Section(given, "", keys.TOP, mark_of(given)), name).description()
 
 
 class _Reader:
