@@ -16,9 +16,9 @@ from raftfleet import sandbox
 from tests.e2e.by_hand.hosts import only
 from tests.e2e.conftest import sandbox_fleet
 from tests.products.cluster import Damage, ProductCluster
+from tests.products.etcd.adapter.versions import SOURCES, program
 from tests.published.releases import go_program
 from tests.requirements import need
-from tests.systems.etcd.versions import SOURCES, program
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

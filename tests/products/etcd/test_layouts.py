@@ -10,6 +10,7 @@ import pytest
 from tests.audit.helpers import findings_of
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.products.audited_hosts import audit
+from tests.products.etcd.adapter.versions import VERSIONS
 from tests.products.etcd.cluster import (
     AS_USER,
     CLIENT_CERTIFICATES,
@@ -22,7 +23,6 @@ from tests.products.etcd.cluster import (
 )
 from tests.products.public_layout import check_layout, public_layout
 from tests.requirements import need
-from tests.systems.etcd.versions import VERSIONS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from raftfleet.systems.facts import start
 from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.audit import functions
 from tests.audit.given_facts import GivenNode, finding_on
 from tests.audit.helpers import check_rule
 from tests.products.start_faults import values
@@ -260,14 +260,17 @@ def test_the_health_of_a_member() -> None:
 def test_the_scheme_of_a_peer_url_has_to_be_the_stored_one(url: str, conflicts: int) -> None:
     members = [{"id": "a", "peer_urls": ["http://n1:2380"]}]
     assert (
-        len(start.etcd_conflicts({"initial-advertise-peer-urls": url}, members, "a")) == conflicts
+        len(functions.etcd.start_conflicts({"initial-advertise-peer-urls": url}, members, "a"))
+        == conflicts
     )
 
 
 @pytest.mark.covers("needs_snapshot")
 @pytest.mark.parametrize("is_purged", [True, False])
 def test_a_purged_wal_needs_a_snapshot(is_purged: bool) -> None:
-    needs = start.etcd_requirements({}, "/d", started_directly=True, needs_snapshot=is_purged)
+    needs = functions.etcd.start_requirements(
+        {}, "/d", started_directly=True, needs_snapshot=is_purged
+    )
     assert ("/d/member/snap" in values(needs, "present")) == is_purged
 
 

@@ -10,15 +10,15 @@ import pytest
 import yaml
 
 from raftfleet.errors import UsageError
-from raftfleet.systems.etcd import Adapter
-from raftfleet.systems.etcd.settings import known_options, settings_of
-from raftfleet.systems.etcd.variables import Variables, read_variables
-from tests.systems.etcd.conftest import etcd_node
+from raftfleet.products.etcd import Adapter
+from raftfleet.products.etcd.settings import known_options, settings_of
+from raftfleet.products.etcd.variables import Variables, read_variables
+from tests.products.etcd.adapter.conftest import etcd_node
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-ROLE = Path(__file__).parents[3] / "roles" / "etcd"
+ROLE = Path(__file__).parents[4] / "roles" / "etcd"
 
 
 def test_the_role_documents_every_variable_with_the_adapters_default() -> None:

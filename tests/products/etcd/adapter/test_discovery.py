@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.errors import UsageError
-from raftfleet.systems.etcd import Adapter
+from raftfleet.products.etcd import Adapter
 from raftfleet.systems.protocol import RunningProcess
 
 if TYPE_CHECKING:

@@ -87,7 +87,7 @@ class Logs:
         return tuple(dict.fromkeys(paths))
 
     def rules(self) -> Sequence[LogRule]:
-        """Return the rules that classify etcd's log lines, from `config/logs/etcd.yml`."""
+        """Return the rules that classify etcd's log lines, from `logs.yml`."""
         return load_log_rules("etcd")
 
     def parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:

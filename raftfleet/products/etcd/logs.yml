@@ -1,4 +1,4 @@
-# Rules that classify the lines of an etcd log. The keys are documented in config/logs/robustmq.yml. The patterns match
+# Rules that classify the lines of an etcd log. The keys are documented in raftfleet/products/robustmq/logs.yml. The patterns match
 # etcd 3.4 (also with `logger: zap`) and 3.6. No rule uses `target`, because the lines that 3.4 writes to the systemd
 # journal do not have a target.
 

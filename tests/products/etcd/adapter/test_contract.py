@@ -14,7 +14,7 @@ from raftfleet.testing.system_contract import (
     reached,
     started,
 )
-from tests.systems.etcd import versions
+from tests.products.etcd.adapter import versions
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -54,7 +54,7 @@ class TestShortAdapter(SystemContract):
     @contextmanager
     def running(cls, folder: Path) -> Iterator[RunningCluster]:
         defined: dict[str, Any] = {}
-        exec((Path(__file__).parents[3] / "docs/examples/my_etcd.py").read_text(), defined)
+        exec((Path(__file__).parents[4] / "docs/examples/my_etcd.py").read_text(), defined)
         with TestEtcd34.running(folder) as etcd:
             hosts = {
                 node.name: {

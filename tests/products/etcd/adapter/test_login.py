@@ -7,16 +7,16 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.errors import AuthenticationError, UsageError
+from raftfleet.products.etcd.digest import read_revision
+from raftfleet.products.etcd.logs import redact
+from raftfleet.products.etcd.store import put, stored_keys
+from raftfleet.products.etcd.variables import read_variables
 from raftfleet.systems import AccessError, Ack, Answer
-from raftfleet.systems.etcd.digest import read_revision
-from raftfleet.systems.etcd.logs import redact
-from raftfleet.systems.etcd.store import put, stored_keys
-from raftfleet.systems.etcd.variables import read_variables
 
 from .conftest import etcd_node
 
 if TYPE_CHECKING:
-    from tests.systems.conftest import FakeAccess
+    from raftfleet.testing.recorded_access import RecordedAccess
 
 PASSWORD = "canary-55"
 LOGIN = ("client", "/v3/auth/authenticate")
@@ -34,11 +34,11 @@ def refused(message: str) -> Answer:
 
 
 @pytest.fixture
-def at(fake_access: type[FakeAccess]) -> FakeAccess:
+def at(fake_access: type[RecordedAccess]) -> RecordedAccess:
     return fake_access(etcd_node(etcd_user="drills", etcd_password=PASSWORD), {})
 
 
-def tokens(at: FakeAccess) -> list[tuple[str, str]]:
+def tokens(at: RecordedAccess) -> list[tuple[str, str]]:
     """Return the last word of each request's path, and the token it carried."""
     return [
         (path.rpartition("/")[2], headers.get("Authorization", ""))
@@ -46,7 +46,7 @@ def tokens(at: FakeAccess) -> list[tuple[str, str]]:
     ]
 
 
-def test_one_login_serves_until_its_token_is_refused(at: FakeAccess) -> None:
+def test_one_login_serves_until_its_token_is_refused(at: RecordedAccess) -> None:
     at.answers = {LOGIN: [granted("one.1"), granted("two.2")], PUT: [OK, OK, EXPIRED, OK]}
     assert [put(at, "k", "v", timeout=1) for _ in range(3)] == [Ack()] * 3
     assert tokens(at) == [
@@ -59,7 +59,7 @@ def test_one_login_serves_until_its_token_is_refused(at: FakeAccess) -> None:
     ]
 
 
-def test_a_cluster_without_authentication_is_called_without_a_token(at: FakeAccess) -> None:
+def test_a_cluster_without_authentication_is_called_without_a_token(at: RecordedAccess) -> None:
     at.answers = {
         LOGIN: [refused("authentication is not enabled"), granted("one.1")],
         PUT: [OK, OK, refused("user name is empty"), OK],
@@ -69,7 +69,7 @@ def test_a_cluster_without_authentication_is_called_without_a_token(at: FakeAcce
     assert tokens(at)[-1] == ("put", "one.1")
 
 
-def test_a_wrong_password_is_named_and_not_shown(at: FakeAccess) -> None:
+def test_a_wrong_password_is_named_and_not_shown(at: RecordedAccess) -> None:
     at.answers = {LOGIN: refused("authentication failed, invalid user ID or password")}
     with pytest.raises(
         AuthenticationError, match="rejected the user name or password of 'drills'"
@@ -80,7 +80,9 @@ def test_a_wrong_password_is_named_and_not_shown(at: FakeAccess) -> None:
         put(at, "k", "v", timeout=1)
 
 
-def test_a_learner_is_called_with_a_token_of_another_member(fake_access: type[FakeAccess]) -> None:
+def test_a_learner_is_called_with_a_token_of_another_member(
+    fake_access: type[RecordedAccess],
+) -> None:
     user = {"etcd_user": "for-learners", "etcd_password": PASSWORD}
     member = fake_access(etcd_node(**user), {PUT: OK, LOGIN: [granted("one.1"), granted("two.2")]})
     assert put(member, "k", "v", timeout=1) == Ack()
@@ -97,13 +99,13 @@ def test_a_learner_is_called_with_a_token_of_another_member(fake_access: type[Fa
     assert tokens(learner)[-1] == ("status", "two.2")
 
 
-def test_a_denied_operation_is_reported(at: FakeAccess) -> None:
+def test_a_denied_operation_is_reported(at: RecordedAccess) -> None:
     at.answers = {LOGIN: granted("one.1"), PUT: Answer(403, {}, refused("permission denied").body)}
     with pytest.raises(AuthenticationError, match="denied the request kv/put to user 'drills'"):
         put(at, "k", "v", timeout=1)
 
 
-def test_a_certificate_that_etcd_refuses_for_its_name_is_explained(at: FakeAccess) -> None:
+def test_a_certificate_that_etcd_refuses_for_its_name_is_explained(at: RecordedAccess) -> None:
     text = b"CommonName of client sending a request against gateway will be ignored"
     at.answers = {LOGIN: Answer(400, {}, text)}
     with pytest.raises(AuthenticationError, match=r"e1: .* certificates that have a CommonName"):

@@ -10,11 +10,10 @@ import pytest
 
 from raftfleet.journal.values import NodeIdentity
 from raftfleet.systems import Answer, Node
+from raftfleet.testing.recorded_access import RecordedAccess
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-
-    from raftfleet.testing.recorded_access import RecordedAccess
 
     Recorded = Callable[[str], Answer]
     At = Callable[..., RecordedAccess]
@@ -33,6 +32,11 @@ def etcd_node(number: int = 1, *, machine: str = "", home: str = "", **variables
     address = machine or f"10.77.0.1{number}"
     identity = NodeIdentity(f"e{number}", f"e{number}", address, f"{address}:22")
     return Node(identity, PurePosixPath(home or "/opt/etcd"), variables)
+
+
+@pytest.fixture
+def fake_access() -> type[RecordedAccess]:
+    return RecordedAccess
 
 
 @pytest.fixture

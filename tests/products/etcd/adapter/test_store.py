@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.products.etcd import Adapter
+from raftfleet.products.etcd.store import _after, delete, put
 from raftfleet.systems import AccessError, Ack, Refused, Unknown, UnsentError
-from raftfleet.systems.etcd import Adapter
-from raftfleet.systems.etcd.store import _after, delete, put
 
 if TYPE_CHECKING:
-    from tests.systems.etcd.conftest import At
+    from tests.products.etcd.adapter.conftest import At
 
 PUT, RANGE = "kv/put", "kv/range"
 

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from raftfleet.systems.etcd.adapter import Etcd
-from raftfleet.systems.etcd.logs import MARKERS, Logs, parse_log
+from raftfleet.products.etcd.adapter import Etcd
+from raftfleet.products.etcd.logs import MARKERS, Logs, parse_log
 from raftfleet.systems.log_tally import Line, tally
 from raftfleet.systems.protocol import OUTPUT
 

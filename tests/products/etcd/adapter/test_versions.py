@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.products.etcd.adapter import versions
 from tests.requirements import STRICT
-from tests.systems.etcd import versions
 
 if TYPE_CHECKING:
     from pathlib import Path

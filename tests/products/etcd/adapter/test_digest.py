@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.products.etcd import Adapter
 from raftfleet.systems import AccessError
-from raftfleet.systems.etcd import Adapter
 from raftfleet.systems.protocol import StoreDigest
 
 if TYPE_CHECKING:
-    from tests.systems.etcd.conftest import At
+    from tests.products.etcd.adapter.conftest import At
 
 HASH, PEERS = "maintenance/hashkv", "/members/hashkv"
 

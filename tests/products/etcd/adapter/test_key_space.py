@@ -8,7 +8,7 @@ import msgspec
 import pytest
 
 from raftfleet.errors import AuthenticationError
-from raftfleet.systems.etcd import key_space, leased_keys
+from raftfleet.products.etcd import leased_keys, state
 from raftfleet.systems.facts.unknown import UnknownFactError
 
 LARGE = 300_000_000
@@ -57,9 +57,9 @@ class Etcd:
 def census(monkeypatch):
     def read(counts, most_requests=50, most_loaded=25_000, **options):
         etcd = Etcd(counts, **options)
-        monkeypatch.setattr(key_space, "call", etcd.call)
+        monkeypatch.setattr(state, "call", etcd.call)
         monkeypatch.setattr(leased_keys, "call", etcd.call)
-        objects = key_space.read_key_space(None, 1)
+        objects = state.read_key_space(None, 1)
         assert etcd.ranges <= most_requests
         assert etcd.loaded <= most_loaded
         return {o["name"]: (o["count"], o["durable"], o.get("temporary")) for o in objects}
@@ -117,8 +117,8 @@ def test_beyond_the_limit_the_total_is_read(census) -> None:
 
 @pytest.mark.parametrize("names", ["0 1 2 3 4 5 6 7 8 9", "a b c ca d Z f 7 x y", "0 1 2 20 3"])
 def test_large_siblings_are_not_visited_again_for_each_prefix(census, monkeypatch, names) -> None:
-    monkeypatch.setattr(key_space, "_LARGE", 2000)
-    monkeypatch.setattr(key_space, "_MOST_VISITED", 30_000)
+    monkeypatch.setattr(state, "_LARGE", 2000)
+    monkeypatch.setattr(state, "_MOST_VISITED", 30_000)
     counts = {f"tenant{name}/": 1000 for name in names.split()} | {"/a/": 1, "zone:": 3}
     objects = census(counts, 80)
     assert objects.pop("of etcd")[0] == sum(counts.values())

@@ -11,12 +11,11 @@ import ipaddress
 import re
 import shlex
 from functools import cache
-from pathlib import PurePosixPath
+from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
 from raftfleet.journal.values import Port
 from raftfleet.record import Record
-from raftfleet.shipped import shipped
 from raftfleet.systems.setting_errors import mark_at, nearest_hint, setting_error
 
 from .variables import PREFIX, Variables, read_variables
@@ -50,8 +49,8 @@ _DERIVED_OPTIONS = {
 
 @cache
 def known_options() -> frozenset[str]:
-    """Return the names of etcd's options, from `config/etcd/options.txt`."""
-    lines = shipped("config", "etcd", "options.txt").read_text().splitlines()
+    """Return the names of etcd's options, from `options.txt`."""
+    lines = Path(__file__).with_name("options.txt").read_text().splitlines()
     return frozenset(line for line in lines if line and not line.startswith("#"))
 
 

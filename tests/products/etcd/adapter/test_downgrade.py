@@ -7,14 +7,14 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.products.etcd import Adapter
+from raftfleet.products.etcd.versions import program_version
 from raftfleet.systems import Answer
-from raftfleet.systems.etcd import Adapter
-from raftfleet.systems.etcd.versions import program_version
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from tests.systems.etcd.conftest import At
+    from tests.products.etcd.adapter.conftest import At
 
 
 @pytest.mark.parametrize(

@@ -7,21 +7,21 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.products.etcd import Adapter
+from raftfleet.products.etcd.membership import Membership
 from raftfleet.systems import AccessError, Ack, Answer, Refused, Unknown, UnsentError
-from raftfleet.systems.etcd import Adapter
-from raftfleet.systems.etcd.membership import Membership
-from tests.systems.etcd.conftest import etcd_node
+from tests.products.etcd.adapter.conftest import etcd_node
 
 if TYPE_CHECKING:
-    from tests.systems.conftest import FakeAccess
-    from tests.systems.etcd.conftest import At
+    from raftfleet.testing.recorded_access import RecordedAccess
+    from tests.products.etcd.adapter.conftest import At
 
 LIST, ADD = "cluster/member/list", "cluster/member/add"
 PROMOTE, REMOVE = "cluster/member/promote", "cluster/member/remove"
 MEMBERS = Membership()
 
 
-def body(node: FakeAccess) -> object:
+def body(node: RecordedAccess) -> object:
     return json.loads(node.requests[-1][3])
 
 

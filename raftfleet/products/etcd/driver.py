@@ -5,11 +5,11 @@ from __future__ import annotations
 from base64 import b64decode, b64encode
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.systems.etcd.gateway import GatewayError
-from raftfleet.systems.etcd.store import DEFINITE_FAILURES
+from raftfleet.systems.drivers.http import HttpClient
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown, UnsentError
 
-from .http import HttpClient
+from .gateway import GatewayError
+from .store import DEFINITE_FAILURES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

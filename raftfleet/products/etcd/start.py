@@ -6,15 +6,15 @@ import glob
 import re
 from typing import TYPE_CHECKING
 
-from .needs import Json, listen, need, own_data, present
+from raftfleet.systems.facts.peers import at
+from raftfleet.systems.facts.start import Json, listen, need, own_data, present
+from raftfleet.systems.facts.tls import not_compared, peer_files
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = ["etcd_conflicts", "etcd_requirements"]
 
-
-def etcd_requirements(
+def start_requirements(
     given_options: Json,
     next_data_dir: str,
     *,
@@ -38,7 +38,7 @@ def etcd_requirements(
     return needs + [need("output", path, "log-outputs", certain=started_directly) for path in logs]
 
 
-def etcd_conflicts(given_options: Json, members: Sequence[Json], member_id: str) -> list[str]:
+def start_conflicts(given_options: Json, members: Sequence[Json], member_id: str) -> list[str]:
     """Compare the configured peer URLs with the stored ones, which the other members use."""
     configured = str(given_options.get("initial-advertise-peer-urls", ""))
     stored = [url for member in members if member["id"] == member_id for url in member["peer_urls"]]
@@ -52,3 +52,33 @@ def etcd_conflicts(given_options: Json, members: Sequence[Json], member_id: str)
     return [
         f"initial-advertise-peer-urls is {configured}, but the other members connect to {', '.join(stored)}"
     ]
+
+
+def peer_addresses(members: Sequence[Json], member_id: str) -> list[Json]:
+    """Return the peer URLs that the cluster has stored for the member."""
+    urls = [url for member in members if member["id"] == member_id for url in member["peer_urls"]]
+    return at("peer", urls, advertised=True, needed="either")
+
+
+def peer_tls(given_options: Json, version: str) -> Json | None:
+    """Return the peer files. With a CA file, etcd always requires a client certificate."""
+    get = given_options.get
+    urls = str(get("listen-peer-urls"))
+    # Without a certificate, `peer-auto-tls` generates one, and the peers do not verify it.
+    if "https://" not in urls or not get("peer-cert-file"):
+        return None
+    not_compared("http://" in urls, "if a member also listens without TLS")
+    skips = (
+        v for name, v in given_options.items() if name.endswith("skip-client-san-verification")
+    )
+    return peer_files(
+        "peer",
+        get("peer-cert-file"),
+        get("peer-trusted-ca-file"),
+        mutual=not get("peer-client-cert-file"),
+        checks_name=not get("discovery-srv"),
+        has_client_certificate=bool(get("peer-client-cert-file")),
+        checks_client_address=all(str(value).lower() == "false" for value in skips),
+        # Earlier releases can be built with a Go before 1.15.
+        ignores_common_name=not re.match(r"v?3[.][0-4][.]", version),
+    )

@@ -11,14 +11,14 @@ facts:
   stored_membership: none    # this file has its own rule `absent-voter`
   peer_addresses:
     about: The peer URLs in the member list.
-    function: peers.etcd
+    function: etcd.peer_addresses
   identities: Identities.literal(next_settings, 'name')
   start_requirements:
     about: The member's data, listeners and log files.
-    function: start.etcd_requirements
+    function: etcd.start_requirements
     if_unknown: {needs_snapshot: false}
-  peer_tls: {function: tls.etcd}
-  start_conflicts: {applies: running and not deployed, function: start.etcd_conflicts}
+  peer_tls: {function: etcd.peer_tls}
+  start_conflicts: {applies: running and not deployed, function: etcd.start_conflicts}
   needs_snapshot:
     about: Whether the first WAL segment is gone, in a release that then replays the WAL from a snapshot file.
     applies: running and supervisor in ['systemd', 'commands'] and version is match('v?3[.][0-6][.]')
@@ -61,7 +61,7 @@ facts:
     value: Etcd.settings(process_options, default_options, omitted_options)
   environment_files:
     applies: supervisor == 'systemd' and not deployed and not config_file
-    command: {file: etcd/environment_files.sh, with: {service: service}}
+    command: {file: scripts/environment_files.sh, with: {service: service}}
     value: answer.split()
   settings_source: >-
     config_file or (environment_files or []) | join(' or ')
@@ -109,7 +109,7 @@ facts:
   # With the v2 handler of 3.4 and 3.5, a request for /health adds an entry to the WAL, with which 3.6 later refuses to start.
   exposition: {http: {client: /metrics}}
   health: Etcd.health(exposition, state.alarms)
-  replica_data: {function: replicas.etcd}
+  replica_data: {function: etcd.replica_data}
   objects: {once: true, adapter: key_space}
   metrics:
     applies: running

@@ -1,4 +1,4 @@
-"""Evaluates the rules in `config/recommendations/etcd.yml` for an etcd member."""
+"""Evaluates the rules in `recommendations.yml` for an etcd member."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Computes facts for the audit rules of etcd (`config/audit/etcd.yml`).
+"""Computes facts for the audit rules of etcd (`audit.yml`).
 
 Options are keyed by the names of their flags. Settings are options as text, with etcd's defaults
 and without secrets.
@@ -9,28 +9,14 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any, Final
 
+from raftfleet.systems.facts.replicas import replica_entry
 from raftfleet.systems.facts.unknown import UnknownFactError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = [
-    "bootstrap_error",
-    "client_tls",
-    "connected_members",
-    "database",
-    "default_options",
-    "flags",
-    "given_options",
-    "health",
-    "malformed_options",
-    "member_id",
-    "metrics",
-    "option_error",
-    "options_in_environment",
-    "settings",
-    "tls_files",
-]
+    from raftfleet.systems.facts.start import Json
+
 
 _TRUE: Final = ("true", "t", "T", "1")
 _BOOLEANS: Final = {"True": "true", "TRUE": "true", "False": "false", "FALSE": "false"}
@@ -224,3 +210,22 @@ def health(exposition: str, alarms: Sequence[str]) -> str:
     if alarms:
         return f"the alarm {alarms[0]} is active"
     return "" if has_leader[1] == "1" else "the member has no leader"
+
+
+def replica_data(exposition: str) -> list[Json]:
+    """Return the keys and the revision at the applied index, from `/metrics`.
+
+    The revision cannot be the position, because a member that skips an entry also skips a revision.
+    """
+
+    def gauge(name: str) -> int:
+        if sample := re.search(rf"\n{name} (\S+)", exposition):
+            return int(float(sample[1]))
+        raise UnknownFactError(f"/metrics does not report {name}")
+
+    index = gauge("etcd_server_proposals_applied_total")  # 0 until the first entry after a start
+    counts = {
+        "keys": gauge("etcd_debugging_mvcc_keys_total"),
+        "revisions": gauge("etcd_debugging_mvcc_current_revision"),
+    }
+    return [replica_entry("the key space", f"applied index {index}" if index else None, counts)]

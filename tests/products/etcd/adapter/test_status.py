@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.journal.values import Role
+from raftfleet.products.etcd import Adapter
+from raftfleet.products.etcd.status import Leadership
 from raftfleet.systems import AccessError, Answer
-from raftfleet.systems.etcd import Adapter
-from raftfleet.systems.etcd.status import Leadership
 from raftfleet.systems.queries import Response
 
 if TYPE_CHECKING:
-    from tests.systems.etcd.conftest import At
+    from tests.products.etcd.adapter.conftest import At
 
 STATUS, MEMBERS, VARIABLES = "maintenance/status", "cluster/member/list", "/debug/vars"
 

@@ -1,4 +1,4 @@
-"""Reads the facts for `config/audit/etcd.yml` that need more than a GET request."""
+"""Reads the facts for `audit.yml` that need more than a GET request."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 from urllib.parse import urlsplit
 
-from .key_space import read_key_space
+from .state import read_key_space
 from .status import read_members
 
 if TYPE_CHECKING:
