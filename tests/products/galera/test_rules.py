@@ -7,19 +7,13 @@ from typing import Any
 
 import pytest
 
-from raftfleet.systems.facts import start
-from raftfleet.systems.facts.galera import (
-    certificates,
-    compared,
-    differing_variables,
-    next_settings,
-    node_state,
-    other_changes,
-    seeds,
-    sst_problems,
-)
+from raftfleet.products.galera.facts.logins import certificates, sst_problems
+from raftfleet.products.galera.facts.options import compared, next_settings
+from raftfleet.products.galera.facts.replication import node_state, seeds
+from raftfleet.products.galera.facts.runtime_changes import differing_variables, other_changes
 from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.analysis.test_data_changes import damage, state
+from tests.audit import functions
 from tests.audit.given_facts import GivenNode
 from tests.audit.helpers import check_rule
 from tests.products.start_faults import values
@@ -320,7 +314,7 @@ def test_options_that_conflict_with_the_data_or_the_cluster(
     name: str, running: str, planned: str, count: int
 ) -> None:
     options = ({name: planned}, {name: running}) * 2
-    assert len(start.galera_conflicts(*options, time_zone_is_missing=None)) == count
+    assert len(functions.galera.start_conflicts(*options, time_zone_is_missing=None)) == count
 
 
 @pytest.mark.covers("next_time_zone", "time_zone_is_missing")
@@ -338,7 +332,7 @@ def test_encryption_keys(key: str, paths: list[str]) -> None:
         "file_key_management_filekey": key,
         "aws_key_management_master_key_id": "a",
     }
-    needs = start.galera_requirements(
+    needs = functions.galera.start_requirements(
         planned, [], server={}, provider={}, planned_provider={}, sst_setup=""
     )
     assert values(needs, "readable") == paths

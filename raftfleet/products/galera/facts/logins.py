@@ -17,7 +17,6 @@ from raftfleet.systems.facts.unknown import UnknownFactError
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["certificates", "sst_problems"]
 
 _BACKUP_PRIVILEGES: Final = {"RELOAD": 1 << 6, "PROCESS": 1 << 8}
 """The privileges that mariadb-backup needs, with their bits in `mysql.global_priv`."""

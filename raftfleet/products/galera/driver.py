@@ -8,18 +8,16 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import pymysql
 
+from raftfleet.systems.drivers.library import LibraryClient, in_background
+from raftfleet.systems.drivers.settings import Settings, container_name
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown
-
-from .library import LibraryClient, in_background
-from .settings import Settings, container_name
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from raftfleet.systems.client import Target
+    from raftfleet.systems.drivers.settings import Server
     from raftfleet.systems.protocol import WriteOutcome
-
-    from .settings import Server
 
 __all__ = ["MysqlClient"]
 

@@ -6,14 +6,14 @@ import os.path
 import re
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.systems.facts import peers
-
-from .needs import Json, listen, need, own_data, present, setting_paths
+from raftfleet.systems.facts.identities import literal
+from raftfleet.systems.facts.peers import at, bound, joined, split
+from raftfleet.systems.facts.start import Json, listen, need, own_data, present, setting_paths
+from raftfleet.systems.facts.tls import peer_files
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["galera_conflicts", "galera_requirements", "has_tls"]
 
 _DATA_FORMAT: Final = ("innodb_page_size", "aria_block_size", "lower_case_table_names")
 _DATA_LOCATIONS: Final = {"innodb_log_group_home_dir": "ib_logfile0", "datadir": "mysql"}
@@ -26,7 +26,7 @@ _RECOVERY_OPTIONS: Final = {
 }
 
 
-def galera_requirements(
+def start_requirements(
     planned: Json,
     data_directories: Sequence[str],
     *,
@@ -86,7 +86,7 @@ def _listeners(planned: Json, planned_provider: Json, provider: Json) -> Iterato
     yield from listen("bind_address", planned.get("bind_address", "").split(","), port)
     yield from listen("gmcast.listen_addr", [planned_provider.get("gmcast.listen_addr")])
     # Only a joiner opens these ports, so another process can have taken them.
-    for address in peers.galera(planned, planned_provider, provider):
+    for address in peer_addresses(planned, planned_provider, provider):
         behind_nat = "ist.recv_bind" in planned_provider
         if address.get("on_demand") and not behind_nat:
             source = f"the {address['purpose']} address"
@@ -108,7 +108,7 @@ def _bytes(text: str) -> int:
     return int(size[1]) << 10 * " KMGT".index(size[2] or " ") if size else 0
 
 
-def galera_conflicts(
+def start_conflicts(
     planned: Json,
     server: Json,
     planned_provider: Json,
@@ -151,3 +151,44 @@ def has_tls(options: Json) -> bool:
     """Return whether these provider options encrypt the connections between nodes."""
     is_off = options.get("socket.ssl", "").lower() in {"no", "false", "off", "0"}
     return bool(options.get("socket.ssl_cert")) and not is_off
+
+
+def peer_addresses(planned: Json, planned_provider: Json, provider: Json) -> list[Json]:
+    """Return the seeds, and the addresses at which the node would wait for a donor."""
+    seeds = planned["wsrep_cluster_address"].removeprefix("gcomm://").partition("?")[0]
+    base_port = int(provider.get("base_port", 4567))
+    own = split(planned.get("wsrep_node_address") or provider.get("base_host", ""), base_port)
+    host, port = own or ("", base_port)
+    ist = planned_provider.get("ist.recv_addr") or joined(host, port + 1)
+    sst = planned.get("wsrep_sst_receive_address", "AUTO")
+    transfer = {"advertised": True, "on_demand": True, "needed": "inbound"}
+    addresses = at("group communication", seeds.split(","), base_port, needed="either")
+    if listener := split(planned_provider.get("gmcast.listen_addr", ""), base_port):
+        addresses = bound(addresses, listener[0])
+    addresses += at("IST", [ist], port + 1, **transfer)
+    if re.match("rsync|mariabackup|xtrabackup", planned["wsrep_sst_method"]):
+        addresses += at("SST", [joined(host, 4444) if sst == "AUTO" else sst], 4444, **transfer)
+    return addresses
+
+
+def peer_tls(planned_provider: Json) -> Json | None:
+    """Return the provider's files. Without a CA file, it trusts its own certificate."""
+    get = planned_provider.get
+    if not has_tls(planned_provider):
+        return None
+    certificate = get("socket.ssl_cert")
+    return peer_files(
+        "group communication",
+        certificate,
+        get("socket.ssl_ca") or certificate,
+        mutual=True,
+        checks_name=False,
+    )
+
+
+def identities(planned: Json, planned_provider: Json) -> dict[str, str]:
+    """Return the address at which the node receives state transfers. Nodes on one host differ in their ports."""
+    address = planned.get("wsrep_node_address", "")
+    if {"base_port", "gmcast.listen_addr", "ist.recv_addr"} & planned_provider.keys():
+        address = ""
+    return literal({"wsrep_node_address": address}, "wsrep_node_address")

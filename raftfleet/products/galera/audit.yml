@@ -11,16 +11,16 @@ facts:
   tls_ports: "[]"    # `served_expiry` reads the served certificate
   peer_addresses:
     about: The hosts in `wsrep_cluster_address`, and the IST and SST addresses of the other nodes.
-    function: peers.galera
-  identities: {function: identities.galera}
+    function: galera.peer_addresses
+  identities: {function: galera.identities}
   start_requirements:
     about: The server's data, socket, PID file, logs, encryption keys, provider, listeners, buffer pool and disk space.
-    function: start.galera_requirements
+    function: galera.start_requirements
     if_unknown: {sst_setup: '', data_directories: []}
-  peer_tls: {function: tls.galera}
+  peer_tls: {function: galera.peer_tls}
   start_conflicts:
     applies: running and not deployed
-    function: start.galera_conflicts
+    function: galera.start_conflicts
     if_unknown: {time_zone_is_missing: false}
 
   server:
@@ -40,7 +40,7 @@ facts:
   plugins:
     about: The libraries in mysql.plugin that the running server has loaded.
     needs: *client
-    ask: {sql: {file: galera/plugins.sql}}
+    ask: {sql: {file: scripts/plugins.sql}}
     value: answer | regex_findall('(?m)^library=(.*)') if answer is not search('ERROR') else undef('the query failed')
   parsed:
     about: The options of the next start, from `mariadbd --help --verbose`.
@@ -48,7 +48,7 @@ facts:
     binary: arguments[0]
     runs: "[server.plugin_dir] + files | list"    # the option files choose the plugins
     command:
-      file: galera/parse_options.sh
+      file: scripts/parse_options.sh
       with:
         arguments: arguments[1:] | reject('match', '--$|--wsrep[-_](new[-_]cluster|start[-_]position)') | list
         plugin_directory: server.plugin_dir
@@ -99,7 +99,7 @@ facts:
     about: When the running server's certificate expires. The mariadb client logs in with TLS through the local socket.
     applies: server.have_ssl == 'YES' and server.ssl_cert
     needs: *client
-    ask: {files: {file: galera/served_expiry.sh, with: {socket: server.socket}}}
+    ask: {files: {file: scripts/served_expiry.sh, with: {socket: server.socket}}}
     value: fields.Ssl_server_not_after | default('')
   certificates: {function: galera.certificates}
   shared_settings: {function: galera.shared_settings}
@@ -115,7 +115,7 @@ facts:
   seeds:
     about: How many other current members the next start would find in `wsrep_cluster_address`.
     command:
-      file: galera/seeds.sh
+      file: scripts/seeds.sh
       with: {seed_hosts: seed_hosts, member_hosts: Galera.member_hosts(counters)}
     value: Galera.seeds(answer, counters, galera_arbitrators | int)
 
@@ -142,13 +142,13 @@ facts:
     about: Up to 1,000 tables whose storage engine Galera does not replicate, with that engine.
     once: true
     needs: &tables a MariaDB user with all privileges as `galera_user`, and permission to run the client as that user
-    ask: {sql: {file: galera/engine_tables.sql}}
+    ask: {sql: {file: scripts/engine_tables.sql}}
     value: Galera.engine_tables(answer, server) if answer is not search('(?m)^ERROR') else undef('the query failed')
   keyless_tables:
     about: Up to 1,000 InnoDB tables without a primary key.
     once: true
     needs: *tables
-    ask: {sql: {file: galera/keyless_tables.sql}}
+    ask: {sql: {file: scripts/keyless_tables.sql}}
     value: answer | regex_findall('(?m)^table=(.*)') | sort if answer is not search('(?m)^ERROR') else undef('the query failed')
 
   # --- state transfers -------------------------------------------------------------------------------------------------
@@ -158,7 +158,7 @@ facts:
     as_node: true
     runs: "['my_print_defaults']"
     command:
-      file: galera/sst_setup.sh
+      file: scripts/sst_setup.sh
       with:
         method: planned.wsrep_sst_method
         overrides: arguments | select('match', '--(datadir|log.bin|log.error)=') | list
@@ -189,7 +189,7 @@ facts:
   # --- the cluster state -----------------------------------------------------------------------------------------------
   readiness:
     needs: *client
-    ask: {sql: {file: galera/health.sql}}
+    ask: {sql: {file: scripts/health.sql}}
     value: fields if fields.wsrep_ready is defined and fields.wsrep_on is defined else undef('the query failed')
   health:
     about: Why the node does not serve clients as a full member, or an empty string.
@@ -198,11 +198,11 @@ facts:
     about: The row counts of InnoDB's tables and partitions that a restart keeps. Only drills and `observe` read them.
     applies: in_drill
     needs: *tables
-    ask: {sql: {file: galera/saved_counts.sql}}
+    ask: {sql: {file: scripts/saved_counts.sql}}
   objects:
     about: The node's databases and tables, and the size of the primary component.
     needs: *tables
-    ask: {sql: {file: galera/objects.sql}}
+    ask: {sql: {file: scripts/objects.sql}}
     value: Galera.objects(answer, readiness, saved_counts)
 
 rules:

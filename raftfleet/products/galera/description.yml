@@ -128,7 +128,7 @@ votes: {stopped_leave: true, arbitrators: galera_arbitrators}
 # crashed, no node is marked, and they restore the primary component together once all of them are back.
 first_start:
   ask:
-    files: {file: galera/saved_state.sh}
+    files: {file: scripts/saved_state.sh}
   position: fields.seqno | int + 1 if fields.safe_to_bootstrap == '1' else none
   command: galera_new_cluster {{ service }}
 
@@ -172,7 +172,7 @@ writes:
     seconds: 2
   clean_up:                         # keeps the keys of another run, and other objects in the database
     ask:
-      sql: {file: galera/clean_up.sql}
+      sql: {file: scripts/clean_up.sql}
     acknowledged: answer is search('done')
 
 logs:

@@ -1,0 +1,13 @@
+driver: {name: mysql, class_name: MysqlClient, library: pymysql}
+compared_settings:
+  sources:
+    evs.keepalive_period: galera_keepalive_period
+    evs.inactive_check_period: galera_inactive_check_period
+    pc.weight: weight
+  timeouts: [evs.*, pc.weight, gcache.size, wsrep_sst_method]
+  durability: [innodb_flush_log_at_trx_commit, wsrep_sync_wait, wsrep_mode]
+  identifiers: [wsrep_gtid_domain_id]
+demo:
+  needs:
+    galera_new_cluster: apt-get install --no-install-recommends mariadb-server galera-4
+    /usr/lib/galera/libgalera_smm.so: apt-get install --no-install-recommends mariadb-server galera-4
