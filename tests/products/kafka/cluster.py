@@ -29,8 +29,8 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from raftfleet import sandbox
 from raftfleet.errors import RaftfleetError
-from raftfleet.systems.drivers.kafka import KafkaClient
-from raftfleet.systems.kafka.encoding import array, pack, string
+from raftfleet.products.kafka.encoding import array, pack, string
+from raftfleet.products.kafka.messaging_driver import KafkaClient
 from raftfleet.systems.messaging import Confirmed
 from tests.e2e.conftest import REPOSITORY, sandbox_hosts
 from tests.products.background import repeating

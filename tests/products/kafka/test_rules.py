@@ -11,13 +11,13 @@ import pytest
 from raftfleet.audit import load_rules
 from raftfleet.audit.expressions import value_of
 from raftfleet.playbook.templating import Scope
+from raftfleet.products.kafka import requests
+from raftfleet.products.kafka.audit import read_membership, read_topics
+from raftfleet.products.kafka.encoding import Reader, array, compact_size, pack, string
+from raftfleet.products.kafka.state import read_health, read_objects
 from raftfleet.systems import system_named
-from raftfleet.systems.facts import kafka
 from raftfleet.systems.facts.unknown import UnknownFactError
-from raftfleet.systems.kafka import requests
-from raftfleet.systems.kafka.audit import read_membership, read_topics
-from raftfleet.systems.kafka.encoding import Reader, array, compact_size, pack, string
-from raftfleet.systems.kafka.state import read_health, read_objects
+from tests.audit.functions import kafka
 from tests.audit.given_facts import GivenNode, finding_on
 from tests.audit.helpers import check_rule
 from tests.audit.test_start_data import JAAS, KAFKA
@@ -258,7 +258,7 @@ def test_compact_sizes_are_read_back(size: int) -> None:
 @pytest.mark.covers("stored_membership")
 def test_a_voter_is_absent_if_it_has_stopped_fetching() -> None:
     fetches = {"1": 60_000, "2": 59_000, "3": 50_000, "4": -1}
-    with patch("raftfleet.systems.kafka.audit.last_fetches", return_value=fetches):
+    with patch("raftfleet.products.kafka.audit.last_fetches", return_value=fetches):
         assert read_membership(Mock())["absent"] == ["node 3", "node 4"]
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from raftfleet.cluster.inspection.program_names import matching_program
 from raftfleet.errors import UsageError
-from raftfleet.systems.kafka.discovery import Discovery
+from raftfleet.products.kafka.discovery import Discovery
 from raftfleet.systems.protocol import RunningProcess
 
 if TYPE_CHECKING:

@@ -12,8 +12,8 @@ import pytest
 from confluent_kafka import Producer
 
 from raftfleet.errors import UsageError
+from raftfleet.products.kafka.messaging_driver import KafkaClient
 from raftfleet.systems.client import Target
-from raftfleet.systems.drivers.kafka import KafkaClient
 from raftfleet.systems.messaging import Confirmed
 from raftfleet.systems.protocol import Refused, Unknown, UnsentError
 
@@ -109,7 +109,7 @@ def test_a_login_selects_sasl_and_library_settings_take_precedence() -> None:
 def test_a_consumer_looks_for_new_leaders_within_the_recovery_timeout(
     monkeypatch: pytest.MonkeyPatch, options: dict[str, object], interval: int
 ) -> None:
-    monkeypatch.setattr("raftfleet.systems.drivers.kafka.Consumer", consumer := Mock())
+    monkeypatch.setattr("raftfleet.products.kafka.messaging_driver.Consumer", consumer := Mock())
     client(options).subscribe("s1", [])
     assert int(consumer.call_args.args[0][REFRESH]) == interval
 

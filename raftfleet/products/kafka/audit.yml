@@ -10,17 +10,17 @@ facts:
   config_error: none    # Kafka has no configuration check
   peer_addresses:
     about: The configured controllers, and the inter-broker listeners of the other brokers.
-    function: peers.kafka
-  peer_tls: {function: tls.kafka}
+    function: kafka.peer_addresses
+  peer_tls: {function: kafka.peer_tls}
   identities: Identities.literal(properties, 'node.id')
   start_requirements:
     about: The log directories with their metadata and checkpoints, the listeners, the key stores and the JAAS file.
     secret: true
-    function: start.kafka_requirements
+    function: kafka.start_requirements
     if_unknown: {cluster_id: '', logins: {}, options: {}}
   start_conflicts:
     applies: running and not deployed and supervisor != 'pod'
-    function: start.kafka_conflicts
+    function: kafka.start_conflicts
     if_unknown: {duplicates: []}
   jaas_file: options.get('Djava.security.auth.login.config', '').lstrip('=')
   jaas_text:
@@ -29,13 +29,13 @@ facts:
     as_node: true
     command: head -c 65536 -- {{ jaas_file | quote }}
     value: answer if status == 0 else ''
-  logins: {secret: true, function: start.kafka_logins}
+  logins: {secret: true, function: kafka.start_logins}
   leader_logins: {secret: true, once: true, value: logins}
   duplicates:
     about: The partitions and directory IDs that occur in several log directories.
     applies: formatted_directories | unique | list | length > 1
     as_node: true
-    command: {file: kafka/duplicates.sh, with: {directories: "formatted_directories | map('normpath') | list"}}
+    command: {file: scripts/duplicates.sh, with: {directories: "formatted_directories | map('normpath') | list"}}
     value: answer.split()
   cluster_id: {adapter: cluster_id}
   stored_membership: {applies: running and not deployed and leader, adapter: membership}
@@ -78,7 +78,7 @@ facts:
   listed_jars:
     applies: jar_directories
     in_container: true
-    command: {file: kafka/list_jars.sh, with: {working_directory: folder, directories: jar_directories}}
+    command: {file: scripts/list_jars.sh, with: {working_directory: folder, directories: jar_directories}}
     value: answer.split()
   version: {function: kafka.version}
 

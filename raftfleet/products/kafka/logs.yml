@@ -1,4 +1,4 @@
-# Rules that classify the lines of a Kafka log. The keys are documented in config/logs/robustmq.yml.
+# Rules that classify the lines of a Kafka log. The keys are documented in raftfleet/products/robustmq/logs.yml.
 
 # --- problems -----------------------------------------------------------------------------------
 

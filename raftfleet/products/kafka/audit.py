@@ -1,4 +1,4 @@
-"""Reads the facts that Kafka's audit rules (`config/audit/kafka.yml`) use."""
+"""Reads the facts that Kafka's audit rules (`audit.yml`) use."""
 
 from __future__ import annotations
 

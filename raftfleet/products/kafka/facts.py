@@ -1,4 +1,4 @@
-"""Computes the facts of Kafka's audit (`config/audit/kafka.yml`)."""
+"""Computes the facts of Kafka's audit (`audit.yml`)."""
 
 from __future__ import annotations
 
@@ -6,33 +6,13 @@ import posixpath
 import re
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.systems.kafka.properties import parse_properties
+from raftfleet.systems.facts.unknown import UnknownFactError
 
-from .unknown import UnknownFactError
+from .properties import parse_properties
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-__all__ = [
-    "certificate_files",
-    "formatted_directories",
-    "jar_directories",
-    "keystores",
-    "properties",
-    "replication_defaults",
-    "safe_replication_factor",
-    "safe_replication_settings",
-    "shared_settings",
-    "tls_listeners",
-    "tls_ports",
-    "topics_in_one_zone",
-    "topics_with_one_acknowledgement",
-    "topics_without_spare",
-    "unclean_topics",
-    "under_replicated_topics",
-    "unreplicated_topics",
-    "version",
-]
 
 _Topic = dict[str, Any]
 

@@ -48,7 +48,7 @@ class Logs:
         return (OUTPUT if path == "output" else path,)
 
     def rules(self) -> Sequence[LogRule]:
-        """Return the rules that classify Kafka's log lines, from `config/logs/kafka.yml`."""
+        """Return the rules that classify Kafka's log lines, from `logs.yml`."""
         return load_log_rules("kafka")
 
     def parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:

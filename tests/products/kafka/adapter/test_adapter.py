@@ -18,9 +18,9 @@ import yaml
 from raftfleet.cluster.api.connections import NodeAccess
 from raftfleet.errors import AuthenticationError, UsageError
 from raftfleet.journal.values import GroupStatus, NodeIdentity, Role
+from raftfleet.products.kafka.variables import Variables
 from raftfleet.shipped import shipped
 from raftfleet.systems import AccessError, Node, UnsentError, system_named
-from raftfleet.systems.kafka.variables import Variables
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -142,7 +142,7 @@ def test_a_minimum_that_an_acl_hides_is_unknown_until_it_can_be_read(
     assert status.min_in_sync is None
     assert "allow DescribeConfigs" in str(status.min_in_sync_unknown)
     at.responses["client"] = allowed
-    monkeypatch.setattr("raftfleet.systems.kafka.partitions._REFRESH", -1)
+    monkeypatch.setattr("raftfleet.products.kafka.partitions._REFRESH", -1)
     status = kafka.status(at, timeout=1)["orders-0"]
     assert (status.min_in_sync, status.min_in_sync_unknown) == (1, None)
 

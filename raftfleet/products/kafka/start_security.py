@@ -5,12 +5,11 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Final
 
-from .needs import Json, need, setting_paths
+from raftfleet.systems.facts.start import Json, need, setting_paths
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-__all__ = ["kafka_logins", "login_conflicts", "protocols", "security_requirements"]
 
 _COMMENT: Final = re.compile(r'("(?:\\.|[^"\\])*")|//[^\n]*|/\*.*?\*/', re.DOTALL)
 _SECTION: Final = re.compile(r'([\w.-]+)\s*\{((?:"(?:\\.|[^"\\])*"|[^"}])*)\}')
@@ -34,7 +33,7 @@ def _key(properties: Json, listener: str, name: str) -> str:
     return specific if specific in properties else name
 
 
-def kafka_logins(properties: Json, jaas_text: str | None) -> dict[str, Json]:
+def start_logins(properties: Json, jaas_text: str | None) -> dict[str, Json]:
     """Return the `mechanism` and the JAAS `options` of each SASL listener that connects the nodes."""
     get = properties.get
     logins: dict[str, Json] = {}

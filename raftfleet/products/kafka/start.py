@@ -7,15 +7,16 @@ import re
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal.audit import Gap
+from raftfleet.systems.facts.peers import at
+from raftfleet.systems.facts.start import Json, listen, need, own_data, present, setting_paths
+from raftfleet.systems.facts.tls import not_compared
 from raftfleet.systems.facts.unknown import UnknownFactError
 
-from .kafka_security import login_conflicts, protocols, security_requirements
-from .needs import Json, listen, need, own_data, present, setting_paths
+from .start_security import login_conflicts, protocols, security_requirements
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["kafka_conflicts", "kafka_requirements"]
 
 _METADATA: Final = "__cluster_metadata-0"
 _CHECKPOINT: Final = r"\A(0\r?\n\d+\r?\n|\Z)"
@@ -28,7 +29,7 @@ _FORMATS: Final = {
 _PROTOCOLS: Final = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
 
 
-def kafka_requirements(
+def start_requirements(
     properties: Json,
     formatted_directories: Sequence[str],
     options: Json,
@@ -117,7 +118,7 @@ def _listener_conflicts(properties: Json) -> Iterator[str]:
         yield f"the inter-broker listener {name} is not in advertised.listeners"
 
 
-def kafka_conflicts(
+def start_conflicts(
     properties: Json, logins: Json, leader_logins: Json, duplicates: Sequence[str] | None
 ) -> list[str]:
     """Return the contradictions among the node's listeners, roles, passwords and log directories."""
@@ -141,3 +142,24 @@ def kafka_conflicts(
         reason = "a config provider supplies the settings of the listeners"
         raise UnknownFactError(reason, partial=conflicts, gap=Gap.OUT_OF_SCOPE)
     return conflicts
+
+
+def peer_addresses(properties: Json) -> list[Json]:
+    """Return the controllers, and the listener from which other brokers replicate."""
+    get = properties.get
+    controllers = get("controller.quorum.voters") or get("controller.quorum.bootstrap.servers", "")
+    name = get("inter.broker.listener.name") or get("security.inter.broker.protocol", "PLAINTEXT")
+    listeners = (get("advertised.listeners") or get("listeners", "")).split(",")
+    own = [entry for entry in listeners if entry.strip().upper().startswith(f"{name.upper()}://")]
+    return [
+        *at("controller", controllers.split(","), needed="outbound"),
+        *at("inter-broker", own if "broker" in get("process.roles", "") else (), advertised=True),
+    ]
+
+
+def peer_tls(properties: Json, tls_listeners: Sequence[str]) -> None:
+    """Raise `UnknownFactError` if the controllers or the brokers connect to each other with TLS."""
+    get = properties.get
+    brokers = get("inter.broker.listener.name") or get("security.inter.broker.protocol", "")
+    controllers = get("controller.listener.names", "").partition(",")[0]
+    not_compared(any(name.strip().upper() in tls_listeners for name in (brokers, controllers)))
