@@ -8,11 +8,11 @@ from typing import Any
 import pytest
 
 from raftfleet.audit import load_rules
+from raftfleet.products.nats.facts import changed_files, health_options
 from raftfleet.systems import system_named
 from raftfleet.systems.described.config_formats import parse_config
-from raftfleet.systems.facts import nats, peers, start
-from raftfleet.systems.facts.nats import changed_files, health_options
 from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.audit.functions import nats
 from tests.audit.given_facts import GivenNode
 from tests.audit.helpers import check_rule
 
@@ -244,7 +244,7 @@ def test_an_offline_voter_is_absent_only_if_the_inventory_has_no_node_for_it(
 ) -> None:
     replicas = [{"name": "old", "offline": True}] + [{"name": "other"}] * (voters - 2)
     meta = {"leader": "n1", "cluster_size": voters, "replicas": replicas}
-    stored = peers.nats_membership({"server_name": "n1", "jetstream": {"meta": meta}})
+    stored = nats.stored_membership({"server_name": "n1", "jetstream": {"meta": meta}})
     facts = [{"stored_membership": value} for value in [stored] + [None] * (nodes - 1)]
     finding = check_rule("nats", "absent-voter", *facts)
     assert (finding and finding.severity) == severity
@@ -255,7 +255,7 @@ def test_an_offline_voter_is_absent_only_if_the_inventory_has_no_node_for_it(
 def test_the_computed_storage_limit_has_to_hold_the_streams(free: int, conflicts: int) -> None:
     varz = {"version": "2.10.1", "jetstream": {"stats": {"reserved_storage": 300}}}
     config = {"jetstream": {"store_dir": "/data"}}
-    assert len(start.nats_conflicts(config, {}, varz, [{"free": free}])) == conflicts
+    assert len(nats.start_conflicts(config, {}, varz, [{"free": free}])) == conflicts
 
 
 STORED = """
@@ -289,7 +289,7 @@ def test_edits_that_the_parser_accepts(old: str, new: str, cause: str) -> None:
     jetstream = {"config": {"store_dir": "/data/jetstream"}, "stats": {"memory": 2000}}
     varz = {"server_name": "n1", "cluster": {"name": "shop"}, "jetstream": jetstream}
     config = parse_config("blocks", [STORED.replace(old, new)])
-    conflicts = start.nats_conflicts(config, {}, varz, [], stream_details=[{"name": "SHOP/a"}])
+    conflicts = nats.start_conflicts(config, {}, varz, [], stream_details=[{"name": "SHOP/a"}])
     assert [cause in text for text in conflicts] == ([True] if cause else [])
 
 
@@ -297,14 +297,16 @@ def test_edits_that_the_parser_accepts(old: str, new: str, cause: str) -> None:
 @pytest.mark.parametrize(("planned", "count"), [({"K": "canary"}, 0), ({"K": "b"}, 1), ({}, 1)])
 def test_the_encryption_key_from_the_environment(planned: dict[str, str], count: int) -> None:
     facts = {"jetstream": {"key": "$K"}}, {"K": "canary"}, planned
-    conflicts = start.nats_variables(*facts, ["nats-server"])
+    conflicts = nats.start_variables(*facts, ["nats-server"])
     assert len(conflicts) == count
     assert "canary" not in str(conflicts)
-    assert not start.nats_variables(*facts, ["start.sh"])
+    assert not nats.start_variables(*facts, ["start.sh"])
 
 
 def test_a_url_resolver_is_a_service_that_the_start_needs() -> None:
-    (address,) = peers.nats(parse_config("blocks", ["resolver: URL(http://a:9090/jwt/)"]), {})
+    (address,) = nats.peer_addresses(
+        parse_config("blocks", ["resolver: URL(http://a:9090/jwt/)"]), {}
+    )
     assert (address["host"], address["port"], address["service"]) == ("a", 9090, True)
 
 

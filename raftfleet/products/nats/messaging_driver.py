@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Final
 from nats.js.api import AckPolicy, ConsumerConfig
 from nats.js.errors import APIError, NoStreamResponseError, NotFoundError, ServiceUnavailableError
 
+from raftfleet.systems.drivers.settings import TRUST_OPTIONS, Settings, describe, invalid
 from raftfleet.systems.messaging import Confirmed, Guarantees, Message, MessagingClient
 from raftfleet.systems.protocol import Refused, Unknown, UnsentError
 
-from .nats import NatsConnection, log_in
-from .settings import TRUST_OPTIONS, Settings, describe, invalid
+from .driver import NatsConnection, log_in
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

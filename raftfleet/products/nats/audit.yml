@@ -10,19 +10,19 @@ facts:
   running_settings: none    # see `configuration-not-loaded`
   peer_addresses:
     about: The addresses in `cluster.routes`, and that of a URL resolver.
-    function: peers.nats
+    function: nats.peer_addresses
   identities: none if next_options | list | intersect(['n', 'name', 'server_name']) else Identities.literal(config, 'server_name')
   start_requirements:
     about: The files of the streams, the log and PID files, the JWTs and the listeners.
-    function: start.nats_requirements
+    function: nats.start_requirements
     if_unknown: {varz: {}, data_directories: []}
-  peer_tls: {function: tls.nats}
+  peer_tls: {function: nats.peer_tls}
   start_conflicts:
     applies: running and not deployed
-    function: start.nats_conflicts
+    function: nats.start_conflicts
     if_unknown: {stream_details: [], changed_variables: []}
-  changed_variables: {applies: running and supervisor == 'systemd', function: start.nats_variables}
-  stored_membership: {applies: running, function: peers.nats_membership}
+  changed_variables: {applies: running and supervisor == 'systemd', function: nats.start_variables}
+  stored_membership: {applies: running, function: nats.stored_membership}
 
   # No rule uses these two facts directly, so they are not stored.
   varz: {http: {monitoring: /varz}, value: json}
@@ -43,7 +43,7 @@ facts:
   objects:
     about: The streams and durable consumers of which the server has a replica.
     function: nats.objects
-  replica_data: {function: replicas.nats}
+  replica_data: {function: nats.replica_data}
 
   server_name: varz.server_name
   tags: varz.tags | default([]) | map('lower') | list
@@ -78,7 +78,7 @@ facts:
   changed_on_host:
     applies: config_file and supervisor != 'container'
     command:
-      file: nats/changed_files.sh
+      file: scripts/changed_files.sh
       with: {files: files | list, load_time: varz.config_load_time}
     as_node: true
     value: answer.splitlines() if status == 0 else undef('cannot read the modification times')

@@ -1,4 +1,4 @@
-"""Computes facts for the audit rules of NATS (`config/audit/nats.yml`)."""
+"""Computes facts for the audit rules of NATS (`audit.yml`)."""
 
 from __future__ import annotations
 
@@ -8,37 +8,18 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 from raftfleet.systems.facts.unknown import UnknownFactError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
-__all__ = [
-    "changed_files",
-    "checkable_file",
-    "config_error",
-    "health_options",
-    "most_peers",
-    "objects",
-    "replicas_in_zone",
-    "shared_settings",
-    "storage_usage",
-    "stream_details",
-    "streams",
-    "tls_blocks",
-    "tls_files",
-    "weak_consumers",
-]
 
 Json: TypeAlias = "Mapping[str, Any]"
 
 _COMMENT_LINE: Final = re.compile(r"^\s*(#|//).*", re.MULTILINE)
 _DIRECTORY_RESOLVER: Final = re.compile(r"""resolver["']?[\s:=]*[{$]""", re.IGNORECASE)
 _DRILL_STREAM: Final = re.compile(r"raftfleet(-|$)|KV_raftfleet_endpoint_")
-_NOT_LOADED: Final = re.compile(r"meta (leader|layer)|JetStream not enabled")
 _GLOBAL_ACCOUNT: Final = "$G"
 _SAFE_REPLICAS: Final = 3
 _NEARLY_FULL: Final = 0.9
 _NANOSECONDS: Final = 10**9
-_ENTRIES_IN_FLIGHT: Final = 1000
-_RECENT_CONTACT: Final = 2 * _NANOSECONDS
 
 
 def health_options(version: str) -> str:
@@ -66,7 +47,7 @@ def streams(stream_details: Sequence[Json], server_name: str) -> list[Json]:
 
 
 def _stream(stream: Json, server_name: str) -> Json:
-    config, cluster = _config_of(stream), stream.get("cluster") or {}
+    config, cluster = config_of(stream), stream.get("cluster") or {}
     peers = cluster.get("replicas") or ()
     is_leader = cluster.get("leader") == server_name
     offline = [peer["name"] for peer in peers if is_leader and peer.get("offline")]
@@ -86,7 +67,8 @@ def _stream(stream: Json, server_name: str) -> Json:
     }
 
 
-def _config_of(stream: Json) -> Json:
+def config_of(stream: Json) -> Json:
+    """Return the configuration of a stream. Raise `UnknownFactError` if it is not reported."""
     config: Json | None = stream.get("config")
     if not config:
         raise UnknownFactError(f"the server reports no configuration for {stream['name']}")
@@ -97,7 +79,7 @@ def weak_consumers(stream_details: Sequence[Json]) -> list[Json]:
     """Return the durable consumers that are less redundant than their replicated stream."""
     weak: list[Json] = []
     for stream in stream_details:
-        stream_config = _config_of(stream)
+        stream_config = config_of(stream)
         if stream_config["num_replicas"] < _SAFE_REPLICAS:
             continue
         # A consumer that is being deleted can be listed as null.
@@ -109,73 +91,6 @@ def weak_consumers(stream_details: Sequence[Json]) -> list[Json]:
                 name = f"{stream['name']}/{consumer['name']}"
                 weak.append({"name": name, "replicas": replicas, "in_memory": in_memory})
     return weak
-
-
-def objects(stream_details: Sequence[Json], server_name: str, health: str) -> list[Json]:
-    """Return the server's streams and durable consumers, for the cluster state."""
-    entries: list[Json] = []
-    for stream in stream_details:
-        entries += [_stream_object(stream, server_name), *_consumer_objects(stream, server_name)]
-    if _NOT_LOADED.search(health):
-        raise UnknownFactError(health, partial=entries)
-    return entries
-
-
-def _stream_object(stream: Json, server_name: str) -> Json:
-    config, state = _config_of(stream), stream["state"]
-    return {
-        "kind": "stream",
-        "name": stream["name"],
-        "count": state["messages"],
-        "unit": "messages",
-        "durable": state["messages"] if _keeps_messages(config, state) else None,
-        "size": state["bytes"],
-        "position": state["last_seq"],
-        **_replication(stream, config["num_replicas"], server_name),
-    }
-
-
-def _keeps_messages(config: Json, state: Json) -> bool:
-    """Return whether only an explicit deletion lowers the number of a stream's messages.
-
-    At `max_msgs`, a new message replaces one old message. At `max_bytes`, it can replace many.
-    The server itself deletes from its internal streams, such as that of MQTT sessions.
-    """
-    expires = config.get("max_age") or config.get("allow_msg_ttl")
-    evicts = config["discard"] == "old" and 0 < config["max_bytes"] < 2 * state["bytes"]
-    is_internal = config["name"].startswith("$")
-    return config["retention"] == "limits" and not (expires or evicts or is_internal)
-
-
-def _consumer_objects(stream: Json, server_name: str) -> Iterator[Json]:
-    for consumer in filter(None, stream.get("consumer_detail") or ()):
-        config = consumer.get("config") or {}
-        if "durable_name" in config:
-            replicas = config.get("num_replicas") or stream["config"]["num_replicas"]
-            is_internal = stream["config"]["name"].startswith("$")
-            yield {
-                "kind": "consumer",
-                "name": f"{stream['name']}/{consumer['name']}",
-                "parent": stream["name"],
-                "temporary": is_internal or bool(config.get("inactive_threshold")),
-                **_replication(consumer, replicas, server_name),
-            }
-
-
-def _replication(detail: Json, replicas: int, server_name: str) -> Json:
-    """Return the number of replicas of a stream or consumer, and on its leader those in sync."""
-    cluster = _block(detail, "cluster")
-    peers = cluster.get("replicas") or ()
-    # A server that has just started reports itself as leader, but lists no peers.
-    is_leader = cluster.get("leader") == server_name and (peers or replicas == 1)
-    in_sync = min(replicas, 1 + sum(map(_is_in_sync, peers)))
-    return {"replicas": replicas, "in_sync": in_sync if is_leader else None}
-
-
-def _is_in_sync(peer: Json) -> bool:
-    """Return whether a follower keeps up. Under load, the slower follower is rarely `current`."""
-    keeps_up = 0 < peer.get("lag", 0) <= _ENTRIES_IN_FLIGHT and 0 < peer["active"] < _RECENT_CONTACT
-    return not peer.get("offline") and bool(peer["current"] or keeps_up)
 
 
 def most_peers(name: str, streams_of_servers: Iterable[Sequence[Json]]) -> int:
@@ -208,18 +123,18 @@ def storage_usage(varz: Json) -> list[Json]:
 
 def shared_settings(varz: Json) -> Json:
     """Return the settings that all servers should have in common."""
-    jetstream = _block(_block(varz, "jetstream"), "config")
+    jetstream = block(block(varz, "jetstream"), "config")
     interval = f"{jetstream.get('sync_interval', 0) // _NANOSECONDS}s"
     return {
         "max_payload": varz["max_payload"],
         "max_connections": varz["max_connections"],
-        "cluster.name": _block(varz, "cluster").get("name"),
+        "cluster.name": block(varz, "cluster").get("name"),
         "jetstream.domain": jetstream.get("domain"),
         "jetstream.sync_interval": "always" if jetstream.get("sync_always") else interval,
     }
 
 
-def _block(parent: Json, name: str) -> Json:
+def block(parent: Json, name: str) -> Json:
     """Return a nested block, which is empty if it is missing or is a variable such as `$TLS`."""
     block = parent.get(name)
     return block if isinstance(block, dict) else {}
@@ -228,10 +143,10 @@ def _block(parent: Json, name: str) -> Json:
 def tls_blocks(config: Json, next_options: Json) -> list[Json]:
     """Return the `tls` block of each listener, and the equivalent from the command line."""
     names = ("cluster", "gateway", "leafnodes", "websocket", "mqtt")
-    listeners = [config, *(_block(config, name) for name in names)]
+    listeners = [config, *(block(config, name) for name in names)]
     options = {"cert_file": "tlscert", "key_file": "tlskey", "ca_file": "tlscacert"}
     return [
-        *(_block(listener, "tls") for listener in listeners),
+        *(block(listener, "tls") for listener in listeners),
         {key: next_options.get(option, "") for key, option in options.items()},
     ]
 

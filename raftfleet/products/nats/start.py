@@ -8,12 +8,22 @@ import re
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import unquote
 
-from .needs import MEBIBYTE, Json, listen, need, own_data, present, section, setting_paths
+from raftfleet.systems.facts.peers import at
+from raftfleet.systems.facts.start import (
+    MEBIBYTE,
+    Json,
+    listen,
+    need,
+    own_data,
+    present,
+    section,
+    setting_paths,
+)
+from raftfleet.systems.facts.tls import not_compared, peer_files
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["nats_conflicts", "nats_requirements", "nats_variables"]
 
 _NATS_COUNTS_OWN_DATA: Final = (2, 14)
 _FILE_OPTIONS: Final = frozenset(("c", "config", "js"))
@@ -43,7 +53,7 @@ def _bytes(value: object) -> int | None:
     return int(size[1]) << 10 * " KMGT".index(size[2] or " ") if size else None
 
 
-def nats_requirements(
+def start_requirements(
     config: Json, next_options: Json, data_directories: Sequence[str], varz: Json
 ) -> list[Json]:
     """Return the files of the streams, the log and PID files, the JWTs and the listeners."""
@@ -90,7 +100,7 @@ def _listeners(config: Json, *, certain: bool) -> Iterator[Json]:
         yield from listen(f"{name}.listen", [address], certain=certain)
 
 
-def nats_conflicts(
+def start_conflicts(
     config: Json,
     next_options: Json,
     varz: Json,
@@ -203,7 +213,7 @@ def _routes(config: Json) -> Iterator[str]:
         yield "the password in cluster.routes differs from that in cluster.authorization"
 
 
-def nats_variables(
+def start_variables(
     config: Json, environment: Json, next_environment: Json, next_arguments: Sequence[str]
 ) -> list[str]:
     """Describe the environment variables that the configuration uses, and that were lost or changed."""
@@ -224,3 +234,45 @@ def nats_variables(
         elif f"${name}" in identifying and environment[name] != next_environment[name]:
             conflicts.append(f"${name} differs from the value with which the streams were stored")
     return conflicts
+
+
+def peer_addresses(config: Json, varz: Json) -> list[Json]:
+    """Return the configured routes, or else the running ones, and the URL of an account resolver."""
+    cluster = config.get("cluster")
+    routes = cluster.get("routes") if isinstance(cluster, dict) else None
+    configured = at("cluster", routes if isinstance(routes, list) else (), 6222, needed="either")
+    running = at("cluster", varz.get("cluster", {}).get("urls", ()), 6222, needed="either")
+    resolver = re.findall(r"""(?i)^URL\(["']?([^"')]+)""", str(config.get("resolver")))
+    return (configured or running) + at("resolver", resolver, service=True, needed="outbound")
+
+
+def stored_membership(varz: Json) -> Json | None:
+    """Return the voters of the meta group. Only its leader reports which of them are offline."""
+    meta = (varz.get("jetstream") or {}).get("meta") or {}
+    if meta.get("leader") != varz["server_name"]:
+        return None
+    peers = meta.get("replicas") or ()
+    absent = [peer["name"] for peer in peers if peer.get("offline")]
+    absent += ["a peer without a name"] * (meta["cluster_size"] - 1 - len(peers))
+    return {"group": "the meta group", "voters": meta["cluster_size"], "absent": absent}
+
+
+def peer_tls(config: Json, peer_addresses: Sequence[Json]) -> Json | None:
+    """Return the files for routes. A route to an IP address can use the host name of another route."""
+    get = section(section(config, "cluster"), "tls").get
+    if not section(config, "cluster").get("tls"):
+        return None
+    not_compared(get("insecure"), "with `insecure`")
+    kinds = {
+        bool(re.fullmatch(r"[\d.]+|.*:.*", route["host"]))
+        for route in peer_addresses
+        if not route.get("service")
+    }
+    return peer_files(
+        "cluster",
+        get("cert_file"),
+        get("ca_file"),
+        mutual=True,
+        checks_name=len(kinds) == 1,
+        ignores_common_name=True,
+    )

@@ -11,10 +11,9 @@ from nats.aio.client import Client as Nats
 from nats.errors import Error as NatsError
 from nats.js.errors import APIError, KeyNotFoundError, NoStreamResponseError, NotFoundError
 
+from raftfleet.systems.drivers.library import LibraryClient
+from raftfleet.systems.drivers.settings import Settings, container_name, describe, silence
 from raftfleet.systems.protocol import Ack, Refused, Unknown, UnsentError
-
-from .library import LibraryClient
-from .settings import Settings, container_name, describe, silence
 
 if TYPE_CHECKING:
     import socket
@@ -23,9 +22,8 @@ if TYPE_CHECKING:
     from nats.js.kv import KeyValue
 
     from raftfleet.systems.client import Target
+    from raftfleet.systems.drivers.settings import Server
     from raftfleet.systems.protocol import WriteOutcome
-
-    from .settings import Server
 
 __all__ = ["NatsClient", "NatsConnection", "log_in"]
 

@@ -1,0 +1,119 @@
+"""Computes the cluster state of NATS JetStream."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.systems.facts.replicas import replica_entry
+from raftfleet.systems.facts.unknown import UnknownFactError
+
+from .facts import block, config_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from raftfleet.systems.facts.start import Json
+
+_NOT_LOADED: Final = re.compile(r"meta (leader|layer)|JetStream not enabled")
+_ENTRIES_IN_FLIGHT: Final = 1000
+_RECENT_CONTACT: Final = 2 * 10**9
+"""Two heartbeats of NATS, in nanoseconds. It is less than the time for which a difference has to persist."""
+
+
+def objects(stream_details: Sequence[Json], server_name: str, health: str) -> list[Json]:
+    """Return the server's streams and durable consumers, for the cluster state."""
+    entries: list[Json] = []
+    for stream in stream_details:
+        entries += [_stream_object(stream, server_name), *_consumer_objects(stream, server_name)]
+    if _NOT_LOADED.search(health):
+        raise UnknownFactError(health, partial=entries)
+    return entries
+
+
+def _stream_object(stream: Json, server_name: str) -> Json:
+    config, state = config_of(stream), stream["state"]
+    return {
+        "kind": "stream",
+        "name": stream["name"],
+        "count": state["messages"],
+        "unit": "messages",
+        "durable": state["messages"] if _keeps_messages(config, state) else None,
+        "size": state["bytes"],
+        "position": state["last_seq"],
+        **_replication(stream, config["num_replicas"], server_name),
+    }
+
+
+def _keeps_messages(config: Json, state: Json) -> bool:
+    """Return whether only an explicit deletion lowers the number of a stream's messages.
+
+    At `max_msgs`, a new message replaces one old message. At `max_bytes`, it can replace many.
+    The server itself deletes from its internal streams, such as that of MQTT sessions.
+    """
+    expires = config.get("max_age") or config.get("allow_msg_ttl")
+    evicts = config["discard"] == "old" and 0 < config["max_bytes"] < 2 * state["bytes"]
+    is_internal = config["name"].startswith("$")
+    return config["retention"] == "limits" and not (expires or evicts or is_internal)
+
+
+def _consumer_objects(stream: Json, server_name: str) -> Iterator[Json]:
+    for consumer in filter(None, stream.get("consumer_detail") or ()):
+        config = consumer.get("config") or {}
+        if "durable_name" in config:
+            replicas = config.get("num_replicas") or stream["config"]["num_replicas"]
+            is_internal = stream["config"]["name"].startswith("$")
+            yield {
+                "kind": "consumer",
+                "name": f"{stream['name']}/{consumer['name']}",
+                "parent": stream["name"],
+                "temporary": is_internal or bool(config.get("inactive_threshold")),
+                **_replication(consumer, replicas, server_name),
+            }
+
+
+def _replication(detail: Json, replicas: int, server_name: str) -> Json:
+    """Return the number of replicas of a stream or consumer, and on its leader those in sync."""
+    cluster = block(detail, "cluster")
+    peers = cluster.get("replicas") or ()
+    # A server that has just started reports itself as leader, but lists no peers.
+    is_leader = cluster.get("leader") == server_name and (peers or replicas == 1)
+    in_sync = min(replicas, 1 + sum(map(_is_in_sync, peers)))
+    return {"replicas": replicas, "in_sync": in_sync if is_leader else None}
+
+
+def _is_in_sync(peer: Json) -> bool:
+    """Return whether a follower keeps up. Under load, the slower follower is rarely `current`."""
+    keeps_up = 0 < peer.get("lag", 0) <= _ENTRIES_IN_FLIGHT and 0 < peer["active"] < _RECENT_CONTACT
+    return not peer.get("offline") and bool(peer["current"] or keeps_up)
+
+
+def replica_data(stream_details: Sequence[Json], server_name: str) -> list[Json]:
+    """Return the messages of each replicated stream at its last sequence.
+
+    Streams are left out if acknowledgements or the TTLs of single messages delete from them,
+    because each server does that at its own pace.
+    """
+    entries = []
+    for stream in stream_details:
+        config, state, group = stream.get("config"), stream["state"], stream.get("cluster") or {}
+        if not config or config["num_replicas"] < 2:
+            continue
+        if config["retention"] != "limits" or config.get("allow_msg_ttl"):
+            continue
+        # Each server expires messages by its own clock.
+        first = f"range {state['first_seq']}-" if config.get("max_age") else ""
+        position = f"sequence {first}{state['last_seq']} of Raft group {group.get('raft_group')}"
+        # A deletion does not advance the sequence, so a partitioned server can have missed one.
+        is_current = _has_contact(group, server_name, config["num_replicas"])
+        scope, counts = f"the stream {stream['name']}", {"messages": state["messages"]}
+        entries.append(replica_entry(scope, position if is_current else None, counts))
+    return entries
+
+
+def _has_contact(group: Json, server_name: str, size: int) -> bool:
+    """Return whether a follower is in contact with its leader, or a leader with its quorum."""
+    peers = group.get("replicas") or ()
+    recent = [peer["name"] for peer in peers if 0 < peer["active"] < _RECENT_CONTACT]
+    leader = group.get("leader")
+    return len(recent) >= size // 2 if leader == server_name else leader in recent
