@@ -10,8 +10,8 @@ import pytest
 from raftfleet.analysis.data_changes import Circumstances, Effect, compare_data
 from raftfleet.audit.user_data import merged
 from raftfleet.playbook.templating import TemplatingError
-from raftfleet.systems.facts import patroni, start
 from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.audit.functions import patroni
 from tests.audit.given_facts import GivenNode
 from tests.audit.helpers import check_rule
 
@@ -566,5 +566,5 @@ def test_an_unread_database_is_unknown_unless_it_was_dropped() -> None:
 @pytest.mark.parametrize("changed", [False, True])
 def test_a_dcs_login_that_may_have_changed_is_unchecked(changed: bool) -> None:
     server = {"data_directory": "/data", "server_version_num": "150004"}
-    needs = start.patroni_requirements({}, server, "", {}, changed)
+    needs = patroni.start_requirements({}, server, "", {}, changed)
     assert any(need["kind"] == "unknown" for need in needs) == changed

@@ -7,14 +7,22 @@ import posixpath
 import re
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.systems.facts.peers import split
-
-from .needs import MEBIBYTE, Json, listen, need, own_data, present, section, setting_paths
+from raftfleet.systems.facts.peers import at, joined, split
+from raftfleet.systems.facts.start import (
+    MEBIBYTE,
+    Json,
+    listen,
+    need,
+    own_data,
+    present,
+    section,
+    setting_paths,
+)
+from raftfleet.systems.facts.tls import not_compared
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["patroni_conflicts", "patroni_dcs_login", "patroni_requirements"]
 
 _REQUIRED: Final = (
     "PG_VERSION",
@@ -41,7 +49,7 @@ _HEADERS: Final = {
 }
 
 
-def patroni_requirements(
+def start_requirements(
     local: Json,
     next_server: Json,
     bin_directory: str,
@@ -165,7 +173,7 @@ def _database_address(postgresql: Json, environment: Json) -> Iterator[Json]:
         )
 
 
-def patroni_dcs_login(local: Json, patroni_variables: Json, dcs_kind: str) -> dict[str, str]:
+def start_dcs_login(local: Json, patroni_variables: Json, dcs_kind: str) -> dict[str, str]:
     """Return the namespace in the DCS, and the credentials for it."""
     login = {
         key: str(
@@ -179,7 +187,7 @@ def patroni_dcs_login(local: Json, patroni_variables: Json, dcs_kind: str) -> di
     return {**login, "namespace": "/" + str(namespace).strip("/"), "kind": dcs_kind}
 
 
-def patroni_conflicts(
+def start_conflicts(
     *,
     next_server: Json,
     slots: Sequence[Json],
@@ -229,3 +237,28 @@ def patroni_conflicts(
             f"wal_level would be {next_server['wal_level']}, but the node has the logical slot {logical[0]}"
         )
     return conflicts
+
+
+def peer_addresses(
+    members: Sequence[Json], dcs_endpoints: Sequence[str], dcs_kind: str
+) -> list[Json]:
+    """Return the addresses that the members have stored in the DCS, and those of the DCS."""
+    servers = [joined(m["host"], m.get("port", 5432)) for m in members if m.get("host")]
+    port = 2181 if dcs_kind == "zookeeper" else 2379
+    return [
+        *at("REST API", [member.get("api_url") for member in members]),
+        *at("PostgreSQL", servers, on_demand=True, needed="outbound"),
+        *at("DCS", dcs_endpoints, port, service=True, needed="outbound"),
+    ]
+
+
+def peer_tls(members: Sequence[Json], local: Json, dcs_kind: str, patroni_variables: Json) -> None:
+    """Raise `UnknownFactError` if the REST API or the DCS has TLS. Real logins test PostgreSQL's."""
+    prefix = f"PATRONI_{dcs_kind.upper()}_"
+    variables = {name.removeprefix(prefix).lower(): v for name, v in patroni_variables.items()}
+    dcs = {**section(local, dcs_kind), **variables}
+    urls = [
+        *map(dcs.get, ("protocol", "scheme", "url", "hosts")),
+        *(m.get("api_url") for m in members),
+    ]
+    not_compared(re.search(r"\bhttps\b", str(urls)) or str(dcs.get("use_ssl")).lower() == "true")

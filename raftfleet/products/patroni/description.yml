@@ -109,7 +109,7 @@ ways:
     # The owner of a database or schema can define functions and operators, which must not run with this role's privileges.
     # The same applies to the triggers and constraints of a table that has the name of the drills' table. So each statement on
     # that table follows `:check_table` in one transaction, whose lock keeps the table from being replaced.
-    login: {file: patroni/login.psql}
+    login: {file: scripts/login.psql}
     read_only: SET default_transaction_read_only = on;
     denied:
       belongs to another role: >-
@@ -138,9 +138,9 @@ settings:
     commit: {sql: SHOW synchronous_commit;}
     delay: {sql: "SELECT setting FROM pg_settings WHERE name = 'wal_writer_delay';"}
     links:                         # SQL cannot resolve the link pg_wal, so psql runs a shell command
-      sql: {file: patroni/linked_directories.psql}
+      sql: {file: scripts/linked_directories.psql}
     logs:
-      sql: {file: patroni/log_files.sql}
+      sql: {file: scripts/log_files.sql}
   patroni_data_dir: folder.answer if folder.answer is match('/') else none
   patroni_other_data_dirs: links.answer.splitlines() | select('match', '/') | list or none
   patroni_ttl: json.ttl | default(30) if status == 200 else none
@@ -179,7 +179,7 @@ status:
   # the query runs).
   also:
     standby:                       # when PostgreSQL got a synchronous standby
-      sql: {file: patroni/synchronous_standby_since.sql}
+      sql: {file: scripts/synchronous_standby_since.sql}
   sees: "[] if status == 200 and json.dcs_last_seen <= standby.answer | int else none"
 
 # A node stays leader as long as it can renew its lock in the DCS, whether or not it reaches the other nodes.
@@ -192,7 +192,7 @@ votes:
   # ADDRESS:PORT lines.
   store:
     ask:
-      shell: {file: patroni/dcs_addresses.sh}
+      shell: {file: scripts/dcs_addresses.sh}
     etcd: answer | regex_findall('(?m)^etcd3? (\S+):') | unique
     consul: answer | regex_findall('(?m)^consul (\S+):') | unique
     zookeeper: answer | regex_findall('(?m)^zookeeper (\S+):') | unique
@@ -231,7 +231,7 @@ writes:
       RAISE EXCEPTION 'permission denied to create a table'; END IF; END $$;
   clean_up:                        # keeps the table if another run still has keys in it
     ask:
-      sql: {file: patroni/clean_up.psql}
+      sql: {file: scripts/clean_up.psql}
     acknowledged: answer in ['DO', '']
     refused: answer is search('read-only transaction|during recovery')
   may_lose:

@@ -9,26 +9,26 @@ facts:
   stored_membership: none    # the members do not vote
   peer_addresses:
     about: The REST API and PostgreSQL of each member, and the configured addresses of etcd or ZooKeeper.
-    function: peers.patroni
-  peer_tls: {function: tls.patroni}
+    function: patroni.peer_addresses
+  peer_tls: {function: patroni.peer_tls}
   identities: Identities.literal(dict(name=member_name), 'name')
   start_requirements:
     about: PostgreSQL's data, binaries, locales, socket directories and shared memory, and Patroni's listener, log and `pgpass`.
-    function: start.patroni_requirements
+    function: patroni.start_requirements
     if_unknown: {changed_dcs_login: false}
   start_conflicts:
     applies: running and not deployed
-    function: start.patroni_conflicts
+    function: patroni.start_conflicts
     if_unknown: {slots: [], installed_version: '', members: [], status_page: {}}
   installed_version:
     about: The major version in the postgres binary of the next start, or an empty string.
     in_container: true
     command:
-      file: patroni/installed_version.sh
+      file: scripts/installed_version.sh
       with:
         program: "[bin_directory, 'postgres'] | path_join"
         search_path: next_environment.PATH | default(environment.PATH) | default('/usr/local/bin:/usr/bin:/bin')
-  dcs_login: {secret: true, function: start.patroni_dcs_login}
+  dcs_login: {secret: true, function: patroni.start_dcs_login}
   leader_dcs_login: {secret: true, once: true, value: dcs_login}
   changed_dcs_login:
     about: Whether the node logs in to the DCS, and its configuration is newer than its process.
@@ -71,14 +71,14 @@ facts:
   server:
     about: PostgreSQL's settings, apart from commands, with the files that its configuration names.
     needs: &superuser a PostgreSQL superuser as `patroni_user`, and permission to run psql as that user
-    ask: {sql: {file: patroni/server.sql}}
+    ask: {sql: {file: scripts/server.sql}}
     value: json if json.data_directory is defined else undef('the role cannot read all settings')
 
   # --- the next restart ------------------------------------------------------------------------------------------------
   file_settings:
     secret: true
     needs: *superuser
-    ask: {sql: {file: patroni/file_settings.sql}}
+    ask: {sql: {file: scripts/file_settings.sql}}
     value: json
   fatal_errors: {function: patroni.fatal_errors}
   overwritten_errors:
@@ -112,14 +112,14 @@ facts:
 
   shared_settings:
     needs: *superuser
-    ask: {sql: {file: patroni/shared_settings.sql}}
+    ask: {sql: {file: scripts/shared_settings.sql}}
     value: json
 
   competing_units:
     about: The distribution's own PostgreSQL units that start at boot, with the data directory or the port of this node.
     applies: supervisor == 'systemd'
     command:
-      file: patroni/competing_units.sh
+      file: scripts/competing_units.sh
       with: {data_directory: data_directories | first, port: patroni_postgresql_port | int}
     value: answer | regex_findall('(?m)^(\S+[.]service):.(data directory|port)$')
 
@@ -127,7 +127,7 @@ facts:
   slots:
     about: The node's replication slots, with the bytes of WAL that each retains.
     needs: &psql permission to run psql as `patroni_user`
-    ask: {sql: {file: patroni/slots.sql}}
+    ask: {sql: {file: scripts/slots.sql}}
     value: json
   slot_names: slots | map(attribute='name') | list
   promotable:
@@ -143,7 +143,7 @@ facts:
     needs: *superuser
     ask:
       shell:
-        file: patroni/catalog.sh
+        file: scripts/catalog.sh
         with: {psql: patroni_psql, socket_directory: patroni_socket_dir, port: patroni_postgresql_port, database: patroni_database}
     value: answer | regex_findall('(?m)^[{].*') | map('from_json') | list if answer is search('(?m)^complete$') else undef('the request failed')
   catalog:
@@ -176,7 +176,7 @@ facts:
   receiver:
     about: The status of a replica's WAL receiver. It is `primary` on the primary.
     needs: *superuser
-    ask: {sql: {file: patroni/receiver.sql}}
+    ask: {sql: {file: scripts/receiver.sql}}
     value: json
   fixed_standbys:
     about: >-
@@ -184,7 +184,7 @@ facts:
       listed standbys are connected.
     applies: leader and patroni_mode == 'asynchronous' and patroni_synchronous_commit not in ['local', 'off', false]
     needs: *superuser
-    ask: {sql: {file: patroni/fixed_standbys.sql}}
+    ask: {sql: {file: scripts/fixed_standbys.sql}}
     value: json
   retains_wal:
     about: Whether a replica that was down can get the WAL that it missed, from a replication slot or from the archive.
@@ -209,7 +209,7 @@ facts:
   archiving:
     secret: true
     needs: *superuser
-    ask: {sql: {file: patroni/archiving.sql}}
+    ask: {sql: {file: scripts/archiving.sql}}
     value: json
   archives:
     about: Whether the node is configured to archive WAL as the primary. A placeholder such as `/bin/true` does not count.
@@ -224,7 +224,7 @@ facts:
     about: The programs and directories of the node's commands that it cannot use, as pairs of a setting and the problem.
     as_node: true
     command:
-      file: patroni/unusable.sh
+      file: scripts/unusable.sh
       with:
         search_path: environment.PATH | default('/usr/local/bin:/usr/bin:/bin')
         required_programs: Patroni.required_programs(scripts, bin_directory)
@@ -237,7 +237,7 @@ facts:
   archiver_problem:
     about: How the archiver is failing now, or an empty string.
     needs: *superuser
-    ask: {sql: {file: patroni/archiver_problem.sql}}
+    ask: {sql: {file: scripts/archiver_problem.sql}}
     value: json
   rewinds:
     about: Whether `use_pg_rewind` is set.
@@ -260,7 +260,7 @@ facts:
     about: The settings with which failed logins can lock a role out, together with `password_verifiers`.
     secret: true
     needs: *superuser
-    ask: {sql: {file: patroni/lockout_settings.sql}}
+    ask: {sql: {file: scripts/lockout_settings.sql}}
     value: dict(json, verifiers=password_verifiers)
   login_plan: {secret: true, function: patroni.login_plan}
   # A standby accepts the same logins as a primary.
@@ -272,7 +272,7 @@ facts:
     needs: *psql
     ask:
       shell:
-        file: patroni/peer_logins.sh
+        file: scripts/peer_logins.sh
         with:
           psql: patroni_psql
           attempts: login_plan.attempts | map(attribute='line') | list
@@ -289,7 +289,7 @@ facts:
   server_health:
     applies: health_page.state == 'running'
     needs: *psql
-    ask: {sql: {file: patroni/health.psql}}
+    ask: {sql: {file: scripts/health.psql}}
     value: answer if answer is match('receiver=') and answer is not search('(ERROR|FATAL):') else undef('the query failed')
   health:
     about: Why the node is not a working primary or a streaming replica, or an empty string.
@@ -302,7 +302,7 @@ facts:
     needs: *psql
     ask:
       shell:
-        file: patroni/objects.sh
+        file: scripts/objects.sh
         with: {psql: patroni_psql, socket_directory: patroni_socket_dir, port: patroni_postgresql_port, database: patroni_database}
     value: Patroni.objects(answer)
 

@@ -16,19 +16,17 @@ from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from psycopg.sql import SQL, Identifier
 
 from raftfleet.redaction import conceal
+from raftfleet.systems.drivers.library import LibraryClient
+from raftfleet.systems.drivers.settings import container_name, describe, invalid, silence
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown
 from raftfleet.systems.setting_errors import nearest_hint
-
-from .library import LibraryClient
-from .settings import container_name, describe, invalid, silence
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from raftfleet.systems.client import Target
+    from raftfleet.systems.drivers.settings import Server
     from raftfleet.systems.protocol import WriteOutcome
-
-    from .settings import Server
 
 __all__ = ["PostgresqlClient"]
 
