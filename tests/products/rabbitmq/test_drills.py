@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 SLOW_CLIENT = """
 import pathlib, time
-from raftfleet.systems.drivers.amqp import AmqpClient
+from raftfleet.products.rabbitmq.messaging_driver import AmqpClient
 
 BUSY, QUEUE = (pathlib.Path(__file__).with_name(name) for name in ("busy", "queue"))
 
@@ -62,7 +62,7 @@ PURGE_DRILL = """
     - raft_wait: {for: failover, node: "{{ isolated.node }}"}
 """
 REQUEUING_CLIENT = """
-from raftfleet.systems.drivers.amqp import AmqpClient
+from raftfleet.products.rabbitmq.messaging_driver import AmqpClient
 
 class RequeuingClient(AmqpClient):
     def receive(self, timeout):

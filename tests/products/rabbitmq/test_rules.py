@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from raftfleet.audit import evaluate
-from raftfleet.systems.facts import rabbitmq, rabbitmq_state
 from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.analysis import test_data_changes as compared
+from tests.audit.functions import rabbitmq
 from tests.audit.given_facts import GivenNode, finding_on
 from tests.audit.helpers import check_rule, cluster_facts, rules_of
 
@@ -151,7 +151,7 @@ def queue_entry(
         }
         removals.append({"starts": starts, "counters": [[[labels, counters]]]})
     count = {"messages": 9, "ready": 9, "consumers": 0} | count
-    (entry,) = rabbitmq_state.objects(
+    (entry,) = rabbitmq.objects(
         replicas | {"ra_states": {"p": state}, "queues": [columns]},
         {"queues": [["shop", "orders", count]], "removals": removals},
         [["shop", "orders", count["ready"], idle_since]],

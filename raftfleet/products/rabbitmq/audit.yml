@@ -9,19 +9,19 @@ recommendations_with_restart: [poll-interval]
 facts:
   peer_addresses:
     about: The ports of epmd and of the Erlang distribution, at the hosts in the other nodes' names.
-    function: peers.rabbitmq
+    function: rabbitmq.peer_addresses
   peer_tls: Tls.not_compared(arguments | select('match', 'inet6?_tls$') | list)
-  identities: {applies: running, function: identities.rabbitmq}
+  identities: {applies: running, function: rabbitmq.identities}
   start_requirements:
     about: The node's cookie, data, definitions, listeners and host name.
-    function: start.rabbitmq_requirements
+    function: rabbitmq.start_requirements
   stored_membership:
     applies: running and not deployed
     needs: permission to run commands as `rabbitmq_system_user`
-    ask: {erlang: {file: rabbitmq/membership.erl}}
+    ask: {erlang: {file: scripts/membership.erl}}
     value: json
   start_conflicts: {applies: running and not deployed, value: renamed or reported_conflicts}
-  reported_conflicts: {applies: not renamed, function: start.rabbitmq_conflicts}
+  reported_conflicts: {applies: not renamed, function: rabbitmq.start_conflicts}
   definitions_file: >-
     config.get('load_definitions') or config.get('management.load_definitions') or config.get('definitions.local.path') or ''
   definitions:
@@ -34,17 +34,17 @@ facts:
   boot_context:
     about: The node's name and data directory, the types that its plugins provide, and the problems of its files of plugins and feature flags.
     needs: permission to run commands as `rabbitmq_system_user`
-    ask: {erlang: {file: rabbitmq/start.erl}}
+    ask: {erlang: {file: scripts/start.erl}}
     value: json
   # Queries need the node's name and cookie too, so both are checked without a query.
-  next_identity: {function: start.rabbitmq_identity}
+  next_identity: {function: rabbitmq.start_identity}
   renamed:
     about: A sentence if the name of the next start differs from that of the running node's PID file.
     applies: next_identity and supervisor in ['systemd', 'commands']
-    command: {file: rabbitmq/renamed.sh, with: {name: next_identity.name, base: next_identity.base}}
+    command: {file: scripts/renamed.sh, with: {name: next_identity.name, base: next_identity.base}}
     value: answer.splitlines()
   unreadable_login_files:
-    paths: Start.rabbitmq_cookie(arguments)
+    paths: Rabbitmq.start_cookie(arguments)
     value: answer | selectattr('exists') | rejectattr('readable') | map(attribute='path') | list
   reachable_node: {applies: not unreadable_login_files, value: "dict(name=boot_context.node, directories=data_directories)"}
 
@@ -64,7 +64,7 @@ facts:
   broker:
     about: The node's resource limits, alarms, feature flags, plugins, TLS listeners and cookie file.
     needs: *system_user
-    ask: {erlang: {file: rabbitmq/broker.erl}}
+    ask: {erlang: {file: scripts/broker.erl}}
     value: dict(json, settings=application_settings | combine(json.settings))
   erlang_node: broker.node
 
@@ -74,13 +74,13 @@ facts:
       describes each set of nodes that holds the other queues.
     once: true
     needs: *system_user
-    ask: {erlang: {file: rabbitmq/queues.erl}}
+    ask: {erlang: {file: scripts/queues.erl}}
     value: json
 
   transient_messages:
     about: The node's classic queues that hold messages which are not persistent. Exclusive and auto-delete queues are ignored.
     needs: *system_user
-    ask: {erlang: {file: rabbitmq/transient_messages.erl}}
+    ask: {erlang: {file: scripts/transient_messages.erl}}
     value: json | rejectattr('name', 'match', 'raftfleet') | list
 
   next_start:
@@ -89,7 +89,7 @@ facts:
     as_node: true
     runs: "[rabbitmq_erl]"          # whoever can change the plugins controls the node's user already
     command:
-      file: rabbitmq/check_configuration.sh
+      file: scripts/check_configuration.sh
       with:
         erl: rabbitmq_erl
         libraries: broker.libraries
@@ -116,30 +116,30 @@ facts:
   health:
     about: The node's resource alarms, its stopped virtual hosts and its maintenance mode.
     needs: *system_user
-    ask: {erlang: {file: rabbitmq/health.erl}}
+    ask: {erlang: {file: scripts/health.erl}}
     value: json | join(', and ')
   replicas:
     about: The virtual hosts, the durable exchanges, and the node's replicas of durable queues and streams.
     needs: *system_user
-    ask: {erlang: {file: rabbitmq/replicas.erl}}
+    ask: {erlang: {file: scripts/replicas.erl}}
     value: json
   messages:
     about: The message counts of the queues that the node leads.
     needs: *system_user
-    ask: {erlang: {file: rabbitmq/messages.erl}}
+    ask: {erlang: {file: scripts/messages.erl}}
     value: json
   idle_queues:
     about: The quorum queues that the node leads and that can lose no message by themselves. Only drills and `observe` read them.
     applies: in_drill
     needs: *system_user
-    ask: {erlang: {file: rabbitmq/idle_queues.erl}}
+    ask: {erlang: {file: scripts/idle_queues.erl}}
     value: json
-  objects: {function: rabbitmq_state.objects}
+  objects: {function: rabbitmq.objects}
   replica_data:
     about: The applied index and the message count of the node's member of each quorum queue.
     needs: *system_user
-    ask: {erlang: {file: rabbitmq/replica_data.erl}}
-    value: Replicas.rabbitmq(json)
+    ask: {erlang: {file: scripts/replica_data.erl}}
+    value: Rabbitmq.replica_data(json)
 
 rules:
   classic-queues:

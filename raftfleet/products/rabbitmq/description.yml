@@ -116,7 +116,7 @@ ways:
       - logger_level
       - none
       - -eval
-      - {file: rabbitmq/client.erl}
+      - {file: scripts/client.erl}
     denied:
       cannot read the cookie: set `rabbitmq_erlang_cookie_file` and `rabbitmq_system_user`, or set `rabbitmq_erlang_cookie`
       rejected the connection: >-
@@ -134,7 +134,7 @@ cluster_id: {ask: {erlang: "[Id || Id <- [rabbit_runtime_parameters:value_global
 
 settings:
   ask:
-    erlang: {file: rabbitmq/settings.erl}
+    erlang: {file: scripts/settings.erl}
   rabbitmq_port: json.ports.amqp | default(json.ports['amqp/ssl'])
   rabbitmq_distribution_port: json.ports.clustering
   rabbitmq_data_dir: json.data_dir | regex_replace('/[^/]*@[^/]*$', '')
@@ -148,7 +148,7 @@ settings:
 status:
   name: metadata
   ask:
-    erlang: {file: rabbitmq/status.erl}
+    erlang: {file: scripts/status.erl}
   called: json.node
   leader: json.state == 'leader'
   follows: json.leader
@@ -169,12 +169,12 @@ status:
 # The durable queues and streams on this node. They are named as in the status, which has only quorum queues.
 topics:
   ask:
-    erlang: {file: rabbitmq/topics.erl}
+    erlang: {file: scripts/topics.erl}
   value: json
 
 led_topics:
   ask:
-    erlang: {file: rabbitmq/led_topics.erl}
+    erlang: {file: scripts/led_topics.erl}
   value: json
 
 start: {within: rabbitmq_start_timeout}
@@ -187,7 +187,7 @@ messaging:
     # If a policy and a queue's own argument both set a limit, the lower value applies. A test message has less than 1 KiB.
     limits:
       ask:
-        erlang: {file: rabbitmq/limits.erl}
+        erlang: {file: scripts/limits.erl}
       value: json
 
 lacks:

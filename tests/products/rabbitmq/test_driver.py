@@ -14,8 +14,8 @@ import pytest
 from pika import frame, spec
 
 from raftfleet.errors import UsageError
+from raftfleet.products.rabbitmq.messaging_driver import AmqpClient
 from raftfleet.systems.client import Target
-from raftfleet.systems.drivers.amqp import AmqpClient
 from raftfleet.systems.messaging import Confirmed
 from raftfleet.systems.protocol import AccessError, Refused, Unknown, UnsentError
 

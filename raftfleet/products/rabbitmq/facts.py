@@ -1,4 +1,4 @@
-"""Computes the facts and conditions of RabbitMQ's audit (`config/audit/rabbitmq.yml`)."""
+"""Computes the facts and conditions of RabbitMQ's audit (`audit.yml`)."""
 
 from __future__ import annotations
 
@@ -6,25 +6,11 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from .unknown import UnknownFactError
+from raftfleet.systems.facts.unknown import UnknownFactError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-__all__ = [
-    "amount",
-    "check_result",
-    "compared",
-    "has_room_for_disk_limit",
-    "highest_memory_share",
-    "is_low_on_disk",
-    "is_low_on_memory",
-    "most_in_one_zone",
-    "next_settings",
-    "queue_name",
-    "read_settings",
-    "safe_disk_limit",
-]
 
 _Broker = Mapping[str, Any]
 

@@ -5,12 +5,15 @@ from __future__ import annotations
 import zlib
 from typing import TYPE_CHECKING, Any, Final
 
-from .rabbitmq import queue_name
+from raftfleet.systems.facts.replicas import replica_entry
+
+from .facts import queue_name
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-__all__ = ["objects"]
+    from raftfleet.systems.facts.start import Json
+
 
 _OF_DRILLS: Final = "raftfleet"
 _CLASSIC: Final = "classic queue"
@@ -111,3 +114,16 @@ def _content(count: Mapping[str, int] | None, removals: str) -> dict[str, Any]:
         return content
     epoch = zlib.crc32(f"{removals} {last_active}".encode())
     return content | {"durable": count["ready"], "epoch": f"{epoch:x}", "exact": True}
+
+
+def replica_data(queues: Sequence[Json]) -> list[Json]:
+    """Return the messages of each quorum queue at its applied index, from `replica_data.erl`."""
+    return [
+        replica_entry(
+            f"the quorum queue {queue_name(queue)}",
+            f"index {queue['index']} of term {queue['term']}" if "index" in queue else None,
+            {"messages": queue.get("messages", 0)},
+        )
+        for queue in queues
+        if not queue["name"].startswith("raftfleet")
+    ]

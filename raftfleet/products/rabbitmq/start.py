@@ -8,12 +8,13 @@ import posixpath
 import re
 from typing import TYPE_CHECKING, Final
 
-from .needs import Json, listen, need, own_data, setting_paths
+from raftfleet.systems.facts.peers import at, joined
+from raftfleet.systems.facts.start import Json, listen, need, own_data, setting_paths
+from raftfleet.systems.facts.unknown import UnknownFactError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["rabbitmq_conflicts", "rabbitmq_cookie", "rabbitmq_identity", "rabbitmq_requirements"]
 
 _FORMATS: Final = {
     "quorum/*/*.wal": ("the header of a Ra log", r"\A(RAWA|\Z)"),
@@ -26,7 +27,7 @@ _FORMATS: Final = {
 }
 
 
-def rabbitmq_cookie(arguments: Sequence[str]) -> list[str]:
+def start_cookie(arguments: Sequence[str]) -> list[str]:
     """Return the path of the cookie file, unless the command line has the cookie."""
     homes = re.findall(r" -home (/\S*)", " ".join(arguments))[:1]
     return [
@@ -40,7 +41,7 @@ def _variable(config: Json, environment: Json, name: str) -> str:
     return str(environment.get(prefixed) or config.get(prefixed) or config.get(name) or "")
 
 
-def rabbitmq_identity(
+def start_identity(
     config: Json, next_environment: Json, environment: Json, rabbitmq_node_name: str
 ) -> Json | None:
     """Return the next `name` and the `base` directory of its PID file, if both are literal values."""
@@ -62,7 +63,7 @@ def _plugin_listeners(config: Json) -> Iterator[Json]:
             yield from listen(name, [f"{host}:{value}"], certain=False)
 
 
-def rabbitmq_requirements(
+def start_requirements(
     config: Json,
     next_environment: Json,
     reachable_node: Json | None,
@@ -124,7 +125,7 @@ def rabbitmq_requirements(
     return needs
 
 
-def rabbitmq_conflicts(
+def start_conflicts(
     config: Json, next_environment: Json, boot_context: Json, definitions: str | None = None
 ) -> list[str]:
     """Compare the name and the data directory of the next start with those of the running node."""
@@ -165,3 +166,22 @@ def _rejected(text: str, provided: Sequence[str]) -> list[str]:
         f"the definitions use {name}, which no running plugin provides"
         for name in sorted(used - {*provided})
     ]
+
+
+def peer_addresses(
+    erlang_node: str, environment: Json, arguments: Sequence[str], ports: Json
+) -> list[Json]:
+    """Return the ports of epmd and of the Erlang distribution, at the host in the node's name."""
+    if "ERL_INETRC" in environment or {"inetrc", "-epmd_module"} & {*arguments}:
+        raise UnknownFactError("Erlang has its own configuration for finding nodes")
+    host, epmd = erlang_node.partition("@")[2], environment.get("ERL_EPMD_PORT", 4369)
+    return [
+        *at("epmd", [joined(host, epmd)], advertised=True, needed="either"),
+        *at("distribution", [host], ports["distribution"], advertised=True, needed="either"),
+    ]
+
+
+def identities(next_identity: Json | None) -> dict[str, str]:
+    """Return the node's name if it includes a host."""
+    name = (next_identity or {}).get("name", "")
+    return {"NODENAME": name} if "@" in name else {}

@@ -11,10 +11,9 @@ from typing import TYPE_CHECKING, Any, Final
 import pika
 import pika.exceptions
 
+from raftfleet.systems.drivers.settings import TRUST_OPTIONS, Settings, describe, invalid, silence
 from raftfleet.systems.messaging import Confirmed, Guarantees, Message, MessagingClient
 from raftfleet.systems.protocol import AccessError, Refused, Unknown, UnsentError
-
-from .settings import TRUST_OPTIONS, Settings, describe, invalid, silence
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
