@@ -75,7 +75,9 @@ def test_the_advised_limits(redis: Cluster) -> None:
     redis.run(master, "setrange large 5000000 x", "config set min-replicas-to-write 0")
     redis.run(replica, "config set maxmemory 3mb")
     configure(redis, redis.findings()["maxmemory"].fix, BYTES="200mb")
-    description = yaml.safe_load((REPOSITORY / "config/systems/redis.yml").read_text())
+    description = yaml.safe_load(
+        (REPOSITORY / "raftfleet/products/redis/description.yml").read_text()
+    )
     for name in ("min-replicas", "max-lag", "appendfsync"):
         configure(redis, description["recommendations"][name]["how"])
     redis.sentinels("sentinel set mymaster down-after-milliseconds 5000")

@@ -218,7 +218,9 @@ class TestBundledRole:
     def test_a_command_that_does_nothing_or_returns_an_error_fails_its_drill(
         self, deployed: Fleet, drill: str, command: dict[str, str], problem: str
     ) -> None:
-        description = yaml.safe_load((REPOSITORY / "config/systems/redis.yml").read_text())
+        description = yaml.safe_load(
+            (REPOSITORY / "raftfleet/products/redis/description.yml").read_text()
+        )
         section = description[drill].get("bgrewriteaof", description[drill])
         section |= {"ask": command, "acknowledged": "answer == '+PONG'"}
         inventory = yaml.safe_load(deployed.inventory.read_text())

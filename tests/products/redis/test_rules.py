@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from raftfleet.systems.facts import redis
 from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.audit.functions import redis
 from tests.audit.given_facts import GivenNode, finding_on
 
 FILE = "/etc/redis/redis.conf"

@@ -10,16 +10,16 @@ facts:
   peer_addresses:
     about: The other Sentinels, at the addresses that this Sentinel has stored, and a master that it has stored by host name.
     value: >-
-      Peers.redis_bound(Peers.redis(other_sentinels, 'Sentinel', 'sentinel') + Start.sentinel_addresses(text, redis_sentinel_name),
+      Redis.with_source(Redis.peer_addresses(other_sentinels, 'Sentinel', 'sentinel') + Redis.sentinel_addresses(text, redis_sentinel_name),
         text, version)
   peer_tls: Tls.not_compared(config['tls-replication'] | default('') == 'yes')
-  identities: {function: identities.sentinel}
+  identities: {function: redis.sentinel_identities}
   start_requirements:
     about: The working directory, the scripts, the log file, the socket and the addresses in `bind`.
-    function: start.sentinel_requirements
+    function: redis.sentinel_requirements
   start_conflicts:
     applies: running and not deployed
-    function: start.sentinel_conflicts
+    function: redis.sentinel_conflicts
     if_unknown: {other_sentinels: ''}
   other_sentinels:
     ask: {sentinel: "SENTINEL SENTINELS {{ redis_sentinel_name }}\r\nPING"}

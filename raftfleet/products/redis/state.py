@@ -5,10 +5,13 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any, Final
 
+from raftfleet.systems.facts.replicas import replica_entry
 from raftfleet.systems.facts.unknown import UnknownFactError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
+
+    from raftfleet.systems.facts.start import Json
 
 _FAILURES: Final = (
     ("loading", "1"),
@@ -81,3 +84,18 @@ def _can_evict_any_key(info: Mapping[str, str]) -> bool:
     limit = int(info["maxmemory"])
     is_near_limit = int(info["evicted_keys"]) > 0 or int(info["used_memory"]) > limit / 2
     return info["maxmemory_policy"].startswith("allkeys") and limit > 0 and is_near_limit
+
+
+def replica_data(info: Mapping[str, str]) -> list[Json]:
+    """Return the keys without a TTL at the replication offset, from `INFO`.
+
+    Whether a server loads or keeps an expired key depends on its role and its version.
+    """
+    counts = {"keys without a TTL (db0)": 0}
+    for name, value in info.items():
+        if re.fullmatch(r"db\d+", name) and (keys := re.match(r"keys=(\d+),expires=(\d+)", value)):
+            counts[f"keys without a TTL ({name})"] = int(keys[1]) - int(keys[2])
+    # A replica keeps its old offset while a full synchronization replaces its data.
+    is_current = info.get("loading") != "1" and info.get("master_link_status", "up") == "up"
+    position = f"offset {info['master_repl_offset']} of replication ID {info['master_replid'][:8]}"
+    return [replica_entry("the data set", position if is_current else None, counts)]

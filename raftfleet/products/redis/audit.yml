@@ -10,22 +10,22 @@ facts:
   stored_membership: none    # the servers do not vote
   peer_addresses:
     about: The master and the replicas, at the addresses that the Sentinels report.
-    value: Peers.redis_bound(Peers.redis(sentinel_words, 'replication', 'master|slave'), text, version)
-  identities: {function: identities.redis}
+    value: Redis.with_source(Redis.peer_addresses(sentinel_words, 'replication', 'master|slave'), text, version)
+  identities: {function: redis.identities}
   start_requirements:
     about: The snapshot or the append-only files, the ACL file, the modules, the locale, the log file, the socket and the addresses in `bind`.
-    function: start.redis_server_requirements
+    function: redis.start_requirements
   start_conflicts:
     applies: running and not deployed and next_start_is_known
-    function: start.redis_conflicts
+    function: redis.start_conflicts
     if_unknown: {aof_damage: []}
-  peer_tls: {function: tls.redis}
-  aof_manifest: {function: start.redis_manifest}
+  peer_tls: {function: redis.peer_tls}
+  aof_manifest: {function: redis.start_manifest}
   aof_damage:
     about: The files in the AOF manifest that are unreadable, or have an invalid command in their first 2 MiB.
     applies: aof_manifest and supervisor in ['systemd', 'commands']
     as_node: true
-    command: {file: redis/check_aof.sh, with: {manifest: aof_manifest}}
+    command: {file: scripts/check_aof.sh, with: {manifest: aof_manifest}}
     value: answer.splitlines() | select | list if status == 0 else undef('python3 is missing or failed')
 
   # --- the running server ----------------------------------------------------------------------------------------------
@@ -211,7 +211,7 @@ facts:
   sentinels_needed: "[sentinel.quorum, sentinel.knows // 2 + 1] | max"
   has_sentinel:
     about: Whether a Sentinel listens on the node's host.
-    command: {file: redis/listeners.sh, with: {port: redis_sentinel_port | int}}
+    command: {file: scripts/listeners.sh, with: {port: redis_sentinel_port | int}}
     value: answer | int > 0
   failure_domain: "'zone ' ~ declared_zone if declared_zone else 'host ' ~ machine"
   promotion_obstacle:
@@ -227,7 +227,7 @@ facts:
   sentinel_unit:
     applies: supervisor == 'systemd' and has_sentinel
     needs: root
-    command: {file: redis/sentinel_unit.sh, with: {port: redis_sentinel_port | int}}
+    command: {file: scripts/sentinel_unit.sh, with: {port: redis_sentinel_port | int}}
     value: fields if fields.unit is defined else undef('the process of the Sentinel was not found')
   sentinel_paths:
     about: The configuration file of that Sentinel and its directory, if the Sentinel has the server's user.
@@ -249,7 +249,7 @@ facts:
     ask: {redis_keyspace: "{{ own_key_names | map('regex_replace', '(.+)', 'GET \\1%c' | format(10)) | join }}INFO keyspace"}
     value: Redis.databases(answer, info)
     needs: the ACL permission +info
-  replica_data: {function: replicas.redis}
+  replica_data: {function: redis.replica_data}
 
 rules:
   only-copy-in-memory:

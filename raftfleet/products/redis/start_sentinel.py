@@ -7,11 +7,9 @@ from collections import Counter
 from typing import Final
 
 from raftfleet.systems.facts.peers import at
+from raftfleet.systems.facts.start import Json, need, setting_paths
 
-from .needs import Json, need, setting_paths
-from .redis import redis_requirements, syntax_conflicts
-
-__all__ = ["sentinel_addresses", "sentinel_conflicts", "sentinel_requirements"]
+from .start import common_requirements, syntax_conflicts
 
 _OF_MASTER: Final = re.compile(
     r"down-after-milliseconds|failover-timeout|parallel-syncs|.*-script|auth-(pass|user)"
@@ -36,7 +34,7 @@ def _statements(text: str) -> list[list[str]]:
 def sentinel_requirements(config: Json, text: str) -> list[Json]:
     """Return a Sentinel's files, addresses, working directory and scripts."""
     return [
-        *redis_requirements(config, [], 26379),
+        *common_requirements(config, [], 26379),
         *setting_paths("readable", config, "dir", certain=False),
         *(
             need("installed", path, f"sentinel {option}", certain=False)
@@ -86,3 +84,9 @@ def sentinel_conflicts(text: str, other_sentinels: str, version: str) -> list[st
     elif own_id in re.findall(r"\brunid\s+(?:[$]\d+\s+)?(\w+)", other_sentinels):
         conflicts.append(f"`sentinel myid` is {own_id}, which is the ID of another Sentinel")
     return [*dict.fromkeys(conflicts)]
+
+
+def sentinel_identities(text: str) -> dict[str, str]:
+    """Return the ID that a Sentinel has stored."""
+    stored = re.findall(r'(?im)^\s*sentinel\s+myid\s+"?(\w+)', text)
+    return {"sentinel myid": stored[-1]} if stored else {}

@@ -11,19 +11,17 @@ from redis.exceptions import BusyLoadingError, ReadOnlyError, ResponseError
 from redis.retry import Retry
 from redis.sentinel import MasterNotFoundError, Sentinel, SentinelManagedConnection
 
+from raftfleet.systems.drivers.library import LibraryClient
+from raftfleet.systems.drivers.settings import Settings, describe, invalid, silence
 from raftfleet.systems.protocol import Ack, Refused, UnsentError
-
-from .library import LibraryClient
-from .settings import Settings, describe, invalid, silence
 
 if TYPE_CHECKING:
     import socket
     from collections.abc import Mapping, Sequence
 
     from raftfleet.systems.client import Target
+    from raftfleet.systems.drivers.settings import Server
     from raftfleet.systems.protocol import WriteOutcome
-
-    from .settings import Server
 
 __all__ = ["RedisClient"]
 

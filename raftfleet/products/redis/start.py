@@ -7,18 +7,14 @@ import re
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
-from .needs import Json, listen, need, own_data, present, setting_paths
+from raftfleet.systems.facts.identities import literal
+from raftfleet.systems.facts.peers import at, bound, joined
+from raftfleet.systems.facts.start import Json, listen, need, own_data, present, setting_paths
+from raftfleet.systems.facts.tls import not_compared, peer_files
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = [
-    "redis_conflicts",
-    "redis_manifest",
-    "redis_requirements",
-    "redis_server_requirements",
-    "syntax_conflicts",
-]
 
 _QUOTED: Final = re.compile(r"""["](?:\\.|[^"\\])*"|'(?:\\'|[^'])*'""")
 _ANY: Final = "0.0.0.0"  # noqa: S104 - nothing is bound
@@ -44,7 +40,7 @@ _CHOICES: Final = {
 }
 
 
-def redis_requirements(
+def common_requirements(
     settings: Json, data_directories: Sequence[str], default_port: int
 ) -> list[Json]:
     """Return the files and addresses of a server or a Sentinel. An address with a dash is optional."""
@@ -77,7 +73,7 @@ def _release(info: Json) -> tuple[int, ...]:
     return (*map(int, re.findall(r"\d+", info.get("valkey_version") or info["redis_version"])[:2]),)
 
 
-def redis_manifest(named_files: Json, info: Json) -> str:
+def start_manifest(named_files: Json, info: Json) -> str:
     """Return the path of the AOF manifest, or "" if the server has none or is writing it."""
     get = named_files.get
     is_rewriting = "1" in map(info.get, ("aof_rewrite_in_progress", "aof_rewrite_scheduled"))
@@ -99,13 +95,13 @@ def _snapshot(pattern: str, info: Json) -> Iterator[Json]:
     yield need("content", pattern, "the end of an RDB file", pattern=end, tail=True, **options)
 
 
-def redis_server_requirements(
+def start_requirements(
     named_files: Json, info: Json, text: str, next_environment: Json, aof_manifest: str
 ) -> list[Json]:
     """Return a server's files and addresses, the data that it loads, its modules and its locale."""
     get, release = named_files.get, _release(info)
     data = [get("dir", "")] if get("dir", "").startswith("/") else []
-    needs = redis_requirements(named_files, data, 6379)
+    needs = common_requirements(named_files, data, 6379)
     if aof_manifest:
         needs += present(data, glob.escape(aof_manifest.removeprefix(f"{data[0]}/")))
         needs.append(
@@ -175,7 +171,7 @@ def syntax_conflicts(text: str) -> list[str]:
     ]
 
 
-def redis_conflicts(
+def start_conflicts(
     text: str, next_config: Json, info: Json, aof_damage: Sequence[str] | None
 ) -> list[str]:
     """Return the settings that a start rejects, and the stored data that it could not load."""
@@ -195,3 +191,42 @@ def redis_conflicts(
     if limit.isdecimal() and int(limit) <= highest:
         conflicts.append(f"databases is {limit}, but database {highest} has keys")
     return [*conflicts, *(aof_damage or ())]
+
+
+def peer_addresses(response: str, purpose: str, roles: str) -> list[Json]:
+    """Return the instances with one of the ``roles`` that a Sentinel considers up."""
+    words = " ".join(re.sub(r"[$]\d+\r\n", "", response).split())
+    pairs = re.findall(rf" ip (\S+) port (\d+) runid \w+ flags (?:{roles}) ", words)
+    return at(purpose, sorted(joined(*pair) for pair in pairs), needed="outbound")
+
+
+def with_source(entries: list[Json], text: str, version: str) -> list[Json]:
+    """Add the configured source address. Before Redis 7, that is the first address in `bind`."""
+    name = "bind" if re.match(r"[1-6][.]", version) else "bind-source-addr"
+    sources = re.findall(rf"""(?mi)^[ \t]*{name}[ \t]+["']?((?:[\w:][\w.:-]*)?)""", text)
+    return bound(entries, sources[-1] if sources else "")
+
+
+def peer_tls(named_files: Json | None) -> Json | None:
+    """Return the files for replication."""
+    get = (named_files or {}).get
+    if get("tls-replication") != "yes":
+        return None
+    not_compared(get("tls-ca-cert-dir"), "with `tls-ca-cert-dir`")
+    mutual = get("tls-auth-clients") != "no" and not get("tls-client-cert-file")
+    return peer_files(
+        "replication",
+        get("tls-cert-file"),
+        get("tls-ca-cert-file"),
+        mutual=mutual,
+        has_client_certificate=bool(get("tls-client-cert-file")),
+        checks_name=False,
+    )
+
+
+def identities(named_files: Json) -> dict[str, str]:
+    """Return the address that a server announces as a replica."""
+    ports = map(named_files.get, ("replica-announce-port", "tls-port", "port"))
+    port = next((port for port in ports if port and port != "0"), 6379)
+    hosts = literal(named_files, "replica-announce-ip")
+    return {name: f"{host}:{port}" for name, host in hosts.items()}

@@ -1,0 +1,2 @@
+compared_settings:
+  timeouts: ["*"]

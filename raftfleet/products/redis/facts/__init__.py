@@ -1,0 +1,1 @@
+"""Computes the audit facts of Redis and Valkey with Sentinel."""
