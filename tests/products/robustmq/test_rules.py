@@ -10,16 +10,16 @@ from typing import Any
 
 import pytest
 
+from raftfleet.products.robustmq.grpcweb import encoded
+from raftfleet.products.robustmq.server_keys import server_keys
+from raftfleet.products.robustmq.state import read_objects
+from raftfleet.products.robustmq.status import read_health
 from raftfleet.systems.described.config_formats import dotted_keys
 from raftfleet.systems.facts.unknown import UnknownFactError
-from raftfleet.systems.robustmq.grpcweb import encoded
-from raftfleet.systems.robustmq.server_keys import server_keys
-from raftfleet.systems.robustmq.status import read_health
-from raftfleet.systems.robustmq.user_objects import read_objects
 from tests.audit.given_facts import GivenNode, finding_on
 from tests.audit.helpers import check_rule
 from tests.audit.replicas import audit_of
-from tests.systems.robustmq.test_store import grpc
+from tests.products.robustmq.adapter.test_store import grpc
 
 RECORDED = json.loads((Path(__file__).parents[2] / "simulator/recorded/admin.json").read_text())
 RUNNING = dotted_keys(
