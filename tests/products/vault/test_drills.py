@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.products.vault.driver import VaultClient
 from raftfleet.systems import Ack, Refused
 from raftfleet.systems.client import Target
-from raftfleet.systems.drivers.vault import VaultClient
 from tests.e2e.operations import maintain, switch_over
 from tests.e2e.unassisted.helpers import fails
 from tests.products.vault.cluster import PORT, Cluster

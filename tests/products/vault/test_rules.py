@@ -7,9 +7,10 @@ from typing import Any
 
 import pytest
 
-from raftfleet.systems.facts import start
+from raftfleet.products.vault.facts import executable_files
+from raftfleet.products.vault.state import health
 from raftfleet.systems.facts.unknown import UnknownFactError
-from raftfleet.systems.facts.vault import executable_files, health
+from tests.audit import functions
 from tests.audit.given_facts import GivenNode, finding_on
 from tests.audit.helpers import check_rule
 from tests.products.start_faults import values
@@ -190,14 +191,14 @@ def test_the_objects_are_the_users_mounts_and_policies() -> None:
 @pytest.mark.parametrize(("host", "conflicts"), [("n1", 0), ("{{ GetPrivateIP }}", 0), ("n9", 1)])
 def test_the_cluster_address_has_to_be_the_stored_one(host: str, conflicts: int) -> None:
     assigned = {"cluster_addr": f"https://{host}:8201"}
-    assert len(start.vault_conflicts(assigned, {}, "a", {"a": "n1:8201"})) == conflicts
+    assert len(functions.vault.start_conflicts(assigned, {}, "a", {"a": "n1:8201"})) == conflicts
 
 
 @pytest.mark.covers("transit_seal")
 def test_a_start_script_can_replace_the_token_of_a_seal() -> None:
     stanzas = ['seal "transit" { token = "made-up" }']
-    assert start.transit_seal(stanzas, {}, ["/usr/bin/vault"])["certain"]
-    assert not start.transit_seal(stanzas, {}, ["/opt/start.sh"])["certain"]
+    assert functions.vault.transit_seal(stanzas, {}, ["/usr/bin/vault"])["certain"]
+    assert not functions.vault.transit_seal(stanzas, {}, ["/opt/start.sh"])["certain"]
 
 
 @pytest.mark.covers("setting_error")

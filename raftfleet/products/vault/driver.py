@@ -5,10 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote, urlsplit
 
+from raftfleet.systems.drivers.http import HttpClient
+from raftfleet.systems.drivers.settings import invalid
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown, UnsentError
-
-from .http import HttpClient
-from .settings import invalid
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -11,7 +11,7 @@ facts:
   running_settings: none    # see `configuration-changed`
   peer_addresses:
     about: The `cluster_addr` of the other nodes, the addresses of `retry_join`, and that of a transit seal.
-    function: peers.vault
+    function: vault.peer_addresses
   peer_tls: none    # Vault issues the certificates of its cluster port itself
   identities: Identities.literal(dict(node_id=next_node_id), 'node_id')
   start_requirements:
@@ -19,10 +19,10 @@ facts:
       The node's databases, files and listeners. With a transit seal, the node's user sends `GET /v1/auth/token/lookup-self` and
       `GET /v1/sys/internal/ui/mounts/MOUNT` with the seal's token to the seal's address.
     secret: true
-    function: start.vault_requirements
+    function: vault.start_requirements
     if_unknown: {environment: {}, data_directories: []}
-  start_conflicts: {applies: running and not deployed, function: start.vault_conflicts}
-  transit_seal: {secret: true, function: start.transit_seal}
+  start_conflicts: {applies: running and not deployed, function: vault.start_conflicts}
+  transit_seal: {secret: true, function: vault.transit_seal}
 
   # --- the configuration, in HCL or JSON ---------------------------------------------------------------------------------
   statements: {secret: true, function: vault.statements}
@@ -34,7 +34,7 @@ facts:
   zone: assigned.autopilot_redundancy_zone | default(none)
   syntax: {secret: true, function: vault.syntax}
   config_error: {applies: files | length > 0, function: vault.config_error, value: answer or setting_error}
-  setting_error: {function: start.vault_setting_error}
+  setting_error: {function: vault.start_setting_error}
   sets_mlock:
     applies: files | length > 0
     value: "'disable_mlock' in statements | lower or next_environment.VAULT_DISABLE_MLOCK | default('') != ''"
@@ -81,7 +81,7 @@ facts:
     applies: audit_files
     as_node: true
     command:
-      file: vault/unwritable_files.sh
+      file: scripts/unwritable_files.sh
       with: {files: audit_files, executable_files: Vault.executable_files(audit_table)}
     value: Vault.unwritable_files(audit_files, answer.splitlines(), unit_access)
     if_unknown: {unit_access: {}}

@@ -1,4 +1,4 @@
-"""Computes facts for the audit rules of Vault (`config/audit/vault.yml`).
+"""Computes facts for the audit rules of Vault (`audit.yml`).
 
 The patterns match a configuration in HCL or in JSON, also one with a syntax error.
 """
@@ -13,25 +13,6 @@ from raftfleet.systems.facts.unknown import UnknownFactError
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = [
-    "assigned",
-    "autopilot",
-    "certificate_files",
-    "config_error",
-    "executable_files",
-    "health",
-    "mounts",
-    "next_seal",
-    "policies",
-    "required_files",
-    "seal",
-    "serves_tls",
-    "shared_settings",
-    "statements",
-    "syntax",
-    "tls_statements",
-    "unwritable_files",
-]
 
 Json: TypeAlias = "Mapping[str, Any]"
 
@@ -62,16 +43,6 @@ _SHARED_SETTINGS: Final = ("cluster_name", "default_lease_ttl", "max_entry_size"
 _DEFAULT_MULTIPLIER: Final = 5
 _SHAMIR: Final = "Shamir"
 _AUTO_UNSEAL: Final = "auto-unseal"
-_BUILT_IN_MOUNTS: Final = ("agent_registry", "cubbyhole", "identity", "system", "token")
-_NOT_USER_POLICIES: Final = ("default", "raftfleet", "root")
-_HEALTH_PROBLEMS: Final = (
-    ("removed_from_cluster", True, "the node was removed from the cluster"),
-    ("initialized", False, "Vault is not initialized"),
-    ("sealed", True, "Vault is sealed"),
-    ("ha_connection_healthy", False, "the standby cannot connect to the active node"),
-    # A new standby reports a healthy connection for 10 s. It receives this mode with a heartbeat.
-    ("replication_performance_mode", "unknown", "the standby cannot connect to the active node"),
-)
 
 
 def statements(text: str) -> str:
@@ -180,36 +151,6 @@ def autopilot(state: Json) -> Json:
             server["id"] for server in state["servers"].values() if not server["healthy"]
         ],
     }
-
-
-def health(report: Json) -> str:
-    """Return the problem in a response of sys/health, or "" for a healthy node.
-
-    The HTTP status is not enough, because it is 200 on a standby that has never been connected.
-    """
-    if "sealed" not in report:
-        raise UnknownFactError(f"sys/health failed: {' '.join(report.get('errors') or ())}")
-    for field, value, problem in _HEALTH_PROBLEMS:
-        if report.get(field) == value:
-            return f"{problem} (sys/health reports {field}: {str(value).lower()})"
-    return ""
-
-
-def mounts(table: Mapping[str, Json], kind: str, prefix: str) -> list[Json]:
-    """Return the user's mounts, for the cluster state.
-
-    A mount that is disabled and enabled again has lost its data. Only its accessor reveals that.
-    """
-    return [
-        {"kind": kind, "name": prefix + path.rstrip("/"), "identity": mount["accessor"]}
-        for path, mount in table.items()
-        if mount["type"] not in _BUILT_IN_MOUNTS
-    ]
-
-
-def policies(names: Sequence[str]) -> list[Json]:
-    """Return the user's ACL policies, for the cluster state."""
-    return [{"kind": "policy", "name": name} for name in names if name not in _NOT_USER_POLICIES]
 
 
 def unwritable_files(

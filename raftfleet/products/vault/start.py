@@ -8,15 +8,14 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 from urllib.parse import quote
 
-from raftfleet.systems.facts import vault
-from raftfleet.systems.facts.peers import split
+from raftfleet.systems.facts.peers import at, split
+from raftfleet.systems.facts.start import Json, listen, need, own_data, present, setting_paths
 
-from .needs import Json, listen, need, own_data, present, setting_paths
+from . import facts
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-__all__ = ["transit_seal", "vault_conflicts", "vault_requirements", "vault_setting_error"]
 
 _TRUE: Final = ("true", "t", "1")
 _DURATION: Final = r"-?([\d.]+([nuµm]?s|[mhd]))*\d*"
@@ -65,7 +64,7 @@ def _listeners(statements: str) -> list[dict[str, str]]:
         r'\b(?:listener\s+"?tcp"?|tcp"\s*:)\s*\{((?:[^{}]|\{[^{}]*\})*)\}', statements
     )
     return [
-        vault.assigned(re.sub(r"\{[^{}]*\}", "{}", text)) | _addresses(text) for text in stanzas
+        facts.assigned(re.sub(r"\{[^{}]*\}", "{}", text)) | _addresses(text) for text in stanzas
     ]
 
 
@@ -73,7 +72,7 @@ def _addresses(stanza: str) -> dict[str, str]:
     return dict(re.findall(r'(\w*address)"?\s*[=:]\s*"([^"]*)"', stanza))
 
 
-def vault_requirements(
+def start_requirements(
     tls_statements: Sequence[str],
     assigned: Json,
     data_directories: Sequence[str],
@@ -144,13 +143,13 @@ def _seal(stanzas: Sequence[str], transit: Json, environment: Json) -> Iterator[
             yield request(
                 path=f"/v1/sys/internal/ui/mounts/{quote(mount.strip('/'))}", certain=False
             )
-    elif vault.next_seal(environment, stanzas) != "Shamir":
+    elif facts.next_seal(environment, stanzas) != "Shamir":
         for seal in (_assignments(stanza) for stanza in stanzas if stanza.startswith("seal")):
             yield from setting_paths("readable", seal, "credentials", "lib", certain=False)
         yield need("unknown", "", "the credentials of the seal")
 
 
-def vault_conflicts(
+def start_conflicts(
     assigned: Json, next_environment: Json, next_node_id: str, raft_addresses: Json
 ) -> list[str]:
     """Compare the configured cluster address with the stored one, which the active node uses."""
@@ -162,7 +161,7 @@ def vault_conflicts(
     return [f"cluster_addr is {configured}, but the Raft configuration has {', '.join(stored)}"]
 
 
-def vault_setting_error(
+def start_setting_error(
     statements: str,
     assigned: Json,
     next_environment: Json,
@@ -187,3 +186,18 @@ def vault_setting_error(
         re.search(r"\bcluster_addr\b", statements) or "VAULT_CLUSTER_ADDR" in next_environment
     )
     return "integrated storage needs cluster_addr" if is_direct and not has_address else ""
+
+
+def peer_addresses(
+    assigned: Json, statements: str, next_environment: Json, transit_seal: Json
+) -> list[Json]:
+    """Return the node's cluster address, the addresses of `retry_join`, and that of a transit seal."""
+    own = next_environment.get("VAULT_CLUSTER_ADDR") or assigned.get("cluster_addr")
+    seeds = re.findall(r'leader_api_addr"?\s*[=:]\s*"([^"]+)', statements)
+    needed = "outbound" if transit_seal.get("certain") else ""
+    return [
+        # A sealed node does not listen on its cluster port.
+        *at("cluster", [own], advertised=True, on_demand=True, needed="inbound"),
+        *at("retry_join", seeds),
+        *at("transit seal", [transit_seal.get("address")], service=True, needed=needed),
+    ]

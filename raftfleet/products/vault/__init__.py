@@ -1,0 +1,1 @@
+"""Vault with integrated storage."""
