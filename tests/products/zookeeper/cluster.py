@@ -199,7 +199,7 @@ class Cluster(ProductCluster):
         with self.client("n1") as client:
             for path in paths:
                 client.create(path, b"name", makepath=True)
-        script = (REPOSITORY / "config/systems/zookeeper/client.py").read_text()
+        script = (REPOSITORY / "raftfleet/products/zookeeper/scripts/client.py").read_text()
         self.hosts.put("n1", "/root/client.py", script)
         command = (
             f"printf 'delete %s\\n' {' '.join(paths)} | python3 /root/client.py 127.0.0.1:2181"

@@ -10,8 +10,8 @@ import pytest
 
 from raftfleet.analysis.data_changes import Circumstances, Effect, compare_data
 from raftfleet.audit.user_data import merged
-from raftfleet.systems.facts import start
 from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.audit import functions
 from tests.audit.given_facts import GivenNode, finding_on
 from tests.products.start_faults import values
 
@@ -262,7 +262,7 @@ def test_the_epoch_files_have_the_epoch_of_the_leader(stored: str, is_valid: boo
 @pytest.mark.covers("start_files")
 @pytest.mark.parametrize(("older", "count"), [("complete=snapshot.1", 0), ("", 1)])
 def test_one_complete_snapshot_is_enough(older: str, count: int) -> None:
-    needs = start.zookeeper_requirements(
+    needs = functions.zookeeper.start_requirements(
         {}, "/d", "", start_files=f"incomplete=snapshot.2\n{older}"
     )
     assert len(values(needs, "absent")) == count
@@ -270,7 +270,7 @@ def test_one_complete_snapshot_is_enough(older: str, count: int) -> None:
 
 def test_kerberos_needs_its_keytab_and_is_unchecked() -> None:
     jaas = 'jaas=\nServer { Krb5LoginModule keyTab="/a"; }; // Server { keyTab="/b"; };'
-    needs = start.zookeeper_requirements({}, "/d", "", start_files=jaas)
+    needs = functions.zookeeper.start_requirements({}, "/d", "", start_files=jaas)
     assert (values(needs, "readable"), values(needs, "unknown")) == (["/a"], ["the Kerberos login"])
 
 
@@ -290,7 +290,7 @@ def test_lowered_limits_and_a_changed_password(command: str, password: str, coun
     running, sasl = ["java", "-Djute.maxbuffer=4194304"], {"quorum.auth.learnerRequireSasl": "true"}
     assert (
         len(
-            start.zookeeper_conflicts(
+            functions.zookeeper.start_conflicts(
                 running, command.split(), {"snapshot_size": 2**28}, sasl, jaas
             )
         )

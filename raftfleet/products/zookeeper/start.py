@@ -6,19 +6,20 @@ import glob
 import re
 from typing import TYPE_CHECKING, Final
 
-from .needs import MEBIBYTE, Json, listen, need, own_data, setting_paths
+from raftfleet.systems.facts.peers import at, split
+from raftfleet.systems.facts.start import MEBIBYTE, Json, listen, need, own_data, setting_paths
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
-__all__ = ["zookeeper_conflicts", "zookeeper_record_limit", "zookeeper_requirements"]
 
 _ELECTIONS_DURING_AUDIT: Final = 2
 _DEFAULT_BUFFER: Final = 0xFFFFF
 _JAAS: Final = "java.security.auth.login.config"
+_SERVER: Final = re.compile(r"(\[.*?\]|[^:|]+):(\d+):(\d+)")
 
 
-def zookeeper_requirements(
+def start_requirements(
     properties: Json,
     data_dir: str,
     log_dir: str,
@@ -125,7 +126,7 @@ def _logins(properties: Json, jaas: str) -> Iterator[Json]:
             yield need("unknown", "", "the Kerberos login")
 
 
-def zookeeper_conflicts(
+def start_conflicts(
     arguments: Sequence[str],
     next_arguments: Sequence[str],
     data_files: Json | None,
@@ -167,7 +168,7 @@ def _lowered_limits(
     return conflicts
 
 
-def zookeeper_record_limit(arguments: Sequence[str]) -> int:
+def start_record_limit(arguments: Sequence[str]) -> int:
     """Return the size above which every release rejects a record of the transaction log."""
     command = " ".join(arguments)
     extra = re.findall(r"jute[.]maxbuffer[.]extrasize=(\d+)", command)
@@ -182,3 +183,25 @@ def _buffer(command: str) -> int:
 def _heap(command: str) -> int:
     number, unit = [("0", "k"), *re.findall(r" -Xmx(\d+)([kKmMgG])", command)][-1]
     return int(number) << 10 * " kmg".index(unit.lower())
+
+
+def peer_addresses(
+    servers: Mapping[str, str], unresolved_names: Sequence[str] | None, server_id: str
+) -> list[Json]:
+    """Return both ports of each voter. Only a leader listens on its quorum port."""
+    voters = "|".join(entry for entry in servers.values() if not entry.endswith(":observer"))
+    entries = _SERVER.findall(voters)
+    entries = [entry for entry in entries if entry[0] not in (unresolved_names or ())]
+    higher = [e for n, e in servers.items() if server_id.isdecimal() and int(n) > int(server_id)]
+    # An election keeps only the connections from a higher to a lower ID.
+    dropped = {split(f"{host}:{port}") for host, _, port in _SERVER.findall("|".join(higher))}
+    election = at("election", [f"{host}:{port}" for host, _, port in entries], needed="either")
+    return [
+        *({**e, "dropped": True} if (e["host"], e["port"]) in dropped else e for e in election),
+        *at(
+            "quorum",
+            [f"{host}:{port}" for host, port, _ in entries],
+            on_demand=True,
+            needed="outbound",
+        ),
+    ]

@@ -70,7 +70,7 @@ ways:
       - -c
       - exec {{ zookeeper_client or 'python3 -I -S -c "$1"' }} {{ zookeeper_client_address | quote }}:{{ zookeeper_client_port }} 2>&1
       - sh
-      - {file: zookeeper/client.py}
+      - {file: scripts/client.py}
     runs: ["{{ (zookeeper_client or 'python3').split() | first }}"]
     on_host: not zookeeper_client
     mark: "{{ 'get' if zookeeper_client else 'echo' }} /{{ mark }}"
@@ -81,7 +81,7 @@ ways:
       rc = -(102|115): set `zookeeper_user` and `zookeeper_password` to a user who can create nodes below /
   tree:                             # only raftfleet's own client has the command `tree`
     <<: *client
-    program: [python3, -I, -S, -c, {file: zookeeper/client.py}, "{{ zookeeper_client_address }}:{{ zookeeper_client_port }}"]
+    program: [python3, -I, -S, -c, {file: scripts/client.py}, "{{ zookeeper_client_address }}:{{ zookeeper_client_port }}"]
     runs: []
     on_host: "true"
     mark: echo /{{ mark }}

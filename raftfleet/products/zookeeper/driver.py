@@ -12,19 +12,17 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import NoAuthError, NoNodeError, NotReadOnlyCallError
 from kazoo.handlers.threading import SequentialThreadingHandler
 
+from raftfleet.systems.drivers.library import LibraryClient
+from raftfleet.systems.drivers.settings import Settings, container_name, silence
 from raftfleet.systems.protocol import Ack, Refused, UnsentError
-
-from .library import LibraryClient
-from .settings import Settings, container_name, silence
 
 if TYPE_CHECKING:
     import socket
     from collections.abc import Mapping, Sequence
 
     from raftfleet.systems.client import Target
+    from raftfleet.systems.drivers.settings import Server
     from raftfleet.systems.protocol import WriteOutcome
-
-    from .settings import Server
 
 __all__ = ["ZookeeperClient"]
 

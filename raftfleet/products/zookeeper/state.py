@@ -8,12 +8,14 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import msgspec
 
+from raftfleet.systems.facts.replicas import replica_entry
 from raftfleet.systems.facts.unknown import UnknownFactError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["subtrees", "total"]
+    from raftfleet.systems.facts.start import Json
+
 
 _SEQUENTIAL: Final = re.compile(r"\d{10}(/|$)")
 _FEW_CHILDREN: Final = 100
@@ -112,3 +114,16 @@ def _entry(
         "position": None if is_temporary or not is_complete else stat.version + stat.child_version,
         "temporary": is_temporary,
     }
+
+
+def replica_data(report: Mapping[str, str], epoch: int | None) -> list[Json] | None:
+    """Return the znodes at the last zxid, from the fields of `srvr`."""
+    if report.get("Mode") == "standalone":  # its zxids are not those of the ensemble
+        return None
+    if report.get("Mode") not in {"leader", "follower", "observer"}:
+        raise UnknownFactError("the server is not part of a quorum")
+    # Until the first write of an epoch, only the leader reports a zxid of that epoch.
+    position = f"zxid {max(int(report['Zxid'], 16), (epoch or 0) << 32):#x}"
+    if report.get("Zookeeper version", "").startswith("3.4."):  # it has no /zookeeper/config
+        position += " of ZooKeeper 3.4"
+    return [replica_entry("the data tree", position, {"znodes": int(report["Node count"])})]

@@ -11,7 +11,9 @@ from tests.products import DIRECTORY
 
 
 def test_an_idle_session_is_replaced_before_its_negotiated_timeout() -> None:
-    client = runpy.run_path(str(DIRECTORY.parents[1] / "config/systems/zookeeper/client.py"))
+    client = runpy.run_path(
+        str(DIRECTORY.parents[1] / "raftfleet/products/zookeeper/scripts/client.py")
+    )
     own, server = socket.socketpair()
     now = 0
     client["main"].__globals__.update(

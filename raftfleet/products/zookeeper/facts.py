@@ -11,21 +11,6 @@ from raftfleet.systems.facts.unknown import UnknownFactError
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-__all__ = [
-    "config_error",
-    "contradiction",
-    "data_files",
-    "entry_differs",
-    "has_misplaced_files",
-    "health",
-    "key_stores",
-    "malformed_settings",
-    "properties",
-    "required_files",
-    "servers",
-    "shared_settings",
-    "timing",
-]
 
 _DEFAULT_TICK_TIME: Final = 3000
 _SHARED_DEFAULTS: Final = {

@@ -10,24 +10,24 @@ facts:
   stored_membership: none    # this file has its own rule `absent-voter`
   peer_addresses:
     about: The election port and the quorum port in each voter's `server.ID` entry.
-    function: peers.zookeeper
+    function: zookeeper.peer_addresses
   peer_tls: Tls.not_compared(quorum_tls)
   identities: none    # see `duplicate-server-id`
   start_requirements:
     about: The directories `version-2`, the epoch files, a complete snapshot, the listeners, the key stores and the JAAS logins.
     secret: true
-    function: start.zookeeper_requirements
+    function: zookeeper.start_requirements
     if_unknown: {expected_epoch: null, start_files: null}
   start_conflicts:
     applies: running and not deployed
-    function: start.zookeeper_conflicts
+    function: zookeeper.start_conflicts
     value: answer + (log_damage or [])
     if_unknown: {data_files: null, start_files: null, log_damage: []}
   log_damage:
     about: In each of the two newest transaction logs, the first record that is too large or has a wrong checksum.
     applies: supervisor in ['systemd', 'commands'] and log_dir is match('/')
     as_node: true
-    command: {file: zookeeper/check_log.sh, with: {log_dir: log_dir, limit: Start.zookeeper_record_limit(arguments)}}
+    command: {file: scripts/check_log.sh, with: {log_dir: log_dir, limit: Zookeeper.start_record_limit(arguments)}}
     value: answer.splitlines() if status == 0 else undef('python3 is missing or failed')
   start_files:
     about: The newest transaction log, whether a snapshot is complete, and the JAAS file.
@@ -35,7 +35,7 @@ facts:
     applies: running and not deployed and supervisor in ['systemd', 'commands'] and data_dir is match('/') and log_dir is match('/')
     as_node: true
     command:
-      file: zookeeper/start_files.sh
+      file: scripts/start_files.sh
       with: {data_dir: data_dir, log_dir: log_dir, jaas_file: "properties['java.security.auth.login.config'] | default('')"}
   leader_epoch:
     once: true
@@ -93,7 +93,7 @@ facts:
     applies: running and data_dir and supervisor != 'pod'
     in_container: true
     command:
-      file: zookeeper/data_files.sh
+      file: scripts/data_files.sh
       with: {working_directory: folder, data_dir: data_dir, log_dir: log_dir}
     value: undef('permission denied') if 'denied' in answer else Zookeeper.data_files(answer)
     needs: permission to list the directories `version-2` in `dataDir` and `dataLogDir`
@@ -111,7 +111,7 @@ facts:
     about: The numbers of listening and of connected sockets on the server's quorum port.
     applies: running and mode in ['leader', 'follower'] and supervisor != 'pod'
     in_container: true
-    command: {file: zookeeper/quorum_sockets.sh, with: {port: zookeeper_quorum_port | int}}
+    command: {file: scripts/quorum_sockets.sh, with: {port: zookeeper_quorum_port | int}}
     value: >-
       dict(['listening', 'connected'] | zip(answer.split() | map('int')))
       if answer is match('\d+ \d+') else undef('cannot read /proc/net/tcp')
@@ -120,7 +120,7 @@ facts:
     about: The host names in `server.ID` entries that do not resolve. `peer-unreachable` covers a server that does not use its host's resolver.
     applies: server_names and supervisor != 'pod' and not has_own_resolver and 'Djdk.net.hosts.file' not in (jvm_options or {})
     in_container: true
-    command: {file: zookeeper/unresolved_names.sh, with: {names: server_names}}
+    command: {file: scripts/unresolved_names.sh, with: {names: server_names}}
     value: answer.split()
 
   # --- the cluster state -----------------------------------------------------------------------------------------------
@@ -130,17 +130,17 @@ facts:
   data_tree:
     applies: not in_drill
     ask: {words: srvr}
-    value: Znodes.total(fields)
+    value: Zookeeper.total(fields)
   subtrees:
     about: The uppermost znodes. Only drills and `observe` read them, because opening a session is a transaction.
     applies: in_drill
     ask: {tree: tree /}
-    value: Znodes.subtrees(answer)
+    value: Zookeeper.subtrees(answer)
     needs: a quorum, and a `zookeeper_user` with the permission READ on /
   objects: data_tree or subtrees
   replica_data:
     ask: {words: srvr}
-    value: Replicas.zookeeper(fields, state.term)
+    value: Zookeeper.replica_data(fields, state.term)
 
 rules:
   standalone-server:
