@@ -27,5 +27,5 @@ repos:
         name: regenerate docs/reference
         entry: .venv/bin/python -m tests.reference
         language: system
-        files: ^(raftfleet|playbooks|roles|config/systems|tests/reference|docs/reference)/
+        files: ^(raftfleet|playbooks|roles|tests/reference|docs/reference)/
         pass_filenames: false

@@ -13,8 +13,8 @@ PYTEST  := $(BIN)/python -m pytest --dist loadfile --no-loadscope-reorder
 # The tests in these directories and files start no cluster.
 NO_CLUSTER := $(addprefix tests/,analysis cli conformance grafana inventory journal metrics modules portability report \
 	serve transport validate cluster/test_lock.py cluster/test_lock_hosts.py sandbox/test_create.py sandbox/test_hosts.py \
-	sandbox/test_network.py sandbox/test_remove.py systems/robustmq/test_recording.py checks explore features observe project results session \
-	systems/etcd/test_versions.py simulator/test_core_safety.py)
+	sandbox/test_network.py sandbox/test_remove.py products/robustmq/adapter/test_recording.py checks explore features observe project results session \
+	products/etcd/adapter/test_versions.py simulator/test_core_safety.py)
 # Without cached bytecode, every command and every test worker would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE
 
@@ -78,10 +78,10 @@ lint: packages-test $(VENV)/.dev
 	@$(BIN)/ruff check --quiet .
 	@$(BIN)/ruff format --check --quiet .
 	@$(BIN)/mypy --no-error-summary
-	@$(SQLFLUFF) --dialect postgres config/*/patroni
-	@$(SQLFLUFF) --dialect mariadb config/*/galera
+	@$(SQLFLUFF) --dialect postgres raftfleet/products/patroni/scripts
+	@$(SQLFLUFF) --dialect mariadb raftfleet/products/galera/scripts
 	@if command -v shellcheck >/dev/null; then \
-		find raftfleet config tests/install_packages.sh -name '*.sh' -exec shellcheck --severity=warning {} +; \
+		find raftfleet tests/install_packages.sh -name '*.sh' -exec shellcheck --severity=warning {} +; \
 	else echo "skipped shellcheck: run apt-get install shellcheck"; fi
 
 docs: $(VENV)/.docs

@@ -7,8 +7,8 @@ import shutil
 import subprocess
 from typing import TYPE_CHECKING
 
+from tests.products.etcd.adapter.versions import cache_folder
 from tests.requirements import unavailable
-from tests.systems.etcd.versions import cache_folder
 
 if TYPE_CHECKING:
     from pathlib import Path

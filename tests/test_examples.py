@@ -13,6 +13,7 @@ from raftfleet.audit import load_rules
 from raftfleet.drills.declaration import parse_declaration
 from raftfleet.inventory import load_inventory
 from raftfleet.journal.values import NodeIdentity
+from raftfleet.products.robustmq.server_keys import checked, server_keys
 from raftfleet.project.accepted_failures import parse_acceptances
 from raftfleet.project.audit_settings import parse_accepted_findings
 from raftfleet.project.shipped_drills import drills
@@ -20,7 +21,6 @@ from raftfleet.serve.serve_yml import read_settings
 from raftfleet.session.playbooks import check_syntax
 from raftfleet.systems import Node, system_named
 from raftfleet.systems.described.reader import read_description
-from raftfleet.systems.robustmq.server_keys import checked, server_keys
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -178,7 +178,9 @@ def test_an_example_can_be_copied(example: Example, tmp_path: Path) -> None:
     elif isinstance(shown, dict) and shown.keys() == {"drill"}:
         assert parse_declaration(shown["drill"], None).id == shown["drill"]["id"]
     elif isinstance(shown, dict) and shown.keys() in ({"recommendations"}, {"state"}):
-        redis = yaml.safe_load((REPOSITORY / "config/systems/redis.yml").read_text())
+        redis = yaml.safe_load(
+            (REPOSITORY / "raftfleet/products/redis/description.yml").read_text()
+        )
         assert getattr(read_description(redis | shown, "redis"), *shown)
     elif example.where.startswith("docs/guides/audit.md"):
         audit_example_works(example.text, tmp_path)

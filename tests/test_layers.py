@@ -24,7 +24,7 @@ PACKAGE = Path(raftfleet.__file__).parent
 LAYERS = (
     ("secret_syntax", "dates", "disk_cache"),
     ("claims", "record", "portability", "reasons", "redaction", "suggestions"),
-    ("errors", "clock", "encodings", "lazy_mapping", "features"),
+    ("errors", "clock", "encodings", "lazy_mapping", "features", "products"),
     ("debug_log", "messages", "unavailable"),
     ("transport", "inventory", "journal", "sandbox", "shipped", "entry_points"),
     ("playbook", "analysis"),
@@ -155,6 +155,8 @@ def breaches(path: Path, text: str) -> list[str]:
         return [f"the simulator imports {other}" for other in sorted(used)]
     if package == "testing" or path == PACKAGE / "session/single_points.py":  # a released path
         return []
+    if package == "products" and path.parent.name != "products":
+        package, used = "systems", used - {"systems"}
     if feature_of(path):
         highest = LAYER_OF_FILE.get(Path(path.relative_to(PACKAGE).parts[2]).stem, "session")
         above = [other for other in used if LAYER_OF.get(other, 99) >= LAYER_OF[highest]]

@@ -1,4 +1,4 @@
-"""Reads the known defects of a product from `audit/defects/SYSTEM.yml`, and matches versions."""
+"""Reads the known defects of a product from its `defects.yml` and the user's `audit/defects/SYSTEM.yml`."""
 
 from __future__ import annotations
 

@@ -1,23 +1,19 @@
-"""Evaluates the expressions of audit files, which can call the functions in `systems/facts/`."""
+"""Evaluates the expressions of audit files, which can call the functions that `systems.facts` finds."""
 
 from __future__ import annotations
 
-import pkgutil
 import traceback
-from functools import cache, partial
-from importlib import import_module
+from functools import partial
 from pathlib import Path
-from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import RaftfleetError
 from raftfleet.inventory import mark_of
 from raftfleet.playbook.templating import TemplatingError
 from raftfleet.playbook.templating.check_syntax import names_in
 from raftfleet.playbook.templating.undefined import deferred
-from raftfleet.shipped import shipped
-from raftfleet.systems import facts
 from raftfleet.systems.described.responses import NotJsonError
+from raftfleet.systems.facts import MODULES, function_named
 from raftfleet.systems.facts.unknown import UnknownFactError
 
 if TYPE_CHECKING:
@@ -25,14 +21,7 @@ if TYPE_CHECKING:
 
     from raftfleet.playbook.templating import Scope
 
-__all__ = ["MODULES", "internal_error", "value_of"]
-
-MODULES: Final = {
-    module.name.title().replace("_", ""): f"{facts.__name__}.{module.name}"
-    for module in pkgutil.iter_modules(facts.__path__)
-    if module.name != "unknown"
-}
-"""The modules by their names in expressions. These are capitalised, so that no fact can hide one."""
+__all__ = ["internal_error", "value_of"]
 
 
 class _DeclaredUnknownError(TemplatingError):
@@ -53,7 +42,8 @@ def value_of(scope: Scope, template: str) -> Any:
     Raises `TemplatingError` for `undef`, for a response that is not JSON, and for a mistake in a
     user's file. Raises `UnknownFactError` if a function does, or for an internal error.
     """
-    functions = {name: _functions(name) for name in names_in(template) & {*MODULES, "undef"}}
+    names = names_in(template) & {*MODULES, "undef"}
+    functions = {name: _Module(MODULES[name]) if name in MODULES else _undef for name in names}
     try:
         return (scope.over(functions) if functions else scope).evaluate(template, of_file=True)
     except _FunctionError as failure:
@@ -62,7 +52,7 @@ def value_of(scope: Scope, template: str) -> Any:
         raise
     except TemplatingError as error:
         mark = mark_of(template)
-        if mark and Path(mark.file).resolve().is_relative_to(shipped("config", "audit").resolve()):
+        if mark and Path(mark.file).resolve().is_relative_to(Path(__file__).resolve().parents[1]):
             raise _internal(error.message, mark.file, mark.line) from None
         raise
 
@@ -81,12 +71,16 @@ def _internal(problem: str, file: str, line: int | None) -> UnknownFactError:
     return UnknownFactError(reason, internal=True)
 
 
-@cache
-def _functions(name: str) -> object:
-    if name == "undef":
-        return _undef
-    module = import_module(MODULES[name])
-    return SimpleNamespace(**{n: partial(_call, getattr(module, n)) for n in module.__all__})
+class _Module:
+    """Provides the functions of a module as attributes."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+
+    def __getattr__(self, name: str) -> Callable[..., Any]:
+        if function := function_named(f"{self._name}.{name}"):
+            return partial(_call, function)
+        raise AttributeError(name)
 
 
 def _undef(hint: str = "the fact is undefined") -> object:

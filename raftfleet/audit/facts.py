@@ -5,7 +5,6 @@ from __future__ import annotations
 import graphlib
 import inspect
 import re
-from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import SourceError
@@ -16,6 +15,7 @@ from raftfleet.record import Record
 from raftfleet.systems.described.adapter import Described
 from raftfleet.systems.described.description import ANSWER, QueryTemplate
 from raftfleet.systems.described.queries import read_query
+from raftfleet.systems.facts import function_named
 
 from . import keys
 
@@ -181,13 +181,8 @@ def _script(parent: Section, key: str, names: Collection[str], directory: Path) 
 
 
 def _function(fact: Section, names: Collection[str]) -> Callable[..., Any]:
-    module, _, name = fact.text("function").partition(".")
-    try:
-        function: Callable[..., Any] = getattr(
-            import_module(f"raftfleet.systems.facts.{module}"), name
-        )
-    except (ModuleNotFoundError, AttributeError):
-        raise fact.error("function", "is not a function in raftfleet/systems/facts/") from None
+    if not (function := function_named(fact.text("function"))):
+        raise fact.error("function", "is not a function in raftfleet/products/ or systems/facts/")
     if unknown := [n for n in inspect.signature(function).parameters if n not in names]:
         raise fact.error("function", f"needs the fact `{unknown[0]}`, which is not defined")
     return function

@@ -1,7 +1,7 @@
 """Reads the YAML files that define the facts and rules of an audit.
 
-`audit/all.yml` applies to every product, and `audit/SYSTEM.yml` to one. The built-in files are in
-`config/`, and the user's are next to the inventory. A later definition of a name replaces an earlier.
+`all.yml` here applies to every product. It is followed by the product's `audit.yml`, and then by the
+user's `audit/all.yml` and `audit/SYSTEM.yml`. A later definition of a name replaces an earlier one.
 """
 
 from __future__ import annotations
@@ -16,15 +16,15 @@ from raftfleet.errors import nearest
 from raftfleet.inventory import load_yaml, mark_of
 from raftfleet.journal.audit import Gap, Hazard, Unknown
 from raftfleet.playbook.templating.check_syntax import cached_on_disk, names_in
+from raftfleet.products import product_file
 from raftfleet.record import Record
-from raftfleet.shipped import shipped
 from raftfleet.systems.described.adapter import Described
 from raftfleet.systems.described.config_formats import FORMATS
 from raftfleet.systems.described.section import Section
+from raftfleet.systems.facts import MODULES
 
 from . import keys
 from .defects import Defect, load_defects
-from .expressions import MODULES
 from .facts import Fact, check_cycles, names_in_all, parse_fact
 
 if TYPE_CHECKING:
@@ -32,8 +32,9 @@ if TYPE_CHECKING:
 
     from raftfleet.systems import System
 
-__all__ = ["Rule", "RuleSet", "load_rules"]
+__all__ = ["GENERAL_RULES", "Rule", "RuleSet", "load_rules"]
 
+GENERAL_RULES: Final = Path(__file__).with_name("all.yml")
 _RULE_NAME: Final = re.compile(r"[a-z][a-z0-9]*(-[a-z0-9]+)*")
 _DERIVED_FROM: Final = {
     "single_points": ("machine", "declared_zone", "zone"),
@@ -197,8 +198,9 @@ def load_rules(system: System, folders: Iterable[Path] = ()) -> RuleSet:
 
 
 def _load_rules(system: System, folders: Iterable[Path]) -> RuleSet:
-    places = [shipped("config", "audit"), *(folder / "audit" for folder in reversed([*folders]))]
-    paths = [place / f"{name}.yml" for place in places for name in ("all", system.name)]
+    places = [folder / "audit" for folder in reversed([*folders])]
+    paths = [GENERAL_RULES, product_file(system.name, "audit.yml")]
+    paths += [place / f"{name}.yml" for place in places for name in ("all", system.name)]
     files = {
         path: _top(path) for path in dict.fromkeys(p.resolve() for p in paths) if path.is_file()
     }
@@ -228,8 +230,9 @@ def _load_rules(system: System, folders: Iterable[Path]) -> RuleSet:
     check_cycles(facts)
     advice = description.recommendations if description else ()
     recommends = (*(rule.name for rule in advice if rule.risk), *_shipped_advice(system))
+    built_in = product_file(system.name, "defects.yml")
     lists = (place / "defects" / f"{system.name}.yml" for place in places)
-    defects = load_defects(lists, for_facts - {"known_defects"})
+    defects = load_defects((built_in, *lists), for_facts - {"known_defects"})
     undefined = dict(_undefined(system, facts))
     return RuleSet(
         facts, rules, variables, syntax, recommends, defects, procedure, (*with_restart,), undefined
@@ -253,7 +256,7 @@ def _undefined(system: System, facts: Mapping[str, Fact]) -> Iterator[tuple[str,
 
 def _shipped_advice(system: System) -> list[str]:
     """Return the names of a Python adapter's recommendations that need no drill."""
-    path = shipped("config", "recommendations") / f"{system.name}.yml"
+    path = product_file(system.name, "recommendations.yml")
     advice = load_yaml(path=path)["recommendations"] if path.is_file() else {}
     return [str(name) for name, rule in advice.items() if "risk" in rule]
 

@@ -3,7 +3,7 @@
 Other warnings and errors in the logs do not fail a drill by default. If the drill lists this check
 under `forbids:`, every unexpected warning or error line is a violation.
 
-The first matching rule in `config/logs/SYSTEM.yml` decides whether a line is a problem. A system
+The first matching rule in `raftfleet/products/SYSTEM/logs.yml` decides whether a line is a problem. A system
 that is described in YAML uses `logs.harmless` and `logs.problems` instead. The patterns in the
 inventory variable `raft_harmless_log_lines` take precedence, and a note counts the lines that they
 matched. A stored run is evaluated with the rules that its journal recorded.

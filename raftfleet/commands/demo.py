@@ -15,6 +15,7 @@ import yaml
 
 from raftfleet.errors import SandboxError, UsageError, nearest
 from raftfleet.inventory.marked import plain
+from raftfleet.products import product_sections
 from raftfleet.project.shipped_drills import Step, playbook_of
 from raftfleet.sandbox import owner
 from raftfleet.shipped import shipped
@@ -33,7 +34,17 @@ _ROOT_SANDBOXES: Final = "/run/raftfleet/sandbox"
 
 
 class _Product(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """An entry of config/demo.yml, whose header documents the fields."""
+    """The section `demo` of a `product.yml`. The demo deploys `inventory/PRODUCT-sandbox.yml`.
+
+    Attributes:
+        needs: The required binaries or path patterns, as templates, each with the way to install it.
+        extras: The required Python modules, each with the extra of raftfleet that provides it.
+        drills: The drills to run, each with its variables.
+        variables: Inventory variables that only the demo sets.
+        systemd: Whether the hosts boot systemd, which needs root.
+        disk_mb: The size of each host's disks.
+
+    """
 
     needs: dict[str, str]
     extras: dict[str, str] = {}
@@ -138,8 +149,7 @@ def product_demo(name: str, variables: Mapping[str, Any]) -> Demo:
 
 
 def _products() -> dict[str, _Product]:
-    text = shipped("config", "demo.yml").read_text(encoding="utf-8")
-    return msgspec.convert(yaml.safe_load(text), dict[str, _Product])
+    return msgspec.convert(product_sections("demo"), dict[str, _Product])
 
 
 def _missing(product: _Product, variables: Mapping[str, Any]) -> Iterator[tuple[str, str]]:

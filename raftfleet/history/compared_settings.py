@@ -1,4 +1,4 @@
-"""Reads `config/compared-settings.yml`, which classifies the settings of each product."""
+"""Classifies the settings that `raftfleet compare` and `raftfleet observe` compare."""
 
 from __future__ import annotations
 
@@ -6,13 +6,21 @@ from functools import cache
 
 import msgspec
 
-from raftfleet.shipped import shipped
+from raftfleet.products import product_sections
 
 __all__ = ["ComparedSettings", "compared_settings"]
 
 
 class ComparedSettings(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The entry of one product. The file describes the fields."""
+    """The section `compared_settings` of a `product.yml`.
+
+    Attributes:
+        sources: Settings that are not in `shared_settings`, each with its fact or inventory variable.
+        timeouts: Patterns for the settings that determine how long a failover takes.
+        durability: Patterns for the settings that determine which writes survive it.
+        identifiers: Patterns for names and addresses, which differ between any two clusters.
+
+    """
 
     sources: dict[str, str] = {}
     timeouts: tuple[str, ...] = ()
@@ -23,8 +31,6 @@ class ComparedSettings(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 @cache
 def compared_settings(system: str) -> ComparedSettings:
     """Return a product's entry. A product that the user has described gets general patterns."""
-    text = shipped("config", "compared-settings.yml").read_bytes()
-    general = ComparedSettings(
-        timeouts=("*timeout*", "*heartbeat*"), durability=("*sync*", "*replica*")
-    )
-    return msgspec.yaml.decode(text, type=dict[str, ComparedSettings]).get(system, general)
+    general = {"timeouts": ("*timeout*", "*heartbeat*"), "durability": ("*sync*", "*replica*")}
+    section = product_sections("compared_settings").get(system, general)
+    return msgspec.convert(section, ComparedSettings)

@@ -1,18 +1,15 @@
-"""Adapters for the systems that raftfleet can test, and the protocol that they implement.
+"""The protocol of product adapters, the engine for YAML descriptions, and code that products share.
 
-Only ``systems/<name>/`` depends on a product. All other code works with hosts, nodes, Raft groups
-and terms. There are three ways to add a system: describe it in a YAML file (see `described`), add a
-subpackage that exports a `protocol.System` named ``Adapter``, or register such a class from your
-own package (see `installed`).
+A system is a built-in product (see `raftfleet.products`), a user's YAML file (see `described`), or a
+`protocol.System` that another package registers (see `installed`).
 """
 
 from __future__ import annotations
 
-from importlib import import_module
-from pkgutil import iter_modules
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import UsageError, nearest
+from raftfleet.products import product_module, products_with
 from raftfleet.secret_syntax import declare_secret_names
 
 from .installed import installed_names, installed_system
@@ -68,16 +65,8 @@ __all__ = [
 ]
 
 
-_NOT_SYSTEMS = ("capabilities", "described", "drivers", "facts")
-
-SYSTEMS = tuple(
-    sorted(
-        module.name
-        for module in iter_modules(__path__)
-        if module.ispkg and module.name not in _NOT_SYSTEMS
-    )
-)
-"""The names of the Python adapters that ship with raftfleet, one per subpackage."""
+SYSTEMS = products_with("adapter.py")
+"""The names of the Python adapters that ship with raftfleet."""
 
 DEFAULT = "robustmq"
 """The system to use if the inventory does not set `raft_system`, as early inventories did not."""
@@ -101,7 +90,7 @@ def system_named(name: str, folders: Iterable[Path] = ()) -> System:
 
     adapter = described_file(name, folders) or installed_system(name, SYSTEMS)
     if adapter is None and name in SYSTEMS:
-        adapter = import_module(f".{name}", __name__).Adapter()
+        adapter = product_module(name).Adapter()
     adapter = adapter or shipped_file(name)
     if adapter is None:
         known = system_names(folders)
@@ -133,7 +122,7 @@ def demo_variables(era: str) -> Mapping[str, str]:
 
     ``era`` names a preset of election timeouts for the simulator, such as ``fast``.
     """
-    variables: Mapping[str, str] = import_module(f".{DEFAULT}", __name__).demo_variables(era)
+    variables: Mapping[str, str] = product_module(DEFAULT).demo_variables(era)
     return variables
 
 

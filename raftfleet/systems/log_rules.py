@@ -1,7 +1,7 @@
 """Reads the rules that classify a product's log lines, for example as harmless or as problems.
 
-The built-in rules are in `config/logs/<system>.yml`, and the first matching rule applies. The keys
-are documented in `config/logs/robustmq.yml`.
+The built-in rules are in `raftfleet/products/SYSTEM/logs.yml`, and the first matching rule applies. The keys
+are documented in `raftfleet/products/robustmq/logs.yml`.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from raftfleet.errors import SourceError, nearest
 from raftfleet.inventory import load_yaml, mark_of
 from raftfleet.inventory.yaml_errors import LOOKALIKE_SPACES, name_character
 from raftfleet.journal.log_rules import LogRule, LogVerdict, LogWindow
-from raftfleet.shipped import shipped
+from raftfleet.products import product_file
 
 from .setting_errors import setting_error
 
@@ -41,7 +41,7 @@ def load_log_rules(system: str) -> tuple[LogRule, ...]:
 
     Raises `SourceError` if their file is invalid.
     """
-    return read_log_rules(shipped("config", "logs", f"{system}.yml"))
+    return read_log_rules(product_file(system, "logs.yml"))
 
 
 def read_log_rules(path: Path) -> tuple[LogRule, ...]:

@@ -12,7 +12,7 @@ import ssl
 from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.systems import drivers
+from raftfleet import products
 from raftfleet.systems.drivers.settings import plaintext_servers
 from raftfleet.transport.via import Via
 
@@ -92,7 +92,7 @@ def connection_hint(
     ``settings`` has the keys of `ENDPOINT_SETTINGS`. A server that expects TLS only closes a
     plaintext connection, so the port is tested with a TLS handshake.
     """
-    if not any(base.__module__.startswith(drivers.__name__) for base in connector.client.__mro__):
+    if not any(base.__module__.startswith(products.__name__) for base in connector.client.__mro__):
         return ""  # the options of a user's own class are unknown
     hints = (hint for pattern, hint in _HINTS.items() if re.search(pattern, error, re.IGNORECASE))
     hint = next(hints, "")

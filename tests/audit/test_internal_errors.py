@@ -29,12 +29,12 @@ def audit_with_response(fact: str, body: bytes, status: int = 200):
 @pytest.mark.parametrize(
     ("fact", "body", "place"),
     [
-        ("routed_servers", b'{"routes": [{}]}', "audit/nats.yml:"),
-        ("stream_details", b'{"account_details": ["madeup-password"]}', "facts/nats.py:"),
+        ("routed_servers", b'{"routes": [{}]}', "nats/audit.yml:"),
+        ("stream_details", b'{"account_details": ["madeup-password"]}', "nats/facts.py:"),
         (
             "stream_details",
             b'{"account_details": [{"name": "a", "stream_detail": [{"name": "s", "config": 1}]}]}',
-            "facts/(nats|replicas).py:",  # both read the configuration
+            "nats/(facts|state).py:",  # both read the configuration
         ),
     ],
     ids=["expression", "call in an expression", "function"],
@@ -65,7 +65,7 @@ def test_the_command_reports_the_error_in_its_exit_code(tmp_path, monkeypatch, c
 
 def test_only_a_built_in_rule_that_fails_is_an_internal_error(tmp_path) -> None:
     (tmp_path / "audit").mkdir()
-    (tmp_path / "audit/nats.yml").write_text(
+    (tmp_path / "nats/audit.yml").write_text(
         "rules: {stream-not-replicated: {extends: true, when: item.copies < 3}}"
     )
     facts = cluster_facts("nats", {"streams": [{}]})

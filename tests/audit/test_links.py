@@ -6,7 +6,8 @@ import pytest
 
 from raftfleet.audit import evaluate
 from raftfleet.journal.audit import Unknown
-from raftfleet.systems.facts import peers
+from tests.audit import functions
+from tests.audit.functions import peers
 from tests.audit.helpers import check_rule, cluster_facts, rules_of
 
 
@@ -106,7 +107,7 @@ def test_only_a_port_without_a_listener_needs_a_restart(listening, restarts) -> 
 def test_zookeeper_needs_the_links_from_higher_to_lower_ids(broken, stranded) -> None:
     facts, servers = nodes(broken), {n: f"h{n}:2888:3888" for n in "123"}
     for node, server_id in zip(facts, servers, strict=True):
-        election = peers.zookeeper(servers, None, server_id)[:3]
+        election = functions.zookeeper.peer_addresses(servers, None, server_id)[:3]
         for probe, entry in zip(node["peer_probes"]["probes"], election, strict=True):
             probe.update(entry)
     finding = check_rule("zookeeper", "cannot-rejoin", *facts)
@@ -142,11 +143,13 @@ def test_a_reset_that_can_come_from_a_firewall_is_unchecked(node: int) -> None:
     ],
 )
 def test_the_source_address_of_redis_depends_on_its_version(text, version, source) -> None:
-    assert peers.redis_bound([{}], text, version)[0].get("bind") == source
+    assert functions.redis.with_source([{}], text, version)[0].get("bind") == source
 
 
 @pytest.mark.parametrize(("host", "source"), [("h1", "h1"), ("0.0.0.0", None), ("[::]", None)])
 def test_galera_binds_only_its_group_communication(host, source) -> None:
     planned = {"wsrep_cluster_address": "gcomm://h2", "wsrep_sst_method": "rsync"}
-    entries = peers.galera(planned, {"gmcast.listen_addr": f"tcp://{host}"}, {"base_host": "h1"})
+    entries = functions.galera.peer_addresses(
+        planned, {"gmcast.listen_addr": f"tcp://{host}"}, {"base_host": "h1"}
+    )
     assert [entry.get("bind") for entry in entries] == [source, None, None]

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from raftfleet.cluster.hosts.host_shell import host_script
-from raftfleet.systems.facts import start
+from tests.audit import functions
 from tests.audit.test_next_start import Node, node  # noqa: F401, TC001 - a fixture
 
 # ruff: noqa: F811 - the fixture is imported
@@ -119,7 +119,7 @@ def test_the_scripts_read_a_file_through_the_mounts_of_the_process(node: Node) -
 @pytest.mark.hosts
 def test_a_listen_name_is_resolved_with_the_hosts_file_of_the_unit(node: Node) -> None:
     (hosts := node.home / "hosts").write_text("127.0.1.1 own\n")
-    needs = start.sentinel_requirements({"bind": "own"}, "")
+    needs = functions.redis.sentinel_requirements({"bind": "own"}, "")
     (need,) = (need for need in needs if need["kind"] == "listen")
     with socket.create_server(("127.0.0.7", 0)) as server:
         need = {**need, "bound_port": server.getsockname()[1]}

@@ -12,8 +12,8 @@ import pytest
 from raftfleet.audit import evaluate
 from raftfleet.audit.next_start import _read_tls
 from raftfleet.audit.peer_tls import describe_peer_tls
-from raftfleet.systems.facts import tls
 from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.audit import functions
 from tests.audit.given_facts import GivenNode
 from tests.audit.helpers import check_rule, cluster_facts, rules_of
 from tests.audit.test_links import nodes
@@ -84,7 +84,7 @@ def can_connect(client, server) -> bool:
 )
 def test_a_link_is_broken_exactly_if_its_handshake_fails(pem, certificate, ca, problem) -> None:
     files = {"peer-cert-file": "/cert", "peer-trusted-ca-file": "/ca"}
-    settings = tls.etcd(files | {"listen-peer-urls": "https://h"}, "3.5.21")
+    settings = functions.etcd.peer_tls(files | {"listen-peer-urls": "https://h"}, "3.5.21")
     usual, edited = (pem("good"), pem("root")), (pem(certificate), pem(ca))
     facts = nodes(purpose="peer")
     for node, paths in zip(facts, (usual, usual, edited), strict=True):
@@ -126,13 +126,13 @@ def unchecked_peer_rules(facts) -> set[str]:
 @pytest.mark.parametrize(
     "read",
     [
-        lambda: tls.etcd(HTTPS, "3.5.21"),
-        lambda: tls.etcd(HTTPS | {"peer-trusted-ca-file": "ca.crt"}, "3.5.21"),
-        lambda: tls.nats({"cluster": {"tls": "$TLS"}}, []),
-        lambda: tls.redis({"tls-replication": "yes", "tls-ca-cert-dir": "/ca"}),
-        lambda: tls.kafka({"controller.listener.names": "quorum"}, ["QUORUM"]),
-        lambda: tls.patroni([{"api_url": "https://h"}], {}, "etcd3", {}),
-        lambda: tls.patroni([], {}, "etcd3", {"PATRONI_ETCD3_PROTOCOL": "https"}),
+        lambda: functions.etcd.peer_tls(HTTPS, "3.5.21"),
+        lambda: functions.etcd.peer_tls(HTTPS | {"peer-trusted-ca-file": "ca.crt"}, "3.5.21"),
+        lambda: functions.nats.peer_tls({"cluster": {"tls": "$TLS"}}, []),
+        lambda: functions.redis.peer_tls({"tls-replication": "yes", "tls-ca-cert-dir": "/ca"}),
+        lambda: functions.kafka.peer_tls({"controller.listener.names": "quorum"}, ["QUORUM"]),
+        lambda: functions.patroni.peer_tls([{"api_url": "https://h"}], {}, "etcd3", {}),
+        lambda: functions.patroni.peer_tls([], {}, "etcd3", {"PATRONI_ETCD3_PROTOCOL": "https"}),
         lambda: GivenNode("zookeeper", quorum_tls=True)["peer_tls"],
         lambda: GivenNode("rabbitmq", arguments=["beam", "-proto_dist", "inet_tls"])["peer_tls"],
         lambda: GivenNode("redis-sentinel", config={"tls-replication": "yes"})["peer_tls"],
@@ -155,7 +155,7 @@ def test_tls_on_only_one_node_is_no_pass() -> None:
 
 def with_names(*names: str, version: str = "3.5.21", domain: str = "", **options: str):
     """Return etcd members whose trusted certificates have these subjectAltNames."""
-    settings = tls.etcd(HTTPS | {"peer-trusted-ca-file": "/ca"} | options, version)
+    settings = functions.etcd.peer_tls(HTTPS | {"peer-trusted-ca-file": "/ca"} | options, version)
     settings |= {"issuers": ["ca"], "trusted": ["ca"], "usages": ["server", "client"]}
     facts = nodes(purpose="peer")
     for node, name in zip(facts, names, strict=True):

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from raftfleet.journal.audit import Hazard
-from raftfleet.systems.facts import replicas
 from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.audit import functions
 from tests.audit.replicas import audit_of, entry
 
 DOWN = UnknownFactError("the node reports no status")
@@ -66,7 +66,7 @@ def test_the_rule_does_not_apply_without_the_fact() -> None:
 
 def test_an_etcd_member_that_has_skipped_an_update_has_another_revision() -> None:
     def member(index, revision):
-        return replicas.etcd(
+        return functions.etcd.replica_data(
             f"#\netcd_debugging_mvcc_current_revision {revision}\netcd_debugging_mvcc_keys_total 2\n"
             f"etcd_server_proposals_applied_total {index}\n"
         )
@@ -77,7 +77,9 @@ def test_an_etcd_member_that_has_skipped_an_update_has_another_revision() -> Non
 
 def test_zookeeper_servers_are_compared_before_the_first_write_of_an_epoch() -> None:
     def server(mode, zxid, count, epoch=2):
-        return replicas.zookeeper({"Mode": mode, "Zxid": zxid, "Node count": count}, epoch)
+        return functions.zookeeper.replica_data(
+            {"Mode": mode, "Zxid": zxid, "Node count": count}, epoch
+        )
 
     leader = server("leader", "0x200000000", "907")
     assert outcome("zookeeper", leader, server("follower", "0x100000388", "807")) == "differ"
@@ -98,8 +100,8 @@ def test_zookeeper_servers_are_compared_before_the_first_write_of_an_epoch() -> 
 )
 def test_redis_compares_the_keys_that_cannot_expire(replica, expected) -> None:
     position = {"master_replid": "a", "master_repl_offset": "70"}
-    master = replicas.redis(position | {"db3": "keys=10,expires=4,avg_ttl=5"})
-    assert outcome("redis", master, replicas.redis(position | replica)) == expected
+    master = functions.redis.replica_data(position | {"db3": "keys=10,expires=4,avg_ttl=5"})
+    assert outcome("redis", master, functions.redis.replica_data(position | replica)) == expected
 
 
 @pytest.mark.parametrize(
@@ -120,14 +122,14 @@ def test_nats_allows_for_expiry_and_for_a_missed_purge(config, silence, expected
             "state": {"first_seq": first, "last_seq": 9, "messages": 10 - first},
             "cluster": {"leader": "a", "replicas": [{"name": peer, "active": silence * 10**9}]},
         }
-        return replicas.nats([stream], name)
+        return functions.nats.replica_data([stream], name)
 
     assert outcome("nats", server("a", "b", 5), server("b", "a", 1)) == expected
 
 
 def test_a_quorum_queue_is_compared_only_if_it_was_counted() -> None:
     def member(**counted):
-        return replicas.rabbitmq([{"vhost": "/", "name": "orders", **counted}])
+        return functions.rabbitmq.replica_data([{"vhost": "/", "name": "orders", **counted}])
 
     complete = member(index=9, term=2, messages=5)
     assert outcome("rabbitmq", complete, member(index=9, term=2, messages=4)) == "differ"

@@ -7,15 +7,18 @@ import struct
 import subprocess
 import zlib
 from fnmatch import fnmatch
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
 from raftfleet.journal.audit import Gap
-from raftfleet.systems.facts import start
+from raftfleet.products import product_file
 from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.audit import functions
 
-SCRIPTS = Path(__file__).parents[2] / "config/audit"
+if TYPE_CHECKING:
+    from pathlib import Path
+
 KAFKA = {
     "node.id": "1",
     "process.roles": "broker,controller",
@@ -43,7 +46,7 @@ def run(script: str, **variables: object) -> list[str]:
         k: str(v) for k, v in variables.items()
     }
     return (
-        subprocess.check_output(["sh", SCRIPTS / script], env=environment, text=True)
+        subprocess.check_output(["sh", product_file(script)], env=environment, text=True)
         .strip()
         .splitlines()
     )
@@ -76,15 +79,18 @@ def accepts(needs, path: str, text: str) -> bool:
     ],
 )
 def test_kafka_settings(change, expected) -> None:
-    own, leader = start.kafka_logins(KAFKA | change, JAAS), start.kafka_logins(KAFKA, JAAS)
-    assert_only(start.kafka_conflicts(KAFKA | change, own, leader, None), expected)
+    own, leader = (
+        functions.kafka.start_logins(KAFKA | change, JAAS),
+        functions.kafka.start_logins(KAFKA, JAAS),
+    )
+    assert_only(functions.kafka.start_conflicts(KAFKA | change, own, leader, None), expected)
 
 
 @pytest.mark.parametrize(("change", "expected"), [({}, ""), ({"node.id": "3"}, "voters")])
 def test_kafka_listeners_from_a_config_provider_are_unchecked(change, expected) -> None:
     properties = KAFKA | {"advertised.listeners": "${env:LISTENERS}"} | change
     with pytest.raises(UnknownFactError) as raised:
-        start.kafka_conflicts(properties, {}, {}, None)
+        functions.kafka.start_conflicts(properties, {}, {}, None)
     assert raised.value.unknown.gap is Gap.OUT_OF_SCOPE
     assert_only(raised.value.partial or [], expected)
 
@@ -92,14 +98,16 @@ def test_kafka_listeners_from_a_config_provider_are_unchecked(change, expected) 
 @pytest.mark.parametrize("mechanism", ["PLAIN", "GSSAPI", "SCRAM-SHA-512"])
 def test_kafka_logins_that_cannot_be_compared_are_unchecked(mechanism) -> None:
     properties = KAFKA | {"sasl.mechanism.inter.broker.protocol": mechanism}
-    needs = start.kafka_requirements(properties, [], {}, "", start.kafka_logins(properties, JAAS))
+    needs = functions.kafka.start_requirements(
+        properties, [], {}, "", functions.kafka.start_logins(properties, JAAS)
+    )
     assert any(need["kind"] == "unknown" for need in needs) == (mechanism != "PLAIN")
 
 
 def test_a_partition_in_two_log_directories(tmp_path: Path) -> None:
     for name in ("a/t-0", "a/t-1", "b/t-1", "b/t-0.1f-future"):
         (tmp_path / name).mkdir(parents=True)
-    assert run("kafka/duplicates.sh", directories=f"{tmp_path}/a\n{tmp_path}/b") == ["t-1"]
+    assert run("kafka/scripts/duplicates.sh", directories=f"{tmp_path}/a\n{tmp_path}/b") == ["t-1"]
 
 
 @pytest.mark.parametrize(
@@ -111,15 +119,26 @@ def test_a_partition_in_two_log_directories(tmp_path: Path) -> None:
         ({"member_name": "n2"}, "name is n2"),
         ({"next_server": SERVER | {"wal_level": "replica"}}, "cdc"),
         ({"next_server": SERVER | {"max_replication_slots": "0"}}, "max_replication_slots"),
-        ({"dcs_login": start.patroni_dcs_login({"namespace": "/service/"}, {}, "etcd")}, ""),
         (
-            {"dcs_login": start.patroni_dcs_login({}, {"PATRONI_ETCD_PASSWORD": "canary"}, "etcd")},
+            {
+                "dcs_login": functions.patroni.start_dcs_login(
+                    {"namespace": "/service/"}, {}, "etcd"
+                )
+            },
+            "",
+        ),
+        (
+            {
+                "dcs_login": functions.patroni.start_dcs_login(
+                    {}, {"PATRONI_ETCD_PASSWORD": "canary"}, "etcd"
+                )
+            },
             "password",
         ),
     ],
 )
 def test_patroni_settings(change, expected) -> None:
-    login = start.patroni_dcs_login({}, {}, "etcd")
+    login = functions.patroni.start_dcs_login({}, {}, "etcd")
     facts = {
         "next_server": SERVER,
         "slots": [{"name": "cdc", "plugin": "pgoutput"}],
@@ -131,13 +150,15 @@ def test_patroni_settings(change, expected) -> None:
         "members": [{"name": "n1", "host": "a"}],
         "address": "a",
     }
-    assert_only(start.patroni_conflicts(**facts | change), expected)
+    assert_only(functions.patroni.start_conflicts(**facts | change), expected)
 
 
 def test_the_version_of_postgres_is_read_from_its_binary(tmp_path: Path) -> None:
     (tmp_path / "postgres").write_bytes(b"\0postgres (PostgreSQL) 16.2\n")
     (tmp_path / "postgres").chmod(0o755)
-    assert run("patroni/installed_version.sh", program="postgres", search_path=tmp_path) == ["16"]
+    assert run(
+        "patroni/scripts/installed_version.sh", program="postgres", search_path=tmp_path
+    ) == ["16"]
 
 
 @pytest.mark.parametrize(
@@ -157,7 +178,7 @@ def test_rabbitmq_identity(config, expected) -> None:
         "long_names": False,
         "data_directory": "/d/rabbit@a",
     }
-    assert_only(start.rabbitmq_conflicts(config, {}, context), expected)
+    assert_only(functions.rabbitmq.start_conflicts(config, {}, context), expected)
 
 
 @pytest.mark.parametrize(
@@ -177,7 +198,7 @@ def test_rabbitmq_identity(config, expected) -> None:
 )
 def test_redis_settings(text, expected) -> None:
     settings = dict(line.split(" ", 1) for line in text.splitlines())
-    assert_only(start.redis_conflicts(text, settings, REDIS, None), expected)
+    assert_only(functions.redis.start_conflicts(text, settings, REDIS, None), expected)
 
 
 @pytest.mark.parametrize(
@@ -196,7 +217,7 @@ def test_redis_settings(text, expected) -> None:
     ],
 )
 def test_redis_files(path, text, is_valid) -> None:
-    needs = start.redis_server_requirements({"dir": "/d", "aclfile": "/acl"}, REDIS, "", {}, "")
+    needs = functions.redis.start_requirements({"dir": "/d", "aclfile": "/acl"}, REDIS, "", {}, "")
     assert accepts(needs, path, text) == is_valid
 
 
@@ -214,7 +235,7 @@ def test_redis_files(path, text, is_valid) -> None:
 def test_append_only_files(tmp_path: Path, content, expected) -> None:
     (tmp_path / "manifest").write_text("file old seq 1 type h\nfile a.incr.aof seq 2 type i\n")
     (tmp_path / "a.incr.aof").write_bytes(content)
-    assert_only(run("redis/check_aof.sh", manifest=tmp_path / "manifest"), expected)
+    assert_only(run("redis/scripts/check_aof.sh", manifest=tmp_path / "manifest"), expected)
 
 
 @pytest.mark.parametrize(
@@ -233,12 +254,14 @@ def test_append_only_files(tmp_path: Path, content, expected) -> None:
 )
 def test_sentinel_statements(line, expected) -> None:
     others = f"runid $40 {'a' * 40} $12 voted-leader $40 {'b' * 40}".replace(" ", "\r\n")
-    assert_only(start.sentinel_conflicts(f"{SENTINEL}sentinel {line}", others, "7.0.15"), expected)
+    assert_only(
+        functions.redis.sentinel_conflicts(f"{SENTINEL}sentinel {line}", others, "7.0.15"), expected
+    )
 
 
 def test_robustmq_needs_its_manifest_and_the_ports_of_its_roles() -> None:
     config = {"mqtt_runtime.server.tcp_port": 1, "storage_runtime.tcp_port": 2}
-    needs = start.robustmq_requirements(["/d"], {"roles": ["engine"]}, config)
+    needs = functions.robustmq.start_requirements(["/d"], {"roles": ["engine"]}, config)
     assert [need["port"] for need in needs if need["kind"] == "listen"] == [2]
     assert accepts(needs, "/d/db/CURRENT", "MANIFEST-000005\n")
     assert not accepts(needs, "/d/db/CURRENT", "")
@@ -252,10 +275,10 @@ def test_a_transaction_log_is_damaged_only_by_a_complete_record(tmp_path, record
     header = struct.pack(">QI", zlib.adler32(b"data"), max(4, len(record) - 1))
     (tmp_path / "version-2").mkdir()
     (tmp_path / "version-2/log.1").write_bytes(b"ZKLG".ljust(16) + header + record + bytes(99))
-    assert_only(run("zookeeper/check_log.sh", log_dir=tmp_path, limit=8), expected)
+    assert_only(run("zookeeper/scripts/check_log.sh", log_dir=tmp_path, limit=8), expected)
 
 
 @pytest.mark.parametrize(("has_tls", "expected"), [(True, ""), (False, "cluster.tls is set")])
 def test_routes_keep_their_use_of_tls(has_tls, expected) -> None:
     varz = {"cluster": {"tls_required": has_tls}}
-    assert_only(start.nats_conflicts({"cluster": {"tls": {}}}, {}, varz, []), expected)
+    assert_only(functions.nats.start_conflicts({"cluster": {"tls": {}}}, {}, varz, []), expected)

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from raftfleet.systems.facts import identities, patroni, start, vault
 from raftfleet.systems.facts.general import with_unit_access
 from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.audit import functions
+from tests.audit.functions import identities, patroni, vault
 from tests.products import recorder
 from tests.products.replay import recordings_of, replay
 
@@ -18,7 +19,7 @@ def healthy(product: str) -> recorder.RecordedCluster:
 @pytest.mark.parametrize("key", ["seal", "auto-seal", "storage"])
 def test_a_value_does_not_start_a_stanza_of_vault(key: str) -> None:
     stanzas = vault.tls_statements(f'seal "transit" {{\nkey_name = "{key}"\nmount_path = "t/"\n}}')
-    seal = start.transit_seal(stanzas, {"VAULT_TOKEN": "a"}, ["vault"])
+    seal = vault.transit_seal(stanzas, {"VAULT_TOKEN": "a"}, ["vault"])
     assert (seal["token"], seal["mount_path"]) == ("a", "t/")
 
 
@@ -48,5 +49,5 @@ def test_the_other_requirements_are_checked_if_one_input_is_unknown() -> None:
 def test_a_value_that_depends_on_the_host_is_no_identity() -> None:
     settings = {"a": "$HOSTNAME", "b": "default", "c": "", "d": 0}
     assert identities.literal(settings, *"abcde") == {"d": "0"}
-    assert identities.rabbitmq({"name": "rabbit"}) == {}
-    assert identities.galera({"wsrep_node_address": "h"}, {"base_port": "5567"}) == {}
+    assert functions.rabbitmq.identities({"name": "rabbit"}) == {}
+    assert functions.galera.identities({"wsrep_node_address": "h"}, {"base_port": "5567"}) == {}

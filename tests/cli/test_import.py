@@ -8,7 +8,7 @@ import shutil
 from typing import TYPE_CHECKING
 
 from raftfleet.cli import run
-from tests.systems.robustmq.made import make_recording
+from tests.products.robustmq.adapter.made import make_recording
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -11,7 +11,7 @@ import pytest
 
 from tests.e2e.conftest import only_in_soak, sandbox_fleet
 from tests.e2e.test_drills import DRILL, new_run, run_names, until_event
-from tests.systems.etcd.versions import program
+from tests.products.etcd.adapter.versions import program
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

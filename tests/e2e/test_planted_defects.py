@@ -11,7 +11,7 @@ import pytest
 import yaml
 
 from tests.checks.regressions import CAUSES, first_lines
-from tests.systems.etcd.planted import planted
+from tests.products.etcd.adapter.planted import planted
 
 from .conftest import only_in_soak, sandbox_fleet
 

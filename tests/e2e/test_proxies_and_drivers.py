@@ -205,7 +205,9 @@ class TestSentinel:
             before = set(
                 master.keys("raftfleet-*")
             )  # an earlier test's endpoint could not delete them
-        description = yaml.safe_load((REPOSITORY / "config/systems/redis.yml").read_text())
+        description = yaml.safe_load(
+            (REPOSITORY / "raftfleet/products/redis/description.yml").read_text()
+        )
         description["writes"] = {
             "client": "redis",
             "address": "127.0.0.1:{{ redis_port }}",

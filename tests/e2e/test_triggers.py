@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 import yaml
 
-from tests.systems.etcd.versions import VERSIONS, program
+from tests.products.etcd.adapter.versions import VERSIONS, program
 
 from .conftest import only_in_soak, sandbox_fleet
 

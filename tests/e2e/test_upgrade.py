@@ -11,8 +11,8 @@ import pytest
 import yaml
 
 from raftfleet.errors import ExitCode
+from tests.products.etcd.adapter.versions import SOURCES, program
 from tests.published.releases import go_program
-from tests.systems.etcd.versions import SOURCES, program
 
 from .conftest import only_in_soak, sandbox_fleet
 from .daemon import until

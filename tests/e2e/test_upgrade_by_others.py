@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.products.etcd.adapter.versions import SOURCES
 from tests.products.patroni.cluster import patroni_fleet
 from tests.published.releases import go_program, wheels
 from tests.requirements import need
-from tests.systems.etcd.versions import SOURCES
 
 from .conftest import only_in_soak
 from .test_existing_cluster import existing_etcd, on

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from tests.products import PRODUCTS
 from tests.products.cluster import cluster_class
-from tests.systems.etcd.versions import program
+from tests.products.etcd.adapter.versions import program
 
 if __name__ == "__main__":
     # Errors are ignored here. The test that needs the product tries again, and reports them.

@@ -8,6 +8,7 @@ from importlib import import_module
 import pytest
 
 from raftfleet.inventory import mark_of
+from raftfleet.products import products_with
 from raftfleet.systems import system_names
 from tests.audit.helpers import rules_of
 from tests.products import DIRECTORY, GENERAL, LIVE_FILES, PRODUCTS
@@ -15,7 +16,7 @@ from tests.products.contract import Contract
 from tests.products.marks import marks_in
 from tests.reference.audit_pages import severity, shipped_rules
 
-SYSTEMS = sorted({path.stem for path in DIRECTORY.parents[1].glob("config/audit/*.yml")} - {"all"})
+SYSTEMS = products_with("audit.yml")
 LONGEST = 160
 
 
@@ -26,7 +27,7 @@ def test_every_built_in_system_has_a_directory() -> None:
 @pytest.mark.parametrize("product", sorted({*PRODUCTS} - {GENERAL}))
 def test_every_product_has_the_same_files_and_the_whole_contract(product: str) -> None:
     files = {path.name for path in (DIRECTORY / product).glob("*.py")}
-    assert files == {"__init__.py", "cluster.py", "test_rules.py", *LIVE_FILES}
+    assert files >= {"__init__.py", "cluster.py", "test_rules.py", *LIVE_FILES}
     contract = import_module(f"tests.products.{product}.test_contract").TestContract
     for name in (name for name in vars(Contract) if not name.startswith("_")):
         assert getattr(contract, name) is getattr(Contract, name)

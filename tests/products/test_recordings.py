@@ -13,8 +13,8 @@ from tests.products import DIRECTORY, GENERAL, PRODUCTS, recorder
 from tests.products.cluster import cluster_class
 from tests.products.marks import marks_in
 from tests.products.replay import Replay, differences, recordings_of, replay
+from tests.reference.audit_pages import AUDIT_FILES
 
-AUDIT_FILES = sorted((DIRECTORY.parents[1] / "config/audit").glob("*.yml"))
 RECORDINGS = [path for product in PRODUCTS for path in recordings_of(product)]
 
 
@@ -51,16 +51,16 @@ def test_every_release_is_recorded_healthy_and_with_weaknesses(product: str) -> 
     assert recorded == {(release, healthy) for release in releases for healthy in (True, False)}
 
 
-@pytest.mark.parametrize("file", AUDIT_FILES, ids=lambda file: file.name)
-def test_every_fact_and_rule_is_tested(file) -> None:
+@pytest.mark.parametrize("system", AUDIT_FILES)
+def test_every_fact_and_rule_is_tested(system: str) -> None:
     """A fact needs a value that is not empty. A rule needs a finding, and a pass."""
-    defined, is_general = load_yaml(path=file), file.stem == "all"
-    product = GENERAL if is_general else file.stem.partition("-")[0]
+    defined, is_general = load_yaml(path=AUDIT_FILES[system]), system == "all"
+    product = GENERAL if is_general else system.partition("-")[0]
     replays = [
         result
         for path in (RECORDINGS if is_general else recordings_of(product))
         for result in replays_of(path)
-        if is_general or result.recorded.system == file.stem
+        if is_general or result.recorded.system == system
     ]
     answered = {
         name

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.systems.etcd.versions import SOURCES
+from tests.products.etcd.adapter.versions import SOURCES
 
 from .defect import Defect, Variables
 from .releases import go_program

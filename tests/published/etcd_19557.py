@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.systems.etcd.versions import program
+from tests.products.etcd.adapter.versions import program
 
 from .defect import Defect, Variables
 from .etcd_14370 import release as etcd

@@ -9,12 +9,12 @@ from __future__ import annotations
 
 import yaml
 
-from raftfleet.shipped import shipped
+from raftfleet.products import product_file
 
 from .defect import Defect
 from .nats_7564 import release
 
-_NATS = yaml.safe_load(shipped("config", "systems", "nats.yml").read_text())
+_NATS = yaml.safe_load(product_file("nats", "description.yml").read_text())
 _NATS["logs"]["problems"] = ["^Error applying entries .* sequence mismatch"]
 
 DEFECT = Defect(

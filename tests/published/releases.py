@@ -11,7 +11,7 @@ from shlex import join
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import RaftfleetError
-from tests.systems.etcd.versions import cache_folder
+from tests.products.etcd.adapter.versions import cache_folder
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -6,8 +6,9 @@ import re
 from typing import TYPE_CHECKING
 
 from raftfleet.audit import keys, load_rules
+from raftfleet.audit.rules import GENERAL_RULES
 from raftfleet.inventory import load_yaml
-from raftfleet.shipped import shipped
+from raftfleet.products import product_file, products_with
 from raftfleet.systems import system_named
 
 from .markdown import inline, names, sentence, table
@@ -18,18 +19,18 @@ if TYPE_CHECKING:
     from raftfleet.audit import Rule
 
 GENERAL = "all"
+AUDIT_FILES = {GENERAL: GENERAL_RULES} | {
+    name: product_file(name, "audit.yml") for name in products_with("audit.yml")
+}
 
 
 def shipped_rules() -> dict[str, list[Rule]]:
     """Return the rules that each built-in audit file defines, with the general file first."""
-    paths = sorted(
-        shipped("config", "audit").glob("*.yml"), key=lambda p: (p.stem != GENERAL, p.stem)
-    )
     by_file = {}
-    for path in paths:
-        loaded = load_rules(system_named("etcd" if path.stem == GENERAL else path.stem, ())).rules
+    for system, path in AUDIT_FILES.items():
+        loaded = load_rules(system_named("etcd" if system == GENERAL else system, ())).rules
         defined = load_yaml(path=path).get("rules", {})
-        by_file[path.stem] = [loaded[name] for name in defined if "about" in defined[name]]
+        by_file[system] = [loaded[name] for name in defined if "about" in defined[name]]
     return by_file
 
 
@@ -100,6 +101,6 @@ def audit_keys() -> Iterator[str]:
     yield _meanings("fact", keys.PROCESS_FACTS)
     yield "## Facts that a product defines"
     yield "Defining one of these facts for a product switches on the general rule that uses it. Most of those rules are unchecked until then. Define a fact as none or as an empty list if the product does not have its subject."
-    general = load_yaml(path=shipped("config", "audit", f"{GENERAL}.yml"))["facts"]
+    general = load_yaml(path=GENERAL_RULES)["facts"]
     described = {n: f["about"] for n, f in general.items() if isinstance(f, dict) and "about" in f}
     yield _meanings("fact", described)

@@ -32,6 +32,7 @@ from raftfleet.modules.fabric.task import FabricTask
 from raftfleet.modules.raft import raft_modules
 from raftfleet.modules.raft.fault_module import WAITING, FaultModule
 from raftfleet.modules.raft.host_wide import HostWideModule
+from raftfleet.products import product_file, products_with
 from raftfleet.project import shipped_drills
 from raftfleet.report.finding_labels import check_name
 from raftfleet.systems.described import keys
@@ -365,7 +366,7 @@ def _comments(path: Path, indent: str) -> dict[str, str]:
 
 def product_variables(product: str) -> Iterator[tuple[str, str, str]]:
     """Yield the name, default and description of each variable of a product's description and role."""
-    description = REPOSITORY / "config" / "systems" / f"{product}.yml"
+    description = product_file(product, "description.yml")
     role = REPOSITORY / "roles" / product / "defaults" / "main.yml"
     of_drills = load_yaml(path=description).get("variables", {}) if description.exists() else {}
     of_role = load_yaml(path=role) if role.exists() else {}
@@ -386,7 +387,7 @@ def product_variables(product: str) -> Iterator[tuple[str, str, str]]:
 
 
 PRODUCTS = sorted(
-    {path.stem for path in REPOSITORY.glob("config/systems/*.yml")}
+    {*products_with("description.yml")}
     | {path.parts[-3] for path in REPOSITORY.glob("roles/*/defaults/main.yml")}
 )
 

@@ -93,7 +93,7 @@ def test_descriptions_accept_only_keys_that_are_listed() -> None:
     accepted |= {ast.unparse(c.args[2]) for c in calls if ast.unparse(c.func) == "Section"}
     assert {"keys.TOP", "keys.STATUS"} <= accepted
     others = {names for names in accepted if "keys." not in names or "'" in names}
-    # Queries are keyed by the user's connection methods, and config/recommendations/ has one key.
+    # Queries are keyed by the user's connection methods, and recommendations.yml has one key.
     assert others == {"ways", "('recommendations',)"}, "use a table of described/keys.py"
 
 

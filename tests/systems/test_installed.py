@@ -10,7 +10,7 @@ import pytest
 from raftfleet.errors import UsageError
 from raftfleet.systems import SYSTEMS, read_recording, system_named, system_names
 from tests.installed_package import install_package
-from tests.systems.robustmq.made import make_recording
+from tests.products.robustmq.adapter.made import make_recording
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -11,8 +11,8 @@ import pytest
 
 from raftfleet.cluster.api.connections import NodeAccess
 from raftfleet.journal.values import NodeIdentity
+from raftfleet.products.etcd.load import EtcdCodec
 from raftfleet.systems import system_named
-from raftfleet.systems.etcd.load import EtcdCodec
 from raftfleet.systems.protocol import AccessError, Ack, Node, Refused, Unknown
 from raftfleet.systems.queries import HttpQuery, TcpQuery
 

@@ -6,11 +6,12 @@ import pytest
 import yaml
 
 from raftfleet.errors import SourceError
+from raftfleet.products import product_file, products_with
+from raftfleet.products.robustmq.server_keys import server_keys
 from raftfleet.redaction import register_secrets
 from raftfleet.secret_syntax import _looks_secret
 from raftfleet.shipped import shipped
 from raftfleet.systems import system_named
-from raftfleet.systems.robustmq.server_keys import server_keys
 from tests.canaries import PRODUCTS, canaries, declared, leaks, nested
 from tests.systems.described.examples import STORE, described
 
@@ -49,7 +50,8 @@ error looking up token: permission denied \xff
 def test_every_variable_with_a_secret_name_is_declared() -> None:
     files = shipped("roles").glob("*/defaults/main.yml")
     names = {name for file in files for name in yaml.safe_load(file.read_text())}
-    for file in shipped("config", "systems").glob("*.yml"):
+    for product in products_with("description.yml"):
+        file = product_file(product, "description.yml")
         names |= yaml.safe_load(file.read_text())["variables"].keys()
     keys = {f"robustmq_config.{name}" for name, key in server_keys().items() if key.secret}
     assert {*filter(_looks_secret, names), *keys} <= {*declared()} <= names | keys

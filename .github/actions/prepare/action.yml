@@ -9,7 +9,7 @@ runs:
       shell: bash
     - uses: actions/setup-go@v6
       with:
-        go-version-file: tests/systems/etcd/server/go.mod
+        go-version-file: tests/products/etcd/adapter/server/go.mod
         cache: false
     - uses: mamba-org/setup-micromamba@v2
       with:

@@ -15,7 +15,7 @@ from raftfleet.inventory.booleans import as_boolean
 from raftfleet.inventory.marked import mark_of, plain
 from raftfleet.reasons import Cause, Reason
 from raftfleet.systems.client import Target
-from raftfleet.systems.drivers import MESSAGING_DRIVERS, MissingLibraryError, load_messaging_client
+from raftfleet.systems.drivers import MissingLibraryError, built_in_drivers, load_messaging_client
 from raftfleet.systems.messaging import Guarantees, Listener
 from raftfleet.systems.setting_errors import mark_at, nearest_hint
 from raftfleet.workload.connection import describe_error
@@ -224,7 +224,9 @@ def _clients(system: System, settings: object, base: Path) -> dict[str, _Client]
         elif "port" in overrides and _NAME.fullmatch(str(name)):
             listener: Listener[Node] = Listener(port=lambda _: 0, default=True)
             clients[str(name)] = _Client(str(name), listener, base, overrides, mark)
-        elif name not in MESSAGING_DRIVERS:  # those settings can be meant for another cluster
+        elif name not in built_in_drivers(
+            messaging=True
+        ):  # those settings can be meant for another cluster
             problem = f"`raft_messaging`: {system.name} has no messaging client named {name!r}"
             hint = (
                 "to add a client, set its `port` and `client`, and name it with letters and digits"

@@ -4,15 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.errors import UsageError
 from raftfleet.inventory import load_yaml
-from raftfleet.shipped import shipped
+from raftfleet.products import product_file, products_with
 
 from .adapter import Described
 from .reader import read_description
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable
     from pathlib import Path
 
 __all__ = ["described_file", "described_names", "shipped_file"]
@@ -25,27 +24,20 @@ def described_file(name: str, folders: Iterable[Path]) -> Described | None:
 
     Raises `SourceError` if the file is invalid.
     """
-    return _read(name, (folder / _FOLDER for folder in folders))
+    return _read(name, (folder / _FOLDER / f"{name}.yml" for folder in folders))
 
 
 def shipped_file(name: str) -> Described | None:
-    """Return the adapter defined by the built-in `config/systems/NAME.yml`, or None if none exists."""
-    return _read(name, _shipped())
+    """Return the adapter defined by a built-in product's description, or None if none exists."""
+    return _read(name, [product_file(name, "description.yml")])
 
 
 def described_names(folders: Iterable[Path]) -> set[str]:
     """Return the names of all systems defined in YAML files, whether built in or under ``folders``."""
-    places = [*(folder / _FOLDER for folder in folders), *_shipped()]
-    return {path.stem for place in places for path in place.glob("*.yml")}
+    names = {path.stem for folder in folders for path in folder.glob(f"{_FOLDER}/*.yml")}
+    return names.union(products_with("description.yml"))
 
 
-def _read(name: str, places: Iterable[Path]) -> Described | None:
-    path = next((path for place in places if (path := place / f"{name}.yml").is_file()), None)
+def _read(name: str, paths: Iterable[Path]) -> Described | None:
+    path = next((path for path in paths if path.is_file()), None)
     return Described(read_description(load_yaml(path=path), name)) if path else None
-
-
-def _shipped() -> Iterator[Path]:
-    try:
-        yield shipped("config", _FOLDER)
-    except UsageError:  # there are no built-in descriptions
-        return

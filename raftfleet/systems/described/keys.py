@@ -105,7 +105,7 @@ A query for an `http` connection method is a path, or a mapping with these keys.
 """
 
 SCRIPT: Final = {
-    "file": "The path of a file, relative to the description. If it does not exist there, the built-in `config/systems/` is searched. Required.",
+    "file": "The path of a file, relative to the description. If it does not exist there, `PRODUCT/FILE` names a script of a built-in product. So does `scripts/FILE` in `systems/PRODUCT.yml`. Required.",
 }
 """Scripts in files
 

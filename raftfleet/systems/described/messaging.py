@@ -12,7 +12,7 @@ from raftfleet.inventory.marked import mark_of, plain
 from raftfleet.journal.values import RetentionLimit
 from raftfleet.playbook.templating import Scope
 from raftfleet.playbook.templating.check_syntax import names_in
-from raftfleet.systems.drivers import MESSAGING_DRIVERS
+from raftfleet.systems.drivers import built_in_drivers
 from raftfleet.systems.messaging import Listener
 from raftfleet.systems.protocol import AccessError
 
@@ -47,8 +47,8 @@ def read_messaging(
     for name in clients:
         section = clients.section(name, keys.MESSAGING)
         section.need("port")
-        if "client" not in section and name not in MESSAGING_DRIVERS:
-            hint = f"use one of {', '.join(MESSAGING_DRIVERS)}, or add `client: FILE.py:Class`"
+        if "client" not in section and name not in (known := built_in_drivers(messaging=True)):
+            hint = f"use one of {', '.join(known)}, or add `client: FILE.py:Class`"
             raise clients.error(name, "is not the name of a built-in messaging client", hint)
         options = section.names("options").given
         check_templates_in(options, (*names, "nodes"))

@@ -12,7 +12,7 @@ from raftfleet.inventory.marked import MarkedDict, mark_of
 from raftfleet.journal.values import Chooser
 from raftfleet.playbook.templating.check_syntax import cached_on_disk
 from raftfleet.portability import LinuxSignal
-from raftfleet.systems.drivers import DRIVERS
+from raftfleet.systems.drivers import built_in_drivers
 
 from . import keys
 from .description import (
@@ -103,7 +103,7 @@ class _Reader:
             settings=self._settings(),
             writes=self._writes(),
             messaging=read_messaging(top, self._known, self._ask),
-            driver=top.word("driver", DRIVERS),
+            driver=top.word("driver", built_in_drivers()),
             setup=self._setup(),
             unreachable=top.text("unreachable"),
             digest=self._digest(),

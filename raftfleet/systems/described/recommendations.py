@@ -1,7 +1,7 @@
 """Reads and evaluates the rules that recommend better values for a product's settings.
 
 The rules are under `recommendations` in a YAML system description. An adapter that is written in
-Python has them in `config/recommendations/NAME.yml`. docs/reference/description-keys.md documents the keys.
+Python has them in `raftfleet/products/NAME/recommendations.yml`. docs/reference/description-keys.md documents the keys.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from raftfleet.errors import SourceError, nearest
 from raftfleet.inventory import load_yaml, mark_of
 from raftfleet.journal.tuning import Figure, Proposal, Setting, Symptom
 from raftfleet.playbook.templating import Scope, TemplatingError
+from raftfleet.products import product_file
 from raftfleet.record import Record
-from raftfleet.shipped import shipped
 
 from . import keys
 from .section import Section
@@ -69,11 +69,11 @@ def read_rules(top: Section, variables: Collection[str]) -> tuple[Rule, ...]:
 
 @cache
 def shipped_rules(system: str, variables: tuple[str, ...]) -> tuple[Rule, ...]:
-    """Load a product's built-in tuning advice from `config/recommendations/SYSTEM.yml`.
+    """Load a product's built-in tuning advice from `raftfleet/products/SYSTEM/recommendations.yml`.
 
     ``variables`` names the Jinja variables that the rules are allowed to use, as in `read_rules`.
     """
-    given = load_yaml(path=shipped("config", "recommendations", f"{system}.yml"))
+    given = load_yaml(path=product_file(system, "recommendations.yml"))
     return read_rules(Section(given, "", ("recommendations",), mark_of(given)), variables)
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from raftfleet.errors import Mark
 from raftfleet.inventory.marked import MarkedStr
 from raftfleet.inventory.yaml_loader import read_text
-from raftfleet.shipped import shipped
+from raftfleet.products import product_file
 
 from . import keys
 from .section import Section, checked_template
@@ -37,9 +37,12 @@ def read_command_line(way: Section, names: Collection[str]) -> tuple[str, ...]:
 def _content(script: Section) -> MarkedStr:
     script.need("file")
     name = script.text("file")
-    path = Path(script.mark.file if script.mark else "").parent / name
+    description = Path(script.mark.file if script.mark else "")
+    path = description.parent / name
     # A user's copy of a built-in description works without copies of its scripts.
-    if not path.is_file() and (built_in := shipped("config", "systems") / name).is_file():
+    directory = str(Path(name).parent)
+    product = description.stem if directory == "scripts" else directory
+    if not path.is_file() and (built_in := product_file(product, "scripts", path.name)).is_file():
         path = built_in
     if not path.is_file():
         hint = "give the path relative to the file that contains the description"

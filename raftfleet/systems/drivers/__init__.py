@@ -1,7 +1,7 @@
 """Workload clients that use a product's usual Python driver, as an application does.
 
-Each driver is a subclass of `Client` or `MessagingClient` in its own module. The libraries are
-optional extras, so a module is imported only when its driver is requested.
+Each driver is a subclass of `Client` or `MessagingClient` in a product's directory. The libraries
+are optional extras, so `product.yml` declares the driver, and it is imported only when requested.
 """
 
 from __future__ import annotations
@@ -11,9 +11,10 @@ import importlib.util
 import inspect
 import sys
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from raftfleet.errors import UsageError
+from raftfleet.products import product_module, product_sections
 from raftfleet.systems.client import Client
 from raftfleet.systems.messaging import MessagingClient
 from raftfleet.systems.setting_errors import nearest_hint
@@ -26,9 +27,8 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import System
 
 __all__ = [
-    "DRIVERS",
-    "MESSAGING_DRIVERS",
     "MissingLibraryError",
+    "built_in_drivers",
     "client_class",
     "load_client",
     "load_messaging_client",
@@ -40,6 +40,9 @@ class MissingLibraryError(UsageError):
 
 
 class _Driver(NamedTuple):
+    product: str
+    module: str
+    name: str
     class_name: str
     library: str = ""
     """The module to import from an optional extra, if the driver needs one."""
@@ -47,24 +50,11 @@ class _Driver(NamedTuple):
     """The name of that extra, if it differs from the driver's name."""
 
 
-DRIVERS: Final = {
-    "etcd": _Driver("EtcdClient"),
-    "mysql": _Driver("MysqlClient", "pymysql"),
-    "nats": _Driver("NatsClient", "nats"),
-    "postgresql": _Driver("PostgresqlClient", "psycopg"),
-    "redis": _Driver("RedisClient", "redis"),
-    "vault": _Driver("VaultClient"),
-    "zookeeper": _Driver("ZookeeperClient", "kazoo"),
-}
-"""The built-in key-value drivers by name. Each is implemented in the module of that name."""
-
-MESSAGING_DRIVERS: Final = {
-    "amqp": _Driver("AmqpClient", "pika"),
-    "jetstream": _Driver("JetstreamClient", "nats", "nats"),
-    "kafka": _Driver("KafkaClient", "confluent_kafka"),
-    "mqtt": _Driver("MqttClient", "paho.mqtt"),
-}
-"""The built-in messaging clients by name. Each is implemented in the module of that name."""
+def built_in_drivers(*, messaging: bool = False) -> dict[str, _Driver]:
+    """Return the key-value drivers or the messaging drivers by name."""
+    module = "messaging_driver" if messaging else "driver"
+    sections = sorted(product_sections(module).items(), key=lambda entry: entry[1]["name"])
+    return {section["name"]: _Driver(product, module, **section) for product, section in sections}
 
 
 def _choices(drivers: Mapping[str, _Driver]) -> str:
@@ -79,7 +69,7 @@ def client_class(name: str | None, system: System, base: Path) -> type[Client]:
     if not (name := name or system.driver):
         raise UsageError(
             f"raftfleet has no default client for {system.name}",
-            hint=f"set the endpoint's `client` to {_choices(DRIVERS)}",
+            hint=f"set the endpoint's `client` to {_choices(built_in_drivers())}",
         )
     return load_client(name, base)
 
@@ -91,13 +81,13 @@ def load_client(name: str, base: Path) -> type[Client]:
     is not installed, or if the class cannot be imported or is not a complete `Client`.
     """
     hint = "every client needs the methods `write(key, value)` and `read(keys)`"
-    return _load(name, base, Client, DRIVERS, hint)
+    return _load(name, base, Client, built_in_drivers(), hint)
 
 
 def load_messaging_client(name: str, base: Path) -> type[MessagingClient]:
     """Import a `MessagingClient` class, in the way that `load_client` imports a key-value client."""
     hint = "docs/guides/write-a-workload.md describes the methods of a messaging client"
-    return _load(name, base, MessagingClient, MESSAGING_DRIVERS, hint)
+    return _load(name, base, MessagingClient, built_in_drivers(messaging=True), hint)
 
 
 def _load(
@@ -146,7 +136,7 @@ def _built_in(name: str, drivers: Mapping[str, _Driver]) -> type[Any]:
             f"there is no driver named {name!r}",
             hint=nearest_hint(name, drivers, f"use {_choices(drivers)}"),
         )
-    class_name, library, extra = drivers[name]
+    product, module, _, class_name, library, extra = drivers[name]
     try:
         if library:
             import_module(library)
@@ -155,7 +145,7 @@ def _built_in(name: str, drivers: Mapping[str, _Driver]) -> type[Any]:
             f"the {name} driver needs the Python library {library}, which cannot be imported: {error}",
             hint=f"install it with: {sys.executable} -m pip install 'raftfleet[{extra or name}]'",
         ) from None
-    driver: type[Any] = getattr(import_module(f".{name}", __name__), class_name)
+    driver: type[Any] = getattr(product_module(product, module), class_name)
     return driver
 
 

@@ -1,4 +1,4 @@
-"""Computes facts and evidence for the audit rules of every product (`config/audit/all.yml`)."""
+"""Computes facts and evidence for the audit rules of every product (`raftfleet/audit/all.yml`)."""
 
 from __future__ import annotations
 
@@ -8,19 +8,6 @@ from raftfleet.systems.facts.unknown import UnknownFactError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
-
-__all__ = [
-    "clock_skew",
-    "connected_voters",
-    "data_mounts",
-    "describe_by_node",
-    "describe_margin",
-    "describe_values",
-    "is_partly_set",
-    "spare_voters",
-    "vital_links",
-    "with_unit_access",
-]
 
 
 def data_mounts(persistent_disks: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:

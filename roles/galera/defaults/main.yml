@@ -1,4 +1,4 @@
-# Drills also read the galera_ variables. They are documented in config/systems/galera.yml.
+# Drills also read the galera_ variables. They are documented in raftfleet/products/galera/description.yml.
 galera_port: 3306
 galera_cluster_port: 4567
 galera_ist_port: 4568

@@ -1,5 +1,5 @@
 # A NATS server with JetStream, from Debian's package. Drills also read the nats_ variables, which have the same
-# defaults in config/systems/nats.yml.
+# defaults in raftfleet/products/nats/description.yml.
 nats_port: 4222
 nats_monitoring_port: 8222
 nats_cluster_port: 6222

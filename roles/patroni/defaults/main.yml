@@ -1,6 +1,6 @@
 # Patroni applies the cluster-wide settings only at bootstrap. Change them later with `patronictl edit-config`.
 
-# Drills also read these variables. They are documented in config/systems/patroni.yml.
+# Drills also read these variables. They are documented in raftfleet/products/patroni/description.yml.
 patroni_port: 8008
 patroni_postgresql_port: 5432
 patroni_ttl: 30

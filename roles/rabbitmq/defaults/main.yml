@@ -1,5 +1,5 @@
 # RabbitMQ 4 with the metadata store Khepri. RabbitMQ and Erlang have to be installed on the hosts already. Drills also read
-# the variables from rabbitmq_erlang_cookie to rabbitmq_prefix; config/systems/rabbitmq.yml lists their other variables.
+# the variables from rabbitmq_erlang_cookie to rabbitmq_prefix; raftfleet/products/rabbitmq/description.yml lists their other variables.
 #
 # The Erlang cookie is required. Whoever has it controls the nodes, so encrypt it with ansible-vault.
 rabbitmq_erlang_cookie: ""

@@ -1,6 +1,6 @@
 # The instance name for Debian's unit redis-server@NAME. The package's default instance is not touched.
 redis_instance: raftfleet
-# config/systems/redis.yml lists all variables. For those that are not set, Redis and Sentinel use their own defaults.
+# raftfleet/products/redis/description.yml lists all variables. For those that are not set, Redis and Sentinel use their own defaults.
 redis_port: 6379
 redis_sentinel_port: 26379
 redis_sentinel_name: mymaster

@@ -1,5 +1,5 @@
 # Vault with integrated storage and a Shamir seal. The `vault` binary has to be installed on the hosts already. Drills also
-# read vault_port and vault_data_path; config/systems/vault.yml lists their other variables.
+# read vault_port and vault_data_path; raftfleet/products/vault/description.yml lists their other variables.
 vault_port: 8200
 vault_data_path: /var/lib/vault
 # The role initializes a new cluster, and saves its key shares and root token to this JSON file on the controller.

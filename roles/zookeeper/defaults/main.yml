@@ -2,7 +2,7 @@
 #
 #   apt-get install --no-install-recommends zookeeper
 #
-# Drills also read the zookeeper_ variables, which have the same defaults in config/systems/zookeeper.yml.
+# Drills also read the zookeeper_ variables, which have the same defaults in raftfleet/products/zookeeper/description.yml.
 zookeeper_client_port: 2181
 zookeeper_quorum_port: 2888
 zookeeper_election_port: 3888

@@ -12,11 +12,12 @@ from raftfleet.audit import load_rules
 from raftfleet.audit.defects import Trigger, load_defects
 from raftfleet.checks.all_checks import CHECKS
 from raftfleet.errors import SourceError
+from raftfleet.products import products_with
 from raftfleet.systems import system_named
 from tests.audit.helpers import check_rule
 
 ROOT = Path(__file__).parents[3]
-SYSTEMS = sorted(path.stem for path in (ROOT / "config/audit/defects").iterdir())
+SYSTEMS = products_with("defects.yml")
 PUBLISHED = [
     import_module(f"tests.published.{path.stem}").DEFECT
     for path in sorted((ROOT / "tests/published").glob("*_[0-9]*.py"))

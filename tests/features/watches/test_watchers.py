@@ -21,7 +21,7 @@ from raftfleet.features.watches.events import WatchClosed, WatchOpened
 from raftfleet.journal import cluster_state
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Port
-from raftfleet.systems.etcd.watches import Watches
+from raftfleet.products.etcd.watches import Watches
 from raftfleet.testing import journal as stories
 from raftfleet.testing.system import FakeSystem, toy_node
 from raftfleet.transport import LocalOptions, make_transport

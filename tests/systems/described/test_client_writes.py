@@ -11,7 +11,7 @@ from raftfleet.errors import SourceError
 from raftfleet.systems import AccessError, Ack, Refused, Unknown, system_named
 from raftfleet.systems.described import Described
 from raftfleet.systems.described.trial import try_writes
-from raftfleet.systems.drivers import DRIVERS, load_client
+from raftfleet.systems.drivers import built_in_drivers, load_client
 from tests.systems.described.examples import STORE, node, saying
 
 if TYPE_CHECKING:
@@ -112,4 +112,4 @@ def test_a_mistake_is_reported_at_its_line(
     "name", ["etcd", "galera", "nats", "patroni", "redis", "vault", "zookeeper"]
 )
 def test_each_shipped_product_names_its_driver(name: str) -> None:
-    assert system_named(name).driver in DRIVERS
+    assert system_named(name).driver in built_in_drivers()

@@ -9,7 +9,8 @@ import pytest
 
 from raftfleet.errors import SourceError
 from raftfleet.inventory import load_yaml
-from raftfleet.shipped import shipped
+from raftfleet.products import product_file
+from raftfleet.systems import system_named
 from raftfleet.systems.described.reader import read_description
 
 if TYPE_CHECKING:
@@ -62,9 +63,12 @@ def test_a_missing_file_is_reported_in_the_description(description: Path) -> Non
 
 
 def test_a_copy_of_a_built_in_description_prefers_its_own_scripts(tmp_path: Path) -> None:
-    original = shipped("config", "systems", "rabbitmq.yml")
-    shutil.copy(original, tmp_path)
-    (tmp_path / "rabbitmq").mkdir()
-    (tmp_path / "rabbitmq/status.erl").write_text("changed.")
+    original = product_file("rabbitmq", "description.yml")
+    shutil.copy(original, tmp_path / "rabbitmq.yml")
+    (tmp_path / "scripts").mkdir()
+    (tmp_path / "scripts/status.erl").write_text("changed.")
     query = status_query(tmp_path / "rabbitmq.yml")
-    assert (query.text, query.way.program) == ("changed.", status_query(original).way.program)
+    assert (query.text, query.way.program) == (
+        "changed.",
+        system_named("rabbitmq").description.status.ask.way.program,
+    )

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 from cryptography import x509
 
 from raftfleet.systems.client import Target
-from raftfleet.systems.drivers import MESSAGING_DRIVERS, load_client, load_messaging_client
+from raftfleet.systems.drivers import built_in_drivers, load_client, load_messaging_client
 from tests.cluster.api.test_routes import certificate
 from tests.requirements import need
 from tests.transport.sshd import free_port, processes
@@ -66,7 +66,11 @@ class Server:
     def client(self, options: dict[str, object] | None = None, **changes: Any) -> Any:
         merged = {**self.options, **(options or {})}
         given = {"name": "app", "address": self.address, "timeout": PATIENCE, **changes}
-        load: Any = load_messaging_client if self.driver in MESSAGING_DRIVERS else load_client
+        load: Any = (
+            load_messaging_client
+            if self.driver in built_in_drivers(messaging=True)
+            else load_client
+        )
         return load(self.driver, Path())(Target(options=merged, **given))
 
     def run(self, *words: object) -> str:

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.products.etcd.driver import EtcdClient
+from raftfleet.products.vault.driver import VaultClient
 from raftfleet.systems import AccessError, Ack, Refused, Unknown
 from raftfleet.systems.client import Target
-from raftfleet.systems.drivers.etcd import EtcdClient
-from raftfleet.systems.drivers.vault import VaultClient
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -67,7 +67,7 @@ def test_a_product_without_a_usual_driver_asks_for_a_client() -> None:
 def test_the_shipped_systems_load_without_any_extra() -> None:
     program = (
         "import sys; sys.modules.update(dict.fromkeys('psycopg redis pymysql kazoo nats'.split()))\n"
-        "from raftfleet import systems; import raftfleet.systems.drivers.etcd\n"
+        "from raftfleet import systems; import raftfleet.products.etcd.driver\n"
         "for name in systems.system_names(): systems.system_named(name)"
     )
     subprocess.run([sys.executable, "-c", program], check=True)
