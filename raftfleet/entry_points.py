@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 import sys
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -61,5 +63,14 @@ def _may_offer(folder: Path) -> bool:
 
     If the entry is a file, such as a zip archive, return True without opening it.
     """
-    files = folder.glob("*-info/entry_points.txt")
-    return folder.is_file() or any(b"[raftfleet." in file.read_bytes() for file in files)
+    try:
+        names = os.listdir(folder)  # noqa: PTH208 - `iterdir` is several times slower
+    except OSError as error:
+        return isinstance(error, NotADirectoryError)
+    return _any_offers(folder, tuple(name for name in names if name.endswith("-info")))
+
+
+@cache
+def _any_offers(folder: Path, packages: tuple[str, ...]) -> bool:
+    files = (folder / package / "entry_points.txt" for package in packages)
+    return any(os.access(file, os.R_OK) and b"[raftfleet." in file.read_bytes() for file in files)

@@ -8,6 +8,7 @@ measured as a lower and an upper bound, so each estimate is a range too.
 from __future__ import annotations
 
 import math
+from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal.values import Interval
@@ -60,6 +61,7 @@ def percentile(durations: Sequence[Interval], percent: float) -> Percentile:
     )
 
 
+@lru_cache
 def values_needed(percent: float) -> int:
     """Return how many samples a percentile needs for its confidence interval to have both bounds."""
     share, count = percent / 100, 2
@@ -68,6 +70,7 @@ def values_needed(percent: float) -> int:
     return count
 
 
+@lru_cache
 def _ranks(count: int, share: float, *, bounded: bool) -> tuple[int, int]:
     """Return the ranks of the sorted samples that bound a percentile's confidence interval.
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 import re
 import string
+from itertools import chain, islice
 from typing import TYPE_CHECKING, Final
 
 from .yaml_errors import LOOKALIKE_SPACES, name_character
@@ -57,7 +58,7 @@ def expand(name: str) -> list[str]:
         return [name]
     names = [name]
     while any(_RANGE.search(partial) for partial in names):
-        names = [expanded for partial in names for expanded in _expand_first(partial)]
+        names = [*islice(chain.from_iterable(map(_expand_first, names)), _MOST + 1)]
         if len(names) > _MOST:
             raise ValueError(
                 f"the host range {name!r} expands to more than {_MOST} hosts, which is the limit"

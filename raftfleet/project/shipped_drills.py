@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
+from functools import cache
 from itertools import takewhile
 from pathlib import Path
 from types import MappingProxyType
@@ -46,14 +47,15 @@ class Step:
     extra_vars: Mapping[str, Any] = field(default_factory=dict)
 
 
-def drills() -> dict[str, str]:
+@cache
+def drills() -> MappingProxyType[str, str]:
     """Return the one-line description of every built-in drill, by name."""
     descriptions = {}
     for path in sorted(shipped("playbooks").glob("*.yml")):
         text = path.read_text(encoding="utf-8")
         if _DECLARES.search(text):
             descriptions[path.stem] = _summary(text)
-    return descriptions
+    return MappingProxyType(descriptions)
 
 
 def _summary(playbook: str) -> str:
