@@ -5,18 +5,23 @@ from __future__ import annotations
 import ctypes
 import gc
 import os
+import re
+import shutil
 import sys
+import zlib
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
+from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
 from tests.process_state import forget_secrets
+from tests.products import DIRECTORY, LIVE_FILES
 from tests.requirements import need, need_hosts, table
 
 if TYPE_CHECKING:
     from collections.abc import Generator
-    from pathlib import Path
 
 pytest_plugins = ["raftfleet.testing.fixtures", "tests.products.plugin"]
 
@@ -25,7 +30,25 @@ _GLIBC_SIGNALS = (32, 33)
 SLOW = {path: int(seconds) for seconds, path in table("slow.txt")}
 _DEFAULT_SECONDS_ON_HOSTS = 20
 _EXAMPLE_NETWORKS = ("192.0.2.", "198.51.100.", "203.0.113.")
+_ALL_ON_HOSTS = re.compile(rb"^pytestmark = .*mark\.hosts", re.MULTILINE)
 _refused: set[str] = set()
+
+# Only a soak tries new examples, so that a result depends neither on luck nor on speed.
+settings.register_profile(
+    "raftfleet",
+    derandomize=not os.environ.get("RAFTFLEET_SOAK"),
+    deadline=None,
+    suppress_health_check=[HealthCheck.too_slow, HealthCheck.function_scoped_fixture],
+)
+settings.load_profile("raftfleet")
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption(
+        "--split-files",
+        action="store_true",
+        help="with `--dist each`, every worker collects and runs only its share of the files",
+    )
 
 
 @pytest.hookimpl(wrapper=True)
@@ -40,12 +63,20 @@ def pytest_collection() -> Generator[None, object, object]:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Do not even import the slow files if only the quick tests are selected."""
-    if config.option.markexpr != "quick" or not collection_path.is_relative_to(config.rootpath):
+    """Do not even import the files of other workers, nor slow files for the quick tests."""
+    if collection_path.suffix != ".py" or not collection_path.is_relative_to(config.rootpath):
         return None
     file = collection_path.relative_to(config.rootpath).as_posix()
-    is_slow = collection_path.is_file() and _listed_seconds(file)
-    return True if is_slow and b"mark.quick" not in collection_path.read_bytes() else None
+    if config.option.split_files:
+        worker = config.workerinput
+        if worker["workerid"] != f"gw{zlib.crc32(file.encode()) % worker['workercount']}":
+            return True
+    if config.option.markexpr != "quick":
+        return None
+    source = collection_path.read_bytes()
+    is_live = collection_path.parent.parent == DIRECTORY and collection_path.name in LIVE_FILES
+    is_slow = is_live or _listed_seconds(file) or _ALL_ON_HOSTS.search(source)
+    return True if is_slow and b"mark.quick" not in source else None
 
 
 @pytest.hookimpl(tryfirst=True)  # before -m deselects tests
@@ -98,9 +129,19 @@ def pytest_runtest_teardown() -> None:
 def pytest_configure() -> None:
     sys.addaudithook(_refuse_example_addresses)
     _reset_glibc_signals()
+    _bypass_python_shim()
+    gc.set_threshold(100_000)  # as in raftfleet's commands
     # Hypothesis would parse all imported source files for constants to use in examples. That takes
     # seconds, and makes the examples of a seeded test depend on which other tests were collected.
     providers.is_local_module_file = lambda _: False
+
+
+def _bypass_python_shim() -> None:
+    """Let scripts find the real `python3`. The shim of pyenv takes ten times as long to start."""
+    directory = Path(shutil.which("python3") or "").parent
+    if directory.name == "shims":
+        real = Path(sys.executable).resolve().parent
+        os.environ["PATH"] = os.environ["PATH"].replace(str(directory), f"{real}:{directory}", 1)
 
 
 def _reset_glibc_signals() -> None:

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from raftfleet.errors import Mark, SourceError, UsageError
@@ -132,9 +132,7 @@ def test_the_clean_files_are_read(name: str, tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("name", FILES)
 @given(data=st.data())
-@settings(
-    max_examples=40, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
-)
+@settings(max_examples=40)
 def test_a_garbled_file_is_read_or_refused_at_a_place(
     name: str, tmp_path: Path, data: st.DataObject
 ) -> None:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 import yaml
-from hypothesis import HealthCheck, example, given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from raftfleet.errors import Mark, SourceError, UsageError
@@ -124,9 +124,7 @@ def _inside(mark: Mark, content: bytes) -> None:
     assert mark.excerpt() or not text
 
 
-_SLOW = settings(
-    max_examples=150, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
-)
+_SLOW = settings(max_examples=150)
 
 
 def test_the_unmodified_playbook_loads(book: Path) -> None:
@@ -189,6 +187,7 @@ def test_a_value_of_any_kind_anywhere(book: Path, data: st.DataObject) -> None:
     style = data.draw(st.sampled_from([None, '"', "'", "|", ">"]))
     text = yaml.dump(
         document,
+        Dumper=yaml.CDumper,
         default_style=style,
         sort_keys=data.draw(st.booleans()),
         allow_unicode=True,
@@ -203,7 +202,6 @@ def test_a_value_of_any_kind_anywhere(book: Path, data: st.DataObject) -> None:
 @example(b"\xff\xfe-\x00")
 @example(b"- hosts: all\n  tasks: [{debug: {msg: \xe9\xff}}]\n")
 @example("- hosts: é\xa0\n".encode() + b"\xff")
-@settings(deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 def test_any_bytes(book: Path, content: bytes) -> None:
     read(book, content)
 
