@@ -47,6 +47,12 @@ def files_in(*directories: str) -> set[str]:
     return {name for name in listing.splitlines() if (REPOSITORY / name).exists()}
 
 
+def sample_of(names: set[str]) -> set[str]:
+    """Return the files of the two top levels, and one of each type from each directory below."""
+    kinds = {(path.parts[:2], path.suffix): path.as_posix() for path in map(Path, sorted(names))}
+    return {*kinds.values()}
+
+
 def wheel_of(source: Path, directory: Path, version: str = "standard") -> set[str]:
     (wheel,) = WheelBuilder(str(source)).build(directory=str(directory), versions=[version])
     with ZipFile(wheel) as archive:
@@ -70,6 +76,8 @@ def test_the_packages_have_all_files_of_the_project_and_no_others(
     tmp_path: Path, origin: str
 ) -> None:
     source, tracked = tmp_path / "source", files_in()
+    if origin != "source archive":  # only there does the selection depend on the files' names
+        tracked = sample_of(tracked)
     create(source, tracked)  # empty files are faster to pack
     for name in ("pyproject.toml", "hatch_build.py", ".gitignore", "raftfleet/__init__.py"):
         shutil.copy(REPOSITORY / name, source / name)
@@ -79,13 +87,14 @@ def test_the_packages_have_all_files_of_the_project_and_no_others(
         source = unpacked_sdist(source, tmp_path / "first")
     create(source, PRIVATE if origin == "source archive" else (*PRIVATE, *LIKE_PROJECT_FILES))
 
-    expected = files_in("raftfleet") | {f"raftfleet/share/{name}" for name in files_in(*SHIPPED)}
+    expected = tracked & files_in("raftfleet")
+    expected |= {f"raftfleet/share/{name}" for name in tracked & files_in(*SHIPPED)}
     assert {"raftfleet/py.typed", "raftfleet/share/playbooks/crash.yml"} <= expected
     assert wheel_of(source, tmp_path) == expected
     sdist = unpacked_sdist(source, tmp_path)
     packed = {path.relative_to(sdist).as_posix() for path in sdist.rglob("*") if path.is_file()}
     assert packed - tracked == {"MANIFEST", "PKG-INFO"}
-    assert tracked - packed == files_in(".ci", ".github", ".pre-commit-config.yaml")
+    assert tracked - packed == tracked & files_in(".ci", ".github", ".pre-commit-config.yaml")
 
 
 def test_an_editable_installation_copies_no_files(tmp_path: Path) -> None:

@@ -10,6 +10,7 @@ import shutil
 import subprocess
 import tempfile
 import threading
+from functools import cache
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from types import SimpleNamespace
@@ -28,6 +29,15 @@ from tests.products.waiting import eventually
 pytestmark = pytest.mark.root
 PYTHON = shutil.which("python3", path="/usr/bin:/usr/local/bin")
 """The user nobody has to be able to read its library."""
+
+
+@cache
+def compiled_program() -> bytes:
+    """Return the host's program as a .pyc file, because compiling it takes longer than a check."""
+    with tempfile.TemporaryDirectory() as directory:
+        (source := Path(directory, "check.py")).write_text(host_program())
+        subprocess.run([PYTHON, "-ISm", "compileall", "-qb", source], check=True)
+        return source.with_suffix(".pyc").read_bytes()
 
 
 class Node:
@@ -68,7 +78,7 @@ class Node:
         unit += (
             f"\nUser=nobody\nExecStart={{ path={self.script} ; argv[]=start ; ignore_errors=no }}"
         )
-        (program := self.home / "check.py").write_text(host_program())
+        (program := self.home / "check.pyc").write_bytes(compiled_program())
         output = subprocess.check_output(
             [PYTHON, "-IS", program, str(self.process.pid)],
             input=f"{json.dumps(defaults | request, default=str)}\n{unit}",

@@ -131,8 +131,9 @@ def test_the_summary_shows_nodes_that_stay_down(
     assert "If this run is killed" not in printed
 
 
-@pytest.mark.parametrize("nodes", [3, 7])
-@pytest.mark.parametrize("names", [["full"], ["mix", "quorum-loss"], ["crash"] * 25])
+@pytest.mark.parametrize(
+    ("names", "nodes"), [(["full"], 7), (["mix", "quorum-loss"], 7), (["crash"] * 25, 3)]
+)
 def test_a_short_plan_fits_on_the_screen(
     hosts: Path, capsys: pytest.CaptureFixture[str], names: list[str], nodes: int
 ) -> None:

@@ -49,7 +49,7 @@ class Cluster:
 
     def __call__(self, file: Path) -> tuple[SeriesRun, frozenset[str]]:
         self.runs += 1
-        (play,) = yaml.safe_load(file.read_text())
+        (play,) = yaml.load(file.read_text(), yaml.CSafeLoader)
         down: set[str] = set()
         fails = self.lasting and self.failures > 0
         for task in play["tasks"]:
@@ -182,7 +182,7 @@ class Remembering(Cluster):
 
     def __call__(self, file: Path) -> tuple[SeriesRun, frozenset[str]]:
         self.runs += 1
-        (play,) = yaml.safe_load(file.read_text())
+        (play,) = yaml.load(file.read_text(), yaml.CSafeLoader)
         stopped = [task["raft_stop"]["node"] for task in play["tasks"] if "raft_stop" in task]
         fails = any([*self.stopped, *stopped].count(node) > 1 for node in stopped)
         self.stopped = tuple(stopped)
@@ -226,7 +226,7 @@ class UnluckyOrder(Cluster):
 
     def __call__(self, file: Path) -> tuple[SeriesRun, frozenset[str]]:
         self.runs += 1
-        (play,) = yaml.safe_load(file.read_text())
+        (play,) = yaml.load(file.read_text(), yaml.CSafeLoader)
         left: dict[str, int] = {}
         back: dict[str, int] = {}
         leader, led, fails = "A", "", False

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import os
-import subprocess
-import sys
 import threading
 from pathlib import Path
 
 import pytest
 
+from raftfleet.cli import run
 from raftfleet.errors import SourceError, UsageError
 from raftfleet.inventory import size_limit
 from raftfleet.inventory.size_limit import MAX_INPUT_BYTES
@@ -75,7 +74,7 @@ def test_aliases_cannot_multiply_a_long_string() -> None:
     ],
 )
 def test_a_command_refuses_each_kind_of_large_input(
-    large: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    large: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys
 ) -> None:
     monkeypatch.chdir(tmp_path)
     (tmp_path / "hosts.yml").write_text("all: {hosts: {n1: {ansible_connection: local}}}")
@@ -83,9 +82,5 @@ def test_a_command_refuses_each_kind_of_large_input(
     (tmp_path / "extra.yml").write_text("a: 1")
     sparse_file(tmp_path / "roles/web/tasks/main.yml", 0)
     sparse_file(tmp_path / large, 100 * MAX_INPUT_BYTES)
-    command = [sys.executable, "-m", "raftfleet", "play", "play.yml", "-i", "hosts.yml"]
-    result = subprocess.run(
-        [*command, "-e", "@extra.yml"], capture_output=True, text=True, check=False
-    )
-    assert result.returncode == 5
-    assert f"{large} is too large" in " ".join(result.stderr.split())
+    assert run(["play", "play.yml", "-i", "hosts.yml", "-e", "@extra.yml"]) == 5
+    assert f"{large} is too large" in " ".join(capsys.readouterr().err.split())

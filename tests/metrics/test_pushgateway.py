@@ -115,7 +115,7 @@ def test_the_login_goes_with_every_request() -> None:
             pass
 
     with HTTPServer(("127.0.0.1", 0), Gateway) as server:
-        thread = threading.Thread(target=server.serve_forever, daemon=True)
+        thread = threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True)
         thread.start()
         push = Pushgateway(f"http://me:p%40ss@127.0.0.1:{server.server_port}")
         push.push(metric_values(), "raft/1")

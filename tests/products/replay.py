@@ -21,6 +21,7 @@ import yaml
 
 from raftfleet.audit import evaluate
 from raftfleet.audit.collect import Target, collect
+from raftfleet.clock import FakeClock
 from raftfleet.systems import Node, system_named
 from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.systems.protocol import Answer
@@ -123,6 +124,8 @@ def replay(recorded: recorder.RecordedCluster) -> Replay:
     nodes = [_node(node, node.variables) for node in recorded.nodes]
     players = [_Player(node) for node in recorded.nodes]
     cluster = recorder.cluster_of(system_named(recorded.system), nodes, players, recorded.now)
+    clock = FakeClock()
+    cluster.clock.monotonic, cluster.clock.wait = clock.monotonic, clock.wait
     cluster.system.check(nodes)  # this also gives the adapter the addresses of all nodes
     target = Target(
         name=recorded.name,

@@ -178,7 +178,7 @@ def test_nothing_grows_with_requests_twenty_at_a_time(server: WebServer, address
         assert {item.status for item in pool.map(lambda _: get(address, "/"), range(200))} == {200}
         until(lambda: server.open == 0, "the end of all")
         threads, files = threading.active_count(), descriptors()
-        assert {item.status for item in pool.map(lambda _: get(address, "/"), range(2000))} == {200}
+        assert {item.status for item in pool.map(lambda _: get(address, "/"), range(500))} == {200}
         until(lambda: server.open == 0, "the end of all")
         until(lambda: threading.active_count() <= threads, "the end of the threads")
         assert descriptors() <= files

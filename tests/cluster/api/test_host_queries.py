@@ -106,7 +106,7 @@ class Words(socketserver.StreamRequestHandler):
 def serving(server: socketserver.ThreadingTCPServer) -> Iterator[int]:
     server.daemon_threads = True
     server.handle_error = lambda *_: None  # type: ignore[method-assign]
-    thread = threading.Thread(target=server.serve_forever, args=(0.05,))
+    thread = threading.Thread(target=server.serve_forever, args=(0.01,))
     thread.start()
     try:
         yield server.server_address[1]
