@@ -13,6 +13,11 @@ if TYPE_CHECKING:
 
 __all__ = ["__version__", "drill", "fabric_connection", "observe"]
 __version__ = "1.2.0"
+_API_MODULES = {
+    "drill": "one_drill",
+    "observe": "observation",
+    "fabric_connection": "host_connection",
+}
 
 logging.getLogger(__name__).addHandler(logging.NullHandler())
 
@@ -23,16 +28,6 @@ globals().pop("observe", None)
 
 def __getattr__(name: str) -> Any:
     """Import the public functions lazily, because that is slow and commands do not need them."""
-    if name == "drill":
-        from raftfleet.api.one_drill import drill  # noqa: PLC0415 - see above
-
-        return drill
-    if name == "observe":
-        from raftfleet.api.observation import observe  # noqa: PLC0415 - see above
-
-        return observe
-    if name == "fabric_connection":
-        from raftfleet.api.host_connection import fabric_connection  # noqa: PLC0415 - see above
-
-        return fabric_connection
+    if name in _API_MODULES:
+        return getattr(import_module(f"raftfleet.api.{_API_MODULES[name]}"), name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import UsageError, nearest
-from raftfleet.project.ansible_cfg import ansible_settings
 from raftfleet.project.fleet import offline_fleet
-from raftfleet.project.options import PROJECT, RunOptions
-from raftfleet.project.passwords import read_passwords
+from raftfleet.project.options import PROJECT
 from raftfleet.transport import fabric_connection as connections
 from raftfleet.transport import options_from_variables
 
+from .one_drill import run_options
+
 if TYPE_CHECKING:
     from collections.abc import Sequence
+    from pathlib import Path
 
     import fabric
 
@@ -38,13 +38,7 @@ def fabric_connection(
     replaces Fabric's default configuration. Additional keyword arguments are extra variables as
     with `-e`, such as ``ansible_user="deploy"``. Raises `UsageError` if there is no such host.
     """
-    paths = [inventory] if isinstance(inventory, str | Path) else inventory
-    vault_files = [str(vault_password_file)] if vault_password_file else []
-    options = RunOptions(
-        inventories=[Path(path) for path in paths],
-        extra_vars=variables,
-        passwords=read_passwords(ansible_settings(), vault_password_files=vault_files),
-    )
+    options = run_options(host, inventory, None, "runs", {}, vault_password_file, variables)
     fleet = offline_fleet(options)
     hosts = fleet.inventory.hosts
     if host not in hosts:

@@ -12,8 +12,9 @@ from raftfleet.journal.product_terms import in_product_terms
 
 from .all_checks import CHECKS, OF_OWN_ACTIONS
 from .early_end import ended_early
-from .evidence import inapplicable, why_not_started
+from .evidence import inapplicable
 from .finding import Finding, Severity
+from .incomplete_runs import why_not_started
 from .required_evidence import required_evidence
 from .selection import enforced_checks
 from .weighing import untested_checks

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_left, bisect_right
-from datetime import UTC, datetime
+from functools import partial
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
@@ -24,10 +24,9 @@ from raftfleet.features import provided
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import describe_group
 from raftfleet.lazy_mapping import LazyMapping
-from raftfleet.reasons import Cause
 
-from .damaged_journal import HINT_COPY
 from .finding import Counter, Finding, Severity
+from .incomplete_runs import HINT_COPY, evidence_gap, interruptions
 from .missing_evidence import HINT_CONTROLLER, HINT_STATUS, HINT_VERSION, shortfall
 from .required_evidence import FAULT_COUNTERS, required_evidence
 from .selection import required_checks
@@ -38,24 +37,18 @@ if TYPE_CHECKING:
     from raftfleet.analysis.departures import Departure
     from raftfleet.analysis.drill import DrillFacts
     from raftfleet.journal.events import ClusterDescribed
-    from raftfleet.journal.reader import Journal
 
 __all__ = [
     "EVIDENCE",
     "NEEDS",
     "adds_up",
     "counted",
-    "damage",
     "emptied_notes",
     "evidence_gaps",
     "inapplicable",
-    "why_not_started",
 ]
 
-
 _NAME = "evidence"
-_HINT_CUT = "run `raftfleet up` to start the nodes that are still down, then run the drill again"
-_HINT_CUT_OBSERVATION = "the procedure may still be running. When it has ended, delete the test data with `raftfleet heal`"
 _MOVED = frozenset(Outcome) - {Outcome.NOT_EXERCISED}
 
 
@@ -116,12 +109,10 @@ def _starts(window: DrillFacts) -> int:
     return sum(process.ready is not None for process in window.started())
 
 
-def _faults(window: DrillFacts, counter: str = "") -> int:
-    """Count the confirmed faults for one of `FAULT_COUNTERS`, or else those of all kinds."""
-    kinds = FAULT_COUNTERS[counter] if counter else ()
+def _faults(window: DrillFacts, kinds: tuple[str, ...] = ("",)) -> int:
+    """Count the confirmed faults whose kind begins with one of ``kinds``."""
     return sum(
-        fault.confirmed is not None and (not kinds or fault.kind.startswith(kinds))
-        for fault in window.faults
+        fault.confirmed is not None and fault.kind.startswith(kinds) for fault in window.faults
     )
 
 
@@ -188,14 +179,10 @@ _COUNTERS: Mapping[str, Callable[[DrillFacts], int]] = {
     "acknowledged_before": lambda window: _acknowledged(window, hi=_time_of_actions(window)[0]),
     "acknowledged_during": lambda window: _acknowledged(window, *_time_of_actions(window)),
     "acknowledged_after": lambda window: _acknowledged(window, lo=_time_of_actions(window)[1]),
-    "bad_disks": lambda window: _faults(window, "bad_disks"),
-    "clock_jumps": lambda window: _faults(window, "clock_jumps"),
-    "cpu_loads": lambda window: _faults(window, "cpu_loads"),
     "failovers": _failovers,
     "faults": _faults,
+    **{name: partial(_faults, kinds=kinds) for name, kinds in FAULT_COUNTERS.items()},
     "follower_stops": _follower_stops,
-    "full_disks": lambda window: _faults(window, "full_disks"),
-    "power_cuts": lambda window: _faults(window, "power_cuts"),
     "groups_seen": _groups_seen,
     "kills": _kills,
     "leader_returns": _leader_returns,
@@ -207,11 +194,6 @@ _COUNTERS: Mapping[str, Callable[[DrillFacts], int]] = {
     "members_replaced": lambda window: sum(
         member.voter is not None for member in replacements(window)
     ),
-    "partitions": lambda window: _faults(window, "partitions"),
-    "pauses": lambda window: _faults(window, "pauses"),
-    "process_kills": lambda window: _faults(window, "process_kills"),
-    "reboots": lambda window: _faults(window, "reboots"),
-    "slow_links": lambda window: _faults(window, "slow_links"),
     "snapshots_installed": _snapshots_installed,
     "starts": _starts,
     "stops": _stops,
@@ -289,12 +271,12 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
     Examples are too few acknowledged writes and an aborted run. These findings affect the verdict
     regardless of the checks that the drill lists under `expects:`.
     """
-    yield from _cut(window)
+    yield from interruptions(window)
     yield from _undone_early(window)
     for name, wanted in required_evidence(window).items():
         have = counts.get(name)
         if have is None:
-            yield _gap(
+            yield evidence_gap(
                 f"the drill requires `{name}: {wanted}` under `evidence:`, but this version of raftfleet cannot count `{name}`",
                 HINT_VERSION,
             )
@@ -310,15 +292,15 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
             text = f"the nodes logged {have} lines, because they log only warnings and errors"
             yield Finding(_NAME, Severity.NOTE, text)
         elif have < wanted:
-            yield _gap(*shortfall(window, name, have, wanted))
+            yield evidence_gap(*shortfall(window, name, have, wanted))
     if window.cluster is None:
-        yield _gap(
+        yield evidence_gap(
             "the run's journal does not record which product and nodes were tested", HINT_COPY
         )
     yield from _missing_parts(window)
     yield from _no_expected_range(window)
     if not counts["nodes_seen"]:
-        yield _gap(
+        yield evidence_gap(
             "no node responded during the drill",
             "check the nodes with `raftfleet status`, and start them with `raftfleet up`",
         )
@@ -389,12 +371,12 @@ def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
         if cluster and (needing := [name for name in checks if NEEDS.get(name) == part]):
             text = f"the adapter of {cluster.system} does not support {part}, which is required by {', '.join(needing)}"
             why = cluster.why_lacking.get(part)
-            yield _gap(
+            yield evidence_gap(
                 f"{text}: {why}" if why else text,
                 "list these checks under `disables:` and not under `expects:`, or extend the adapter as docs/guides/write-an-adapter.md explains",
             )
     if window.after.leaderless and "failover" in window.drill.stated:
-        yield _gap(
+        yield evidence_gap(
             "the failover limit cannot be checked, because the system has no leader",
             "remove the failover limit, and limit the duration of write outages with `max_outage` instead",
         )
@@ -411,87 +393,6 @@ def _no_expected_range(window: DrillFacts) -> Iterator[Finding]:
         why = cluster.why_lacking.get("timing")
         text = "failovers and outages are measured but not judged, because no `max_failover` or `max_outage` is set and their expected duration is unknown"
         yield Finding(_NAME, Severity.NOTE, f"{text}: {why}" if why else text)
-
-
-def _hint_cut(journal: Journal) -> str:
-    return _HINT_CUT_OBSERVATION if journal.of(ev.ProcedureStarted) else _HINT_CUT
-
-
-def _cut(window: DrillFacts) -> Iterator[Finding]:
-    if window.ended is None:
-        text = "run cut short: the journal ends in the middle of this drill"
-        yield _gap(text, _hint_cut(window.run.journal))
-    elif window.ended.aborted:
-        yield _abort("the drill did not run to its end", window.ended)
-    yield from _failed_tasks(window)
-    first, last = window.drill.seq, window.recorded[-1].seq
-    for low, high in window.run.journal.holes:
-        if low <= last and high >= first:
-            yield _gap(f"events {low} to {high} are missing from the journal", HINT_COPY)
-
-
-def why_not_started(window: DrillFacts) -> list[Finding]:
-    """Return a finding with the reason why a drill ended before it changed any node.
-
-    The finding is the only item of the list. The list is empty if the drill changed a node or had
-    no error.
-    """
-    actions = (
-        ev.FaultIntent,
-        ev.NodeSignalled,
-        ev.NodeExited,
-        ev.NodeStartIntent,
-        ev.MemberChanged,
-        ev.OperationBegan,
-        ev.UpgradeBegan,
-        ev.ProcedureStarted,
-    )
-    changed = any(result.status == "changed" for result in window.of(ev.TaskResult))
-    if window.ended is None or window.holes or changed or any(window.of(kind) for kind in actions):
-        return []
-    if window.ended.aborted:
-        return [_abort(window.drill.run_kind.not_started, window.ended)]
-    return list(_failed_tasks(window))[:1]  # a task that runs once fails for every host
-
-
-_ABORT_HINTS = {
-    Cause.OPERATION_SKIPPED: "`raftfleet drill --list -i INVENTORY` shows which drills apply to the cluster",
-    Cause.FAILED_FAST: "run the drill again without `--fail-fast`, so that all evidence is collected",
-    Cause.LEFT_DAMAGED: "repair that damage, and run this drill again",
-    Cause.ALERT_UNUSABLE: "make the server reachable, or wait until the alert resolves. `--plan --live` reads the alerts without a fault",
-    Cause.PROBE_FAILING: "fix the application or the probe. `--plan --live` runs the probes without a fault",
-    Cause.PROBE_TRIPPED: "find out why the probe fails without a fault, and run the drill again",
-    Cause.ENDPOINT_UNUSABLE: "fix the endpoint, its settings in `raft_endpoints` or its client, and run the drill again",
-    Cause.NO_NODE_UP: "start the cluster with `raftfleet up -i INVENTORY`",
-    Cause.ADAPTER_INCOMPLETE: "docs/guides/write-an-adapter.md explains how to add the missing part to the adapter",
-    Cause.NO_STEADY_STATE: "run `raftfleet status` to see why the cluster is not healthy",
-    Cause.AFTER_START_IMPOSSIBLE: "set the variables that the step needs in the inventory, and run the drill again",
-    Cause.FAULT_SKIPPED: "provide the missing tools or privileges on the hosts, and run the drill again",
-    Cause.EFFECT_NOT_SEEN: "find out on the host why the fault has no effect, and run the drill again",
-    Cause.CONDITION_NOT_SEEN: "find out why the condition did not occur, or raise the task's `within:` timeout",
-    Cause.COMMAND_LEFT_RUNNING: "wait for the command to end, and check the cluster with `raftfleet status`",
-    Cause.LOCK_LOST: "check the connection to the hosts, then run `raftfleet heal`",
-}
-"""The next action after an aborted drill. Of several causes, the first in this table applies."""
-
-
-def _abort(summary: str, ended: ev.DrillEnded) -> Finding:
-    hints = (hint for cause, hint in _ABORT_HINTS.items() if cause in ended.causes)
-    hint = next(hints, "fix the cause that this message names, and run the drill again")
-    text = f"{summary}: {ended.aborted}"
-    return Finding(_NAME, Severity.GAP, text, hint=hint, abort_causes=ended.causes)
-
-
-def _failed_tasks(window: DrillFacts) -> Iterator[Finding]:
-    # A task with a loop is reported once, by its overall result.
-    names = {task.task: task.name for task in window.of(ev.TaskStarted)}
-    for result in window.of(ev.TaskResult):
-        failed = result.status in {"failed", "unreachable"}
-        if failed and result.item is None and not (result.ignored or result.rescued):
-            message = str(result.result.get("msg", "")).partition("\n")[0]
-            name = names.get(result.task, f"number {result.task}")
-            text = f"the task {name!r} failed on {result.host}: {message}".rstrip(": ")
-            yield _gap(text, "fix the cause of the task's error, and run the drill again")
 
 
 def _undone_early(window: DrillFacts) -> Iterator[Finding]:
@@ -513,17 +414,17 @@ def _undone_early(window: DrillFacts) -> Iterator[Finding]:
         )
         stalled = gaps.suspensions or within(gaps.late_ticks, t - LOCK_SILENCE, t)
         hint = f"check the SSH connection from this machine to {', '.join(nodes)}"
-        yield _gap(text, HINT_CONTROLLER if stalled else hint)
+        yield evidence_gap(text, HINT_CONTROLLER if stalled else hint)
 
 
 def _unseen_groups(window: DrillFacts) -> Iterator[Finding]:
     seen = {view.group for view in (*window.opening, *window.status_changes)}
     if not seen:
-        yield _gap("no node reported its Raft status during the drill", HINT_STATUS)
+        yield evidence_gap("no node reported its Raft status during the drill", HINT_STATUS)
         return
     for group in window.after.fixed_groups:
         if group not in seen:
-            yield _gap(
+            yield evidence_gap(
                 f"{describe_group(group)}: no node reported this Raft group",
                 HINT_STATUS,
                 group=group,
@@ -549,68 +450,10 @@ def _watch(window: DrillFacts) -> Iterator[Finding]:
         return
     watched = window.end - max(event.t for event in actions)
     if watched < window.drill.watch - max(0.1, 0.05 * window.drill.watch):
-        yield _gap(
+        yield evidence_gap(
             f"the cluster was observed for only {watched:.1f} s after the last action ({window.drill.watch:g} s required)",
             "run the drill again, and do not interrupt it while it waits for delayed effects of its faults",
         )
-
-
-def _gap(text: str, hint: str, group: str | None = None) -> Finding:
-    return Finding(_NAME, Severity.GAP, text, group=group, hint=hint)
-
-
-def damage(journal: Journal) -> Iterator[Finding]:
-    """Yield findings for a journal that is empty, truncated, unreadable or missing events."""
-    if journal.live:
-        return
-    if not journal.events:
-        yield _gap("the journal is empty: its disk was full, or it was not copied", HINT_COPY)
-    elif journal.cut_short:
-        yield _gap(
-            f"run cut short: the journal ends {_end(journal)}. Missing: {_what_is_missing(journal)}",
-            _hint_cut(journal),
-        )
-    for number in journal.unreadable:
-        yield _gap(f"line {number} of the journal cannot be read", HINT_COPY)
-    yield from _holes(journal)
-    if journal.torn:
-        text = f"the last line of the journal is incomplete ({len(journal.torn)} bytes)"
-        yield Finding(_NAME, Severity.NOTE, text)
-
-
-def _holes(journal: Journal) -> Iterator[Finding]:
-    if journal.in_sequence:
-        return
-    seqs = journal.seqs
-    drills = [(seqs[span.start], seqs[span.until - 1]) for span in journal.spans]
-    for low, high in journal.holes:
-        if not any(low <= last and high >= first for first, last in drills):
-            yield _gap(f"events {low} to {high} are missing from the journal", HINT_COPY)
-    for before, after in pairwise(seqs):
-        if after <= before:
-            text = f"the journal's event {after} follows event {before}, so the file contains more than one journal"
-            yield _gap(text, HINT_COPY)
-            return
-
-
-def _end(journal: Journal) -> str:
-    last = journal.events[-1]
-    kind = last.kind if isinstance(last, ev.UnknownEvent) else last.__struct_config__.tag
-    return (
-        f"at {datetime.fromtimestamp(last.wall, UTC):%H:%M:%S} UTC with event {last.seq} ({kind})"
-    )
-
-
-def _what_is_missing(journal: Journal) -> str:
-    run = journal.of(ev.RunStarted)
-    asked = f" of `{' '.join(['raftfleet', *run[0].argv[1:]])}`" if run and run[0].argv else ""
-    spans = journal.spans
-    if not spans:
-        return f"the rest{asked or ' of the run'}"
-    drill = journal.of(ev.DrillStarted)[-1].drill
-    if spans[-1].end is None:
-        return f"the rest of drill {drill}, its logs, and the rest{asked or ' of the run'}"
-    return f"the part{asked or ' of the run'} after drill {drill}"
 
 
 def emptied_notes(window: DrillFacts) -> Iterator[Finding]:

@@ -32,8 +32,8 @@ from raftfleet.claims import Evidence
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval, reaction_of
 
-from .damaged_journal import HINT_COPY
 from .finding import Check, Examines, Finding, Severity
+from .incomplete_runs import HINT_COPY
 from .missing_evidence import HINT_GAP, HINT_NO_WRITES, HINT_WRITES_PAUSED
 
 if TYPE_CHECKING:

@@ -20,6 +20,7 @@ __all__ = [
     "OF_DATA",
     "SAFETY",
     "STANDARD",
+    "WITH_RANDOM_FAULTS",
     "enforced_checks",
     "has_fault",
     "is_unassisted",
@@ -253,6 +254,13 @@ STANDARD: Final[Mapping[str, Standard]] = {
     "replicas-in-sync": _after_task("raft_replicas"),
 }
 """The checks of a drill that has no `expects:`, or that lists `standard` there."""
+WITH_RANDOM_FAULTS: Final = tuple(
+    name
+    for name, standard in STANDARD.items()
+    if standard.applies in {_always, _stays_up, verifies_writes}
+    or name in {"leader-undisturbed", "acknowledged-by-majority", "logs-clean"}
+)
+"""The standard checks that also hold if faults overlap and end at any time, as in `explore`."""
 
 
 def _selected(window: DrillFacts) -> dict[str, bool]:

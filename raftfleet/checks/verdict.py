@@ -36,17 +36,12 @@ from .all_checks import CHECKS
 from .check_claims import check_claims, nothing_to_check
 from .coverage import coverage_gaps
 from .early_end import ended_early, without_gaps_of_early_end
-from .evidence import (
-    counted,
-    damage,
-    emptied_notes,
-    evidence_gaps,
-    why_not_started,
-)
+from .evidence import counted, emptied_notes, evidence_gaps
 from .exits_graceful import slowest_exit
 from .explained_by_faults import explained_by_faults
 from .failover_in_interval import slowest_failover
 from .finding import Finding, Severity
+from .incomplete_runs import damage, why_not_started
 from .limits import LimitResult, judge_limits, limit_findings, misnamed_limits, worst_outage
 from .log_hints import log_hints
 from .parallel import can_fork, in_parallel

@@ -10,9 +10,9 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import SETTLES
 
 from .all_checks import CHECKS, OF_OWN_ACTIONS
-from .damaged_journal import discounted_for_damage
 from .evidence import inapplicable
 from .finding import Finding, Severity, Topic
+from .incomplete_runs import discounted_for_damage
 from .known_defects import with_known_defects
 from .missing_evidence import HINT_VERSION
 from .selection import OF_DATA, SAFETY, enforced_checks, has_fault, is_unassisted, required_checks

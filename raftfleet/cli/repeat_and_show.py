@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from raftfleet.analysis.percentiles import values_needed
 from raftfleet.clock import SystemClock
-from raftfleet.commands.left_down import nodes_left_down
+from raftfleet.commands.heal import nodes_left_down
 from raftfleet.commands.series import begin_series, continue_series, make_runs, read_series
 from raftfleet.errors import ExitCode, RaftfleetError, worst
 from raftfleet.messages import warn

@@ -1,4 +1,4 @@
-"""Undoes the changes that killed runs left on a cluster."""
+"""Undoes the changes that earlier runs left on a cluster."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 from raftfleet.checks import judge
 from raftfleet.cluster.api.direct_address import direct_address
 from raftfleet.cluster.locking.heal import take_over
-from raftfleet.errors import ExitCode, worst
+from raftfleet.errors import ExitCode, JournalError, worst
 from raftfleet.faults import undo_residue
-from raftfleet.journal import failover_obstacles
-from raftfleet.journal.events import RunEnded
+from raftfleet.journal import failover_obstacles, fold, read_journal
+from raftfleet.journal.events import DrillStarted, RunEnded
 from raftfleet.messages import say
 from raftfleet.systems.protocol import AccessError
 from raftfleet.workload.residual_keys import find_residual_keys, remove
@@ -20,12 +20,13 @@ from .status import advice_for_stuck_nodes
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
     from raftfleet.cluster import Control
     from raftfleet.session.session import Session
     from raftfleet.workload.residual_keys import ResidualKeys
 
-__all__ = ["heal"]
+__all__ = ["heal", "nodes_left_down"]
 
 
 def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
@@ -119,3 +120,16 @@ def _remove_keys(control: Control, run: ResidualKeys, report: Callable[[str], No
         say(f"not removed: {done.left.count} keys remain, for example {done.left.examples[0]}")
         return ExitCode.TASK_FAILED
     return ExitCode.PASSED
+
+
+def nodes_left_down(run: Path) -> tuple[str, ...]:
+    """Return the nodes that the run in a directory stopped, if its last drill has `leaves: down`.
+
+    Other drills restart their nodes, or leave a record on the hosts from which `heal` does.
+    """
+    try:
+        journal = read_journal(run)
+    except JournalError:
+        return ()
+    drills = journal.of(DrillStarted)
+    return fold(journal.events).stopped_by_us if drills and drills[-1].leaves == "down" else ()

@@ -15,6 +15,7 @@ import msgspec
 from msgspec.structs import replace
 
 from raftfleet.checks import Severity, Verdict, halting_checks
+from raftfleet.checks.selection import WITH_RANDOM_FAULTS
 from raftfleet.commands.series import make_one_more, read_series
 from raftfleet.errors import TaskError, UsageError
 from raftfleet.explore.observed_states import states_seen
@@ -109,10 +110,6 @@ def _declaration() -> dict[str, Any]:
     Random faults overlap and end at any time. A sequence therefore omits the standard checks of
     exits, failovers and rejoins, and requires no writes during its faults.
     """
-    expects = """leader-undisturbed converges membership-agrees membership-unchanged
-        one-leader-per-term terms-monotonic applied-monotonic applied-within-log bystanders-alive
-        progress replicas-equal writes-survive reads-current acknowledged-by-majority cache-agrees
-        node-list-complete logs-clean"""
     evidence = {
         "strikes": 1,
         "acknowledged_writes": 10,
@@ -122,7 +119,7 @@ def _declaration() -> dict[str, Any]:
         "groups_seen": 1,
         "watched_percent": 90,
     }
-    return {"id": "explore", "expects": expects.split(), "evidence": evidence}
+    return {"id": "explore", "expects": [*WITH_RANDOM_FAULTS], "evidence": evidence}
 
 
 class Runs:

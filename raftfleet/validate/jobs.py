@@ -16,8 +16,7 @@ from raftfleet.checks.recommendations import Recommendation, from_configuration
 from raftfleet.cluster import is_setup_missing, without_status
 from raftfleet.commands.applicability import assess, refusal_of
 from raftfleet.commands.audit import audit
-from raftfleet.commands.heal import heal
-from raftfleet.commands.left_down import nodes_left_down
+from raftfleet.commands.heal import heal, nodes_left_down
 from raftfleet.errors import ExitCode, RaftfleetError, TaskError, UnreachableError, UsageError
 from raftfleet.journal.events import DrillStarted
 from raftfleet.messages import say, warn

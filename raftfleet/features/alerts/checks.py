@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.checks.evidence import why_not_started
 from raftfleet.checks.finding import Check, Examines, Finding, Severity
+from raftfleet.checks.incomplete_runs import why_not_started
 
 from .result import Alerts, Outcome
 

@@ -10,8 +10,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.analysis.limits import meets
-from raftfleet.checks.evidence import why_not_started
 from raftfleet.checks.finding import Check, Examines, Finding, Severity
+from raftfleet.checks.incomplete_runs import why_not_started
 from raftfleet.checks.missing_evidence import HINT_GAP
 
 from .result import Probes
