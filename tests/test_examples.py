@@ -20,7 +20,7 @@ from raftfleet.project.shipped_drills import drills
 from raftfleet.serve.serve_yml import read_settings
 from raftfleet.session.playbooks import check_syntax
 from raftfleet.systems import Node, system_named
-from raftfleet.systems.described.reader import read_description
+from raftfleet.systems.described.description import read_description
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -13,8 +13,8 @@ from raftfleet.inventory.yaml_loader import read_text
 from raftfleet.playbook.templating.check_syntax import names_in
 from raftfleet.record import Record
 from raftfleet.systems.described.adapter import Described
-from raftfleet.systems.described.description import ANSWER, QueryTemplate
-from raftfleet.systems.described.queries import read_query
+from raftfleet.systems.described.keys import ANSWER
+from raftfleet.systems.described.queries import QueryTemplate, read_query
 from raftfleet.systems.facts import function_named
 
 from . import keys

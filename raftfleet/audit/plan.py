@@ -16,7 +16,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from raftfleet.systems import System
-    from raftfleet.systems.described.description import ConnectionMethod, Description, QueryTemplate
+    from raftfleet.systems.described.description import Description
+    from raftfleet.systems.described.queries import QueryTemplate
+    from raftfleet.systems.described.sections.ways import ConnectionMethod
 
     from .facts import Fact, Script
     from .rules import RuleSet

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from raftfleet.project.fleet import Fleet
     from raftfleet.project.options import RunOptions
     from raftfleet.systems import System
-    from raftfleet.systems.described.description import ConnectionMethod
+    from raftfleet.systems.described.sections.ways import ConnectionMethod
 
 __all__ = ["audit_plan"]
 

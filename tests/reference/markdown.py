@@ -7,6 +7,7 @@ import inspect
 import itertools
 import json
 import re
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -93,10 +94,15 @@ def split_entries(docstring: str | None, heading: str) -> tuple[str, dict[str, s
     return before, dict(zip(words[::2], words[1::2], strict=True)), after
 
 
-def constant_docstrings(module: ModuleType) -> dict[str, str]:
-    """Return the docstrings that follow a module's constants, by the constant's name."""
+@cache
+def constant_docstrings(module: ModuleType, class_name: str = "") -> dict[str, str]:
+    """Return the docstrings that belong to a module's constants or a class's members, by name."""
     body = ast.parse(Path(str(module.__file__)).read_text(encoding="utf-8")).body
     docstrings = {}
+    if class_name:
+        body = next(node.body for node in body if getattr(node, "name", "") == class_name)
+        methods = (node for node in body if isinstance(node, ast.FunctionDef))
+        docstrings = {method.name: ast.get_docstring(method) for method in methods}
     for statement, following in itertools.pairwise(body):
         match statement, following:
             case (

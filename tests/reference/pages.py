@@ -35,7 +35,8 @@ from raftfleet.modules.raft.host_wide import HostWideModule
 from raftfleet.products import product_file, products_with
 from raftfleet.project import shipped_drills
 from raftfleet.report.finding_labels import check_name
-from raftfleet.systems.described import keys
+from raftfleet.systems.described.description import Description
+from raftfleet.systems.described.keys import Keys
 
 from .audit_pages import audit_keys, audit_rules
 from .markdown import (
@@ -409,9 +410,37 @@ def inventory_variables() -> Iterator[str]:
 def description_keys() -> Iterator[str]:
     yield "# Description keys"
     yield "A description is a YAML file that defines how raftfleet queries a product. [Write a description](../guides/write-a-description.md) explains templates, expressions and queries, with examples."
-    for introduction, meanings in _tables(keys):
-        yield from introduction
-        yield table(("key", "description"), ((f"`{key}`", text) for key, text in meanings.items()))
+    for section in sorted(_sections(Keys), key=_position):
+        yield f"## {section.heading}"
+        yield from list(prose(inspect.cleandoc(section.__doc__ or "")))[1:]
+        rows = (
+            (f"`{name}`", _about(section, key.attribute) + " Required." * key.required)
+            for name, key in section.declared.items()
+        )
+        yield table(("key", "description"), rows)
+
+
+def _about(section: type[Keys], attribute: str) -> str:
+    """Return the docstring of a key's declaration, which can be inherited."""
+    owner = next(base for base in section.__mro__ if attribute in vars(base))
+    docstrings = constant_docstrings(sys.modules[owner.__module__], owner.__name__)
+    return described(docstrings.get(attribute), f"{owner.__name__}.{attribute}")
+
+
+def _sections(base: type[Keys]) -> Iterator[type[Keys]]:
+    for section in base.__subclasses__():
+        if section.heading or not section.__subclasses__():
+            yield section
+        yield from _sections(section)
+
+
+def _position(section: type[Keys]) -> tuple[int, bool, int]:
+    """Order the sections like the top-level keys, each before the sections inside it."""
+    if section is Description:
+        return -1, False, 0
+    path = re.match(r"`(\w+)(.*?)`", section.heading)
+    top = path[1] if path else "writes" if section.__module__.endswith("writes") else "ways"
+    return [*Description.declared].index(top), not path, path[2].count(".") if path else 0
 
 
 def metrics() -> Iterator[str]:

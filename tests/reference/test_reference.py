@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 import re
 from typing import TYPE_CHECKING
 
@@ -79,22 +78,6 @@ def test_every_variable_that_playbooks_and_roles_read_is_listed() -> None:
     computed = re.findall(r"register: (\w+)", text)
     computed += re.findall(r"^(\w+):", text_of(REPOSITORY / "roles", "vars/*.yml"), re.MULTILINE)
     assert not undocumented(used - set(computed)), "describe them in the role's defaults/main.yml"
-
-
-def test_descriptions_accept_only_keys_that_are_listed() -> None:
-    calls = [
-        node
-        for path in (SOURCE / "systems" / "described").glob("*.py")
-        if path.name != "section.py" and ".section(" in (text := path.read_text(encoding="utf-8"))
-        for node in ast.walk(ast.parse(text))
-        if isinstance(node, ast.Call) and ast.unparse(node.func).endswith((".section", "Section"))
-    ]
-    accepted = {ast.unparse(c.args[1]) for c in calls if isinstance(c.func, ast.Attribute)}
-    accepted |= {ast.unparse(c.args[2]) for c in calls if ast.unparse(c.func) == "Section"}
-    assert {"keys.TOP", "keys.STATUS"} <= accepted
-    others = {names for names in accepted if "keys." not in names or "'" in names}
-    # Queries are keyed by the user's connection methods, and recommendations.yml has one key.
-    assert others == {"ways", "('recommendations',)"}, "use a table of described/keys.py"
 
 
 def test_a_variable_without_a_comment_is_refused(

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from .adapter import Described
-from .description import Description
-from .reader import read_description
+from .description import Description, read_description
 
 __all__ = ["Described", "Description", "read_description"]

@@ -24,7 +24,6 @@ from raftfleet.systems.unread_config import UNREAD_CONFIG
 from .after_start import DescribedAfterStart
 from .client import NodeClient, UnexpectedResponseError, response_variables
 from .client_writes import ClientWrites
-from .description import ClientSection, WritesSection
 from .digests import DescribedDigests
 from .discovery import DescribedDiscovery
 from .groups import GroupLeaders
@@ -36,6 +35,7 @@ from .membership import DescribedMembership
 from .messaging import listeners_of
 from .operations import DescribedMaintenance, DescribedSwitchover
 from .recommendations import evaluate_rules
+from .sections.writes import ClientSection, WritesSection
 from .settings import hosts_in, ports_of, settings_of
 from .setup import DescribedSetup
 from .status import StatusView
@@ -50,7 +50,9 @@ if TYPE_CHECKING:
     from raftfleet.journal.values import GroupStatus, Port
     from raftfleet.systems.protocol import Access, Node, WriteOutcome
 
-    from .description import Description, MayLoseSection, StatusSection
+    from .description import Description
+    from .sections.status import StatusSection
+    from .sections.writes import MayLoseSection
 
 __all__ = ["Described"]
 
@@ -93,7 +95,7 @@ class Described(System):
         self.timing_variables = _discovered_timeouts(description)
         self.secret_variables = description.secret_variables
         self.access_hint = description.unreachable
-        self.stop_signal = description.stop_signal or self.stop_signal
+        self.stop_signal = description.stop.signal or self.stop_signal
         self.choosers = tuple(store.systems) if (store := description.votes.store) else ()
         self.watchers_in = description.votes.hosts
         self.begins = description.first_start is not None
@@ -117,14 +119,15 @@ class Described(System):
                 description.switchover, self._client, self._members.name_of
             )
         self.maintenance = tuple(
-            DescribedMaintenance(command, self._client) for command in description.maintenance
+            DescribedMaintenance(command, self._client)
+            for command in description.maintenance.values()
         )
         if description.digest:
             self.digests = DescribedDigests(description.digest, self._client)
         if description.logs:
             self.logs = DescribedLogs(description, description.logs)
-        if description.timing:
-            self.timing = DescribedTimings(description, description.timing)
+        if description.failover or "stop" in description.section:
+            self.timing = DescribedTimings(description)
         if description.setup:
             self.setup = DescribedSetup(description.setup, self._client)
         if description.programs:
@@ -174,7 +177,7 @@ class Described(System):
 
     def start_timeout(self, node: Node) -> float | None:
         """Return `start.within` of the YAML system description in seconds, or None if it is absent."""
-        within = self.description.starts_within
+        within = self.description.start.within
         return seconds_of(self.description, node, within) if within else None
 
     def may_lose(self, node: Node) -> MayLose | None:
@@ -199,7 +202,7 @@ class Described(System):
         if part is None:
             return None
         scope = Scope((settings_of(self.description, node),))
-        within = part.within
+        within = part.seconds
         try:
             why = scope.evaluate(part.why, of_file=True)
         except TemplatingError as error:
@@ -367,9 +370,9 @@ class Described(System):
         The size is defined by `digest.reached.size` in the YAML system description.
         """
         part = self.description.digest
-        if part is None or not part.size:
+        if part is None or not part.reached.size:
             return None
-        return self._client(at).send(part.reached.ask, timeout=timeout).number(part.size)
+        return self._client(at).send(part.reached.ask, timeout=timeout).number(part.reached.size)
 
     def tunable_settings(self, node: Node, version: str) -> Sequence[Setting]:
         """Return the product settings that raftfleet gives tuning advice on, such as a timeout.
@@ -503,7 +506,7 @@ class Described(System):
 
 def _discovered_timeouts(description: Description) -> tuple[str, ...]:
     """Return the variables under `discovery` from which the expected failover time is computed."""
-    span = description.timing.failover if description.timing else None
+    span = description.failover.span if description.failover else None
     templates = " ".join(seconds.template for seconds in span or ())
     return tuple(name for name in description.discovery.variables if name in templates)
 

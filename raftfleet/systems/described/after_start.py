@@ -22,7 +22,8 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access, Node
 
     from .client import NodeClient
-    from .description import AfterStartSection, Description
+    from .description import Description
+    from .sections.operations import AfterStartSection
 
 __all__ = ["DescribedAfterStart"]
 

@@ -26,7 +26,8 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access
     from raftfleet.systems.queries import Query, Response
 
-    from .description import Description, QueryTemplate
+    from .description import Description
+    from .queries import QueryTemplate
 
 Values: TypeAlias = "Mapping[str, str | int | list[str] | ResponseVariables]"
 """The values to insert into a query template, such as ``key`` and ``value``, by name."""

@@ -30,7 +30,8 @@ if TYPE_CHECKING:
 
     from raftfleet.systems.protocol import Access, Node, WriteOutcome
 
-    from .description import ClientSection, Description
+    from .description import Description
+    from .sections.writes import ClientSection
 
 __all__ = ["ClientWrites"]
 

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access
 
     from .client import NodeClient
-    from .description import DigestSection
+    from .sections.writes import DigestSection
 
 __all__ = ["DescribedDigests"]
 
@@ -35,9 +35,9 @@ class DescribedDigests:
 
     def read(self, at: Access, until: int, *, timeout: float) -> StoreDigest:
         """Return the digest of the node's data up to the revision ``until``."""
-        part, values = self._part.digest, {"until": until}
+        part, values = self._part.read, {"until": until}
         result = self._client_for(at).send(part.ask, values, timeout=timeout)
-        digest, since = result.text(part.value), result.number(self._part.since)
+        digest, since = result.text(part.value), result.number(self._part.read.since)
         if not digest:
             raise AccessError(
                 f"the node returned no digest (hash of its data) up to revision {until}: "

@@ -7,34 +7,18 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import UsageError
 
-from . import keys
 from .client import Expressions, UnexpectedResponseError
-from .config_formats import FORMATS, options_in, parse_config
-from .description import DiscoverySection, Unsupported
+from .config_formats import options_in, parse_config
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
     from raftfleet.systems.protocol import RunningProcess
 
-    from .section import Section
+    from .sections.discovery import DiscoverySection
 
-__all__ = ["DescribedDiscovery", "read_discovery"]
+__all__ = ["DescribedDiscovery"]
 
-_NAMES: Final = (
-    "arguments",
-    "options",
-    "environment",
-    "process_user",
-    "folder",
-    "open_logs",
-    "files",
-    "text",
-    "config",
-)
-"""The variables that the section's expressions can use."""
-_GENERAL: Final = tuple(key for key in keys.DISCOVERY if key.startswith(("api_", "raft_")))
-"""The variables that the section can set in addition to the product's own."""
 _TLS_FILES: Final = {
     "ca": ("api_ca_file", "api_host_ca_file"),
     "certificate": ("api_server_cert_file",),
@@ -42,34 +26,6 @@ _TLS_FILES: Final = {
     "client_key": ("api_host_key_file",),
 }
 """The variables that `Discovery.variables` returns for each file under `discovery.tls`."""
-
-
-def read_discovery(top: Section, variables: Collection[str]) -> DiscoverySection:
-    """Parse the `discovery` section of a YAML system description, which `raftfleet init` uses.
-
-    The section derives inventory variables from a node's running process. ``variables`` names the
-    product's inventory variables, which the section is allowed to set.
-    """
-    settable = (*variables, *_GENERAL)
-    section = top.section("discovery", (*keys.DISCOVERY, *variables))
-    values, cases = section.names("values"), section.names("unsupported")
-    names = (*_NAMES, *values)
-    tls = section.section("tls", keys.TLS)
-    if "tls" in section:
-        tls.need("ports")
-    unsupported = []
-    for problem in cases:
-        case = cases.section(problem, keys.UNSUPPORTED)
-        case.need("when")
-        unsupported.append(Unsupported(case.expression("when", names), problem, case.text("hint")))
-    return DiscoverySection(
-        files=section.expression("files", names),
-        format=section.word("format", FORMATS, "lines"),
-        values={name: values.expression(name, names) for name in values},
-        variables={name: section.expression(name, names) for name in settable if name in section},
-        tls={name: tls.expression(name, names) for name in tls},
-        unsupported=tuple(unsupported),
-    )
 
 
 class DescribedDiscovery:
@@ -90,9 +46,9 @@ class DescribedDiscovery:
     def variables(self, process: RunningProcess) -> Mapping[str, object]:
         """Return the node's inventory variables. Raise `UsageError` if it cannot be drilled."""
         expressions = self._expressions(process)
-        for case in self._part.unsupported:
+        for case in self._part.unsupported.values():
             if _value(expressions, case.when):
-                raise UsageError(case.problem, hint=case.hint or None)
+                raise UsageError(case.entry, hint=case.hint or None)
         values = {name: _value(expressions, text) for name, text in self._part.variables.items()}
         tls = {name: _value(expressions, text) for name, text in self._part.tls.items()}
         if ports := tls.pop("ports", None):

@@ -8,7 +8,7 @@ from raftfleet.inventory import load_yaml
 from raftfleet.products import product_file, products_with
 
 from .adapter import Described
-from .reader import read_description
+from .description import read_description
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

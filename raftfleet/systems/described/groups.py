@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping
 
     from .client import Expressions
-    from .description import GroupsSection
     from .members import Members
+    from .sections.status import GroupsSection
 
 __all__ = ["GroupLeaders", "GroupsView"]
 

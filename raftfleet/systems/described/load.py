@@ -24,7 +24,9 @@ if TYPE_CHECKING:
     from raftfleet.systems.queries import Request
 
     from .client import NodeClient
-    from .description import Description, QueryTemplate, WriteSection, WritesSection
+    from .description import Description
+    from .queries import QueryTemplate
+    from .sections.writes import WriteSection, WritesSection
 
 __all__ = ["DescribedCodec", "DescribedFastWrites"]
 

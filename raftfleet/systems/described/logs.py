@@ -13,7 +13,7 @@ from raftfleet.playbook.templating import Scope
 from raftfleet.systems.log_formats import common_level, parse_line, parse_time
 from raftfleet.systems.protocol import OUTPUT
 
-from .description import OUTPUT_WORD
+from .sections.logs import OUTPUT_WORD
 from .settings import settings_of
 
 if TYPE_CHECKING:
@@ -22,7 +22,8 @@ if TYPE_CHECKING:
 
     from raftfleet.systems.protocol import Node
 
-    from .description import Description, LogsSection
+    from .description import Description
+    from .sections.logs import LogsSection
 
 __all__ = ["DescribedLogs"]
 

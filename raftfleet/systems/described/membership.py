@@ -16,7 +16,8 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access, Node, WriteOutcome
 
     from .client import NodeClient
-    from .description import MembershipSection, WriteSection
+    from .sections.operations import MembershipSection
+    from .sections.writes import WriteSection
 
 __all__ = ["DescribedMembership"]
 

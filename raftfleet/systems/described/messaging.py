@@ -12,60 +12,25 @@ from raftfleet.inventory.marked import mark_of, plain
 from raftfleet.journal.values import RetentionLimit
 from raftfleet.playbook.templating import Scope
 from raftfleet.playbook.templating.check_syntax import names_in
-from raftfleet.systems.drivers import built_in_drivers
 from raftfleet.systems.messaging import Listener
 from raftfleet.systems.protocol import AccessError
 
-from . import keys
 from .client import NodeClient
-from .description import ANSWER, MessagingSection, ReadSection
-from .section import check_templates_in
 from .settings import port_number, settings_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Sequence
+    from collections.abc import Sequence
 
     from raftfleet.systems.protocol import Access, Node
 
-    from .description import Description, QueryTemplate
-    from .section import Section
+    from .description import Description
+    from .sections.status import ReadSection
+    from .sections.writes import MessagingSection
 
-__all__ = ["listeners_of", "read_messaging"]
+__all__ = ["listeners_of"]
 
 _TIMEOUT: Final = 5.0
 _SHOWN: Final = 200
-
-
-def read_messaging(
-    top: Section, names: Collection[str], read_ask: Callable[..., QueryTemplate]
-) -> dict[str, MessagingSection]:
-    """Parse a description's `messaging` section. Its templates can use the variables in ``names``.
-
-    ``read_ask`` parses the key `ask` of a section.
-    """
-    clients, parsed = top.names("messaging"), {}
-    for name in clients:
-        section = clients.section(name, keys.MESSAGING)
-        section.need("port")
-        if "client" not in section and name not in (known := built_in_drivers(messaging=True)):
-            hint = f"use one of {', '.join(known)}, or add `client: FILE.py:Class`"
-            raise clients.error(name, "is not the name of a built-in messaging client", hint)
-        options = section.names("options").given
-        check_templates_in(options, (*names, "nodes"))
-        limits = None
-        if "limits" in section:
-            query = section.section("limits", keys.QUERY)
-            query.need("value")
-            ask = read_ask(query, values=("partitions",))
-            limits = ReadSection(ask, query.expression("value", (*names, *ANSWER)))
-        parsed[name] = MessagingSection(
-            port=section.template("port", names),
-            options=options,
-            default=section.switch("default"),
-            client=section.text("client"),
-            limits=limits,
-        )
-    return parsed
 
 
 def listeners_of(description: Description) -> dict[str, Listener[Node]]:

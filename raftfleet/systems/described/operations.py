@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access, Node, WriteOutcome
 
     from .client import NodeClient
-    from .description import MaintenanceSection, OperationSection, SwitchoverSection
+    from .sections.operations import MaintenanceSection, OperationSection, SwitchoverSection
 
 __all__ = ["DescribedMaintenance", "DescribedSwitchover"]
 
@@ -58,7 +58,7 @@ class _Operation:
             values = values | self._preliminary(client, until)
         except AccessError as error:
             return Refused(f"a query under `also` failed: {error}")
-        outcome, _ = send_change(client, self._part.command, values, _left(until))
+        outcome, _ = send_change(client, self._part, values, _left(until))
         confirm = self._part.confirm
         if confirm is None or not isinstance(outcome, Ack):
             return outcome
@@ -84,7 +84,7 @@ class DescribedSwitchover(_Operation):
         client_for: Callable[[Access], NodeClient],
         name_of: Callable[[str], str],
     ) -> None:
-        super().__init__(part.operation, client_for)
+        super().__init__(part, client_for)
         self.command = part.name
         self.takes_candidate = part.takes_candidate
         self.needs_candidate = part.needs_candidate
@@ -106,8 +106,8 @@ class DescribedMaintenance(_Operation):
     def __init__(
         self, part: MaintenanceSection, client_for: Callable[[Access], NodeClient]
     ) -> None:
-        super().__init__(part.operation, client_for)
-        self.name = part.name
+        super().__init__(part, client_for)
+        self.name = part.entry
         self.leader_only = part.leader_only
         self.discards = part.discards
         self._disk_space, self._risk = part.disk_space, part.risk

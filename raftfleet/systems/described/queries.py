@@ -4,11 +4,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
+from msgspec import field
+
 from raftfleet.errors import SourceError
 from raftfleet.playbook.templating.check_syntax import names_in
+from raftfleet.record import Record
 
-from . import keys
-from .description import QueryTemplate
+from .keys import (
+    Context,
+    Keys,
+    key,
+    named,
+    parsed_key,
+    switch,
+    template,
+)
 from .quotes import QUOTES
 from .scripts import read_script
 from .section import Section, check_templates_in
@@ -16,11 +26,68 @@ from .section import Section, check_templates_in
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
-    from .description import ConnectionMethod
+    from .sections.ways import ConnectionMethod
 
-__all__ = ["read_query", "uses_any"]
+__all__ = ["QueryTemplate", "preliminary_queries", "query", "read_query", "uses_any"]
 
 _METHODS: Final = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE")
+
+
+class QueryTemplate(Record, frozen=True):
+    """A template for a query to a node, as written under `ask` in a YAML system description.
+
+    ``text`` is the query itself or, for HTTP, the request path. ``body`` is the HTTP request body,
+    and is sent as JSON if it is a mapping. With ``download``, the body of an HTTP response is read
+    completely, but only its first bytes are kept.
+    """
+
+    way: ConnectionMethod
+    text: str
+    method: str = "GET"
+    body: Any = None
+    headers: Mapping[str, str] = field(default_factory=dict)
+    download: bool = False
+
+
+class _Request(Keys, heading="HTTP queries"):
+    """The mapping that defines an HTTP request.
+
+    A query for an `http` connection method is a path, or a mapping with these keys.
+    """
+
+    path = key(template, required=True)
+    """The request's path. Values in it are URL-encoded."""
+
+    @parsed_key()
+    def method(self) -> str:
+        """The HTTP method. The default is `GET`, or `POST` if there is a body."""
+        return self.section.word("method", _METHODS, "GET" if self.body is None else "POST")
+
+    @parsed_key()
+    def body(self) -> Any:
+        """The request's body. A mapping is sent as JSON. A body that is just `{{ value }}` is sent unchanged."""
+        body = self.section.given.get("body")
+        if isinstance(body, dict | list):
+            check_templates_in(body, self.context.known)
+            return body
+        return None if body is None else template(self, "body")
+
+    headers = key(named(template))
+    """A mapping of request headers."""
+    download = key(switch)
+    """`true` reads the response completely, but keeps only its first 1024 bytes. Use it for snapshots."""
+
+
+def query(keys: Keys, name: str, *inserted: str) -> QueryTemplate:
+    """Parse a query. It can use the variables ``inserted``, besides those of its context."""
+    context = keys.context.adding(inserted=inserted)
+    return read_query(keys.section, name, context.ways, context.known, context.inserted)
+
+
+def preliminary_queries(keys: Keys, name: str) -> dict[str, QueryTemplate]:
+    """Parse the named queries under `also`, into which no values are inserted."""
+    also = keys.section.names(name)
+    return {entry: read_query(also, entry, keys.context.ways, keys.context.known) for entry in also}
 
 
 def read_query(
@@ -41,50 +108,29 @@ def read_query(
             "needs a connection method, but the description defines none under `ways`",
             "add one under `ways`, with the key `program`, `http` or `tcp`",
         )
-    query = section.section(key, ways)
-    if len(query.given) != 1:
+    given = section.section(key, ways)
+    if len(given.given) != 1:
         raise section.error(
             key,
             "must map exactly one connection method to a query",
             f"connection methods defined under `ways`: {', '.join(ways)}",
         )
-    (name,) = query
+    (name,) = given
     way, names = ways[name], (*known, *values)
     if way.kind == "program":
-        ask = QueryTemplate(way, read_script(query, name, names))
-    elif way.kind == "tcp" or not isinstance(query.given[name], dict):
-        ask = QueryTemplate(way, query.template(name, names))
+        ask = QueryTemplate(way, read_script(given, name, names))
+    elif way.kind == "tcp" or not isinstance(given.given[name], dict):
+        ask = QueryTemplate(way, given.template(name, names))
     else:
-        ask = _request(
-            way,
-            Section(query.given[name], query.name_of(name), keys.REQUEST, query.at(name)),
-            names,
-        )
+        http = _Request.under(given, name, Context(names))
+        ask = QueryTemplate(way, http.path, http.method, http.body, http.headers, http.download)
     if way.kind != "http" and not way.quotes and uses_any(ask.text, values):
         raise SourceError(
             f"raftfleet inserts keys or values into this query, but its connection method `ways.{name}` does not specify how to quote them",
-            query.at(name),
+            given.at(name),
             hint=f"set `ways.{name}.quotes` to the style that the server or program accepts, such as `sql` for 'it''s'. The styles are {', '.join(QUOTES)}; see docs/guides/write-a-description.md",
         )
     return ask
-
-
-def _request(way: ConnectionMethod, section: Section, names: Collection[str]) -> QueryTemplate:
-    section.need("path")
-    headers = section.names("headers")
-    body = section.given.get("body")
-    if isinstance(body, dict | list):
-        check_templates_in(body, names)
-    elif body is not None:
-        body = section.template("body", names)
-    return QueryTemplate(
-        way,
-        section.template("path", names),
-        section.word("method", _METHODS, "GET" if body is None else "POST"),
-        body,
-        {name: headers.template(name, names) for name in headers},
-        section.switch("download"),
-    )
 
 
 def uses_any(value: Any, names: Collection[str]) -> bool:

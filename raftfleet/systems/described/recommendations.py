@@ -16,9 +16,20 @@ from raftfleet.inventory import load_yaml, mark_of
 from raftfleet.journal.tuning import Figure, Proposal, Setting, Symptom
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.products import product_file
-from raftfleet.record import Record
 
-from . import keys
+from .keys import (
+    Context,
+    Keys,
+    expression,
+    key,
+    named,
+    nested,
+    optional,
+    parsed_key,
+    plain_text,
+    plain_texts,
+    template,
+)
 from .section import Section
 
 if TYPE_CHECKING:
@@ -26,35 +37,96 @@ if TYPE_CHECKING:
 
 __all__ = ["Rule", "evaluate_rules", "read_rules", "shipped_rules"]
 
-_REQUIRED: Final = ("setting", "current", "when", "proposed", "trade_off")
 _STRAINS: Final = ("slow-link", "fill-disk", "hanging-disk", "slow-disk", "failing-disk")
 _POWER: Final = ("power-off", "power-off-all")
 _FAULTS: Final = (*CAUSES, *_STRAINS, *_POWER, "lose-store", "cpu-load", "clock-jump")
 
 
-class Rule(Record, frozen=True):
+class _Symptom(Keys, heading="`recommendations.NAME.symptom`"):
+    """The result of a drill that triggers a recommendation."""
+
+    @parsed_key()
+    def check(self) -> str:
+        """The name of a check that reported a violation or a warning."""
+        check = self.section.word("check", [*CHECKS, *ALIASES])
+        return ALIASES.get(check, check)
+
+    @parsed_key()
+    def figure(self) -> Figure | None:
+        """Instead of `check`: `failover`, `outage` or `data_loss`."""
+        return Figure(name) if (name := self.section.word("figure", [*Figure])) else None
+
+    @parsed_key()
+    def over(self) -> float | None:
+        """The seconds that `figure` has to exceed if the user has set no limit for it. Without `over`, only an exceeded limit counts. For `data_loss`, 0 means any lost write."""
+        if (over := self.section.given.get("over")) is None:
+            return None
+        if "check" in self.section:
+            raise self.section.error("over", "applies only to `figure`")
+        if isinstance(over, bool) or not isinstance(over, int | float) or over < 0:
+            raise self.section.error("over", f"must be a number of seconds, not {over!r}")
+        return float(over)
+
+    @parsed_key()
+    def after(self) -> tuple[str, ...]:
+        """The faults that count, such as `kill`, `pause`, `partition`, `power-off` or `lose-store`. `power-off-all` is a simultaneous power failure of all nodes. By default, all faults count."""
+        for fault in (faults := plain_texts(self, "after")):
+            if fault not in _FAULTS:
+                close = nearest(fault, _FAULTS)
+                hint = f"did you mean {close}?" if close else f"known: {', '.join(_FAULTS)}"
+                raise self.section.error("after", f"has the unknown fault {fault!r}", hint)
+        return faults
+
+
+class Rule(Keys, heading="`recommendations.NAME`"):
     """A rule in a YAML file that recommends changing one of a product's settings.
 
-    Attributes:
-        current: A Jinja expression for the setting's current value.
-        when: A Jinja condition that is true if the change is advisable.
-        requires: The preconditions of the change. Each maps its description to a Jinja condition.
-        proposed: A template for the recommended value.
-        trade_off: A template that describes the cost of the change.
-        how: A template that describes how to apply the change.
-        risk: A template that describes the risk of keeping the current value.
+    A rule needs `symptom`, `risk` or both. Its expressions and templates can use the description's
+    variables, `version` and `cluster_size` (the number of nodes). A rule that uses an undefined
+    variable is skipped.
     """
 
-    name: str
-    setting: str
-    current: str
-    when: str
-    requires: Mapping[str, str]
-    proposed: str
-    trade_off: str
-    how: str
-    risk: str
-    symptom: Symptom | None
+    setting = key(plain_text(), required=True)
+    """The product's name for the setting."""
+    current = key(expression, required=True)
+    """An expression for its value on a node."""
+    when = key(expression, required=True)
+    """An expression that is true if the proposed value is better than the current value."""
+    requires = key(named(expression))
+    """The preconditions of the change, as a mapping from a description to an expression. If an expression is false or undefined on one node, the change is not recommended for any node."""
+    proposed = key(template, required=True)
+    """A template for the proposed value."""
+    trade_off = key(template, required=True)
+    """A template for the cost of the change."""
+    how = key(template)
+    """A template that explains how to apply the value."""
+
+    @parsed_key()
+    def symptom(self) -> Symptom | None:
+        """The result of a drill that triggers the recommendation."""
+        if not (given := optional(nested(_Symptom))(self, "symptom")):
+            return None
+        if ("check" in given.section) == ("figure" in given.section):
+            raise self.section.error("symptom", "must have either `check` or `figure`")
+        return Symptom(**given.as_dict())
+
+    risk = key(template)
+    """A template that explains why the current value is harmful. With it, the recommendation appears in `--plan` and in every validation."""
+
+    def _prepare(self) -> None:
+        self.name, rule = self.entry, self.section
+        if "symptom" not in rule and "risk" not in rule:
+            hint = (
+                "add `symptom`, the drill result that triggers the rule, such as `{figure: failover, over: 10}`. Or add "
+                "`risk`, a text that explains the danger, to recommend it from the configuration alone. See docs/guides/recommendations.md"
+            )
+            raise SourceError(
+                f"{rule} has neither `symptom` nor `risk`, so it would never be recommended",
+                rule.mark,
+                hint=hint,
+            )
+        requires = rule.names("requires")
+        requires.need(*requires)
 
 
 def read_rules(top: Section, variables: Collection[str]) -> tuple[Rule, ...]:
@@ -64,7 +136,7 @@ def read_rules(top: Section, variables: Collection[str]) -> tuple[Rule, ...]:
     and `cluster_size`.
     """
     rules, names = top.names("recommendations"), (*variables, "version", "cluster_size")
-    return tuple(_rule(name, rules.section(name, keys.RULE), names) for name in rules)
+    return tuple(Rule.under(rules, name, Context(names)) for name in rules)
 
 
 @cache
@@ -75,60 +147,6 @@ def shipped_rules(system: str, variables: tuple[str, ...]) -> tuple[Rule, ...]:
     """
     given = load_yaml(path=product_file(system, "recommendations.yml"))
     return read_rules(Section(given, "", ("recommendations",), mark_of(given)), variables)
-
-
-def _rule(name: str, rule: Section, names: Collection[str]) -> Rule:
-    rule.need(*_REQUIRED)
-    if "symptom" not in rule and "risk" not in rule:
-        hint = (
-            "add `symptom`, the drill result that triggers the rule, such as `{figure: failover, over: 10}`. Or add "
-            "`risk`, a text that explains the danger, to recommend it from the configuration alone. See docs/guides/recommendations.md"
-        )
-        raise SourceError(
-            f"{rule} has neither `symptom` nor `risk`, so it would never be recommended",
-            rule.mark,
-            hint=hint,
-        )
-    requires = rule.names("requires")
-    requires.need(*requires)
-    return Rule(
-        name=name,
-        setting=str(rule.text("setting")),
-        current=rule.expression("current", names),
-        when=rule.expression("when", names),
-        requires={text: requires.expression(text, names) for text in requires},
-        proposed=rule.template("proposed", names),
-        trade_off=rule.template("trade_off", names),
-        how=rule.template("how", names),
-        risk=rule.template("risk", names),
-        symptom=_symptom(rule) if "symptom" in rule else None,
-    )
-
-
-def _symptom(rule: Section) -> Symptom:
-    symptom = rule.section("symptom", keys.SYMPTOM)
-    if ("check" in symptom) == ("figure" in symptom):
-        raise rule.error("symptom", "must have either `check` or `figure`")
-    over = symptom.given.get("over")
-    if over is not None and "check" in symptom:
-        raise symptom.error("over", "applies only to `figure`")
-    if over is not None and (
-        isinstance(over, bool) or not isinstance(over, int | float) or over < 0
-    ):
-        raise symptom.error("over", f"must be a number of seconds, not {over!r}")
-    after = tuple(map(str, symptom.texts("after")))
-    for fault in after:
-        if fault not in _FAULTS:
-            close = nearest(fault, _FAULTS)
-            hint = f"did you mean {close}?" if close else f"known: {', '.join(_FAULTS)}"
-            raise symptom.error("after", f"has the unknown fault {fault!r}", hint)
-    check, figure = symptom.word("check", [*CHECKS, *ALIASES]), symptom.word("figure", [*Figure])
-    return Symptom(
-        check=ALIASES.get(check, check),
-        figure=Figure(figure) if figure else None,
-        over=None if over is None else float(over),
-        after=after,
-    )
 
 
 def _unmet_precondition(rule: Rule, scope: Scope) -> str:

@@ -11,7 +11,7 @@ import msgspec
 
 from raftfleet.playbook.templating import TemplatingError
 
-from .description import ANSWER
+from .keys import ANSWER
 
 if TYPE_CHECKING:
     from raftfleet.systems.queries import Response

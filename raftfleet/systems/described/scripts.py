@@ -10,7 +10,12 @@ from raftfleet.inventory.marked import MarkedStr
 from raftfleet.inventory.yaml_loader import read_text
 from raftfleet.products import product_file
 
-from . import keys
+from .keys import (
+    Context,
+    Keys,
+    key,
+    text,
+)
 from .section import Section, checked_template
 
 if TYPE_CHECKING:
@@ -19,10 +24,21 @@ if TYPE_CHECKING:
 __all__ = ["read_command_line", "read_script"]
 
 
+class _Script(Keys, heading="Scripts in files"):
+    """A reference to a file that contains a template.
+
+    With a `program` connection method, this mapping can replace a query, the `login` or a word of
+    the command line. The file's content is a template, like the text that it replaces.
+    """
+
+    file = key(text, required=True)
+    """The path of a file, relative to the description. If it does not exist there, `PRODUCT/FILE` names a script of a built-in product. So does `scripts/FILE` in `systems/PRODUCT.yml`."""
+
+
 def read_script(section: Section, key: str, names: Collection[str]) -> str:
     """Return the template under a key, or the template in the file that the key names."""
     if isinstance(section.given.get(key), dict):
-        return checked_template(_content(section.section(key, keys.SCRIPT)), names)
+        return checked_template(_content(section.section(key, _Script.declared)), names)
     return section.template(key, names)
 
 
@@ -30,13 +46,12 @@ def read_command_line(way: Section, names: Collection[str]) -> tuple[str, ...]:
     """Return the templates for the words of `program`. Each word can come from a file."""
     where = way.name_of("program")
     return way.texts(
-        "program", names, lambda word: _content(Section(word, where, keys.SCRIPT, way.mark))
+        "program", names, lambda word: _content(Section(word, where, _Script.declared, way.mark))
     )
 
 
 def _content(script: Section) -> MarkedStr:
-    script.need("file")
-    name = script.text("file")
+    name = _Script(script, Context()).file
     description = Path(script.mark.file if script.mark else "")
     path = description.parent / name
     # A user's copy of a built-in description works without copies of its scripts.

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access
 
     from .client import Expressions, NodeClient
-    from .description import SetupSection, WriteSection
+    from .sections.writes import SetupSection, WriteSection
 
 __all__ = ["DescribedSetup"]
 

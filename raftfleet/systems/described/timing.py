@@ -14,7 +14,8 @@ from .settings import settings_of
 if TYPE_CHECKING:
     from raftfleet.systems.protocol import Node
 
-    from .description import Description, Seconds, TimingSection
+    from .description import Description
+    from .keys import Seconds
 
 __all__ = ["DescribedTimings", "seconds_of"]
 
@@ -24,20 +25,19 @@ _DEFAULT_EXIT_LIMIT: Final = 30.0
 class DescribedTimings:
     """Computes how long failovers and shutdowns should take, from a YAML system description."""
 
-    def __init__(self, description: Description, part: TimingSection) -> None:
+    def __init__(self, description: Description) -> None:
         self._description = description
-        self._part = part
 
     def elections(self, node: Node) -> Timing | None:
         """Return how long a failover should take with the node's settings, or None if that is unknown.
 
         The times come from the `failover` section of the YAML system description.
         """
-        part = self._part
-        if part.failover is None:
+        part = self._description.failover
+        if part is None or part.span is None:
             return None
-        soonest, latest = self._span(node, part.failover)
-        silent = self._span(node, part.silent) if part.silent else (soonest, latest)
+        soonest, latest = self._span(node, part.span)
+        silent = self._span(node, part.silent.span) if part.silent.span else (soonest, latest)
         return Timing(
             self._description.name,
             heartbeat=0.0,
@@ -48,21 +48,20 @@ class DescribedTimings:
             silence_min=silent[0] - soonest,
             silence_max=silent[1] - latest,
             again=self._seconds(node, part.again) if part.again else None,
-            shares_terms=self._shares_terms(node),
+            shares_terms=self._holds(node, part.shares_terms),
             store_within=self._seconds(node, part.store) if part.store else None,
             stall=self._seconds(node, part.stall) if part.stall else 0.0,
         )
 
-    def _shares_terms(self, node: Node) -> bool:
-        expression = self._part.shares_terms
+    def _holds(self, node: Node, expression: str) -> bool:
         scope = Scope((settings_of(self._description, node),))
         return bool(expression and scope.evaluate(expression, of_file=True))
 
     def exits(self, node: Node) -> ExitTimes:
         """Return the time limit and expected exit status for the node's graceful shutdown."""
-        within = self._part.exits_within
+        within = self._description.stop.within
         bound = self._seconds(node, within) if within else _DEFAULT_EXIT_LIMIT
-        return ExitTimes(bound, watchdog=None, status=self._part.exit_status)
+        return ExitTimes(bound, watchdog=None, status=self._description.stop.status)
 
     def _span(self, node: Node, given: tuple[Seconds, Seconds]) -> tuple[float, float]:
         first, last = (self._seconds(node, duration) for duration in given)

@@ -17,7 +17,7 @@ from raftfleet.systems.queries import HttpQuery
 from raftfleet.systems.reported_settings import unreadable_in
 
 from .client import NodeClient, UnexpectedResponseError
-from .description import ClientSection, WritesSection
+from .sections.writes import ClientSection, WritesSection
 from .writes import UNPREPARED, DescribedWrites
 
 if TYPE_CHECKING:
@@ -280,7 +280,7 @@ def try_writes(
     yield from _try_reading(system, accesses, sources, written[0])
     if isinstance(part, WritesSection) and part.read_many and isinstance(writes, DescribedWrites):
         access = accesses[_leader_first(system, accesses)[0]]
-        yield _try_reading_many(writes, access, part.read_many.value, written[0])
+        yield _try_reading_many(writes, access, part.read_many.values, written[0])
     yield from _try_removing(system, accesses, sources, written)
 
 

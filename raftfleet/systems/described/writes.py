@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access, WriteOutcome
 
     from .client import Expressions, NodeClient, Values
-    from .description import WriteSection, WritesSection
+    from .sections.writes import WriteSection, WritesSection
 
 __all__ = ["UNPREPARED", "DescribedWrites", "send_change"]
 
@@ -150,7 +150,7 @@ class DescribedWrites:
         if part is None or len(keys) < 2:
             return {}
         try:
-            values = client.send(part.ask, {"keys": list(keys)}, timeout=timeout).value(part.value)
+            values = client.send(part.ask, {"keys": list(keys)}, timeout=timeout).value(part.values)
         except UnexpectedResponseError:
             return {}
         if not isinstance(values, dict):

@@ -14,7 +14,7 @@ def test_a_whole_description_is_read() -> None:
     found = described().description
     assert (found.name, found.about) == ("store", "a store that a program speaks to")
     assert found.writes
-    assert found.logs is found.timing is None
+    assert found.logs is found.failover is None
 
 
 @pytest.mark.parametrize(

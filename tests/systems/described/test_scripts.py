@@ -11,12 +11,12 @@ from raftfleet.errors import SourceError
 from raftfleet.inventory import load_yaml
 from raftfleet.products import product_file
 from raftfleet.systems import system_named
-from raftfleet.systems.described.reader import read_description
+from raftfleet.systems.described.description import read_description
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from raftfleet.systems.described.description import QueryTemplate
+    from raftfleet.systems.described.queries import QueryTemplate
 
 DESCRIPTION = """
 ports: {client: 1234}

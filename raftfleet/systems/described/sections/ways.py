@@ -1,0 +1,159 @@
+"""The keys of a connection method, under `ways` in a YAML system description."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from raftfleet.errors import SourceError
+from raftfleet.systems.described.keys import (
+    Keys,
+    expression,
+    key,
+    named,
+    parsed_key,
+    template,
+    variable,
+    word,
+)
+from raftfleet.systems.described.quotes import QUOTES
+from raftfleet.systems.described.scripts import read_command_line, read_script
+from raftfleet.systems.described.section import check_pattern
+
+__all__ = ["ConnectionMethod"]
+
+_FLAGS: Final = re.compile(r"\A\(\?([imsx]+)\)(.*)\Z", re.DOTALL)
+_OF_PROGRAMS: Final = ("mark", "user", "timeout", "runs", "read_only", "on_host", "environment")
+_UNSUPPORTED: Final = {
+    "program": ("until", "greeting", "hosts"),
+    "http": ("until", "login", "greeting", "hosts", *_OF_PROGRAMS),
+    "tcp": ("error", *_OF_PROGRAMS),
+}
+
+
+def _port(keys: Keys, name: str) -> str:
+    return keys.section.word(name, keys.context.ports)
+
+
+def _scoped_pattern(keys: Keys, name: str) -> str:
+    """Convert a pattern's global flags to scoped flags, so that it can be part of another pattern."""
+    return _FLAGS.sub(r"(?\1:\2)", keys.section.pattern(name))
+
+
+class ConnectionMethod(Keys, heading="`ways.NAME`"):
+    """A method of sending queries to a node: through a client program, over HTTP or over TCP.
+
+    A connection method has exactly one of the keys `http`, `tcp` and `program`.
+    """
+
+    http = key(_port)
+    """The name of a port that receives HTTP requests."""
+    tcp = key(_port)
+    """The name of a port that receives text over TCP."""
+
+    @parsed_key()
+    def program(self) -> tuple[str, ...]:
+        """The command line of a client program that reads queries from standard input, as a list of words."""
+        return read_command_line(self.section, self.context.known)
+
+    until = key(_scoped_pattern)
+    """With `tcp`: a regular expression that matches the end of a response. Without it, a response ends when the node closes the connection."""
+    greeting = key(_scoped_pattern)
+    """With `tcp`: a regular expression for the end of the banner that a node sends before the TLS handshake."""
+    hosts = key(variable)
+    """With `tcp`: a variable with a list of addresses. The query goes to the first reachable address instead of the node."""
+
+    @parsed_key()
+    def mark(self) -> str:
+        """Required with `program`: a query that prints `{{ mark }}` on a line of its own, which marks the end of a response."""
+        if self.kind != "program":
+            return ""
+        section = self.section
+        if "mark" not in section:
+            raise SourceError(
+                f"`{section.where}` is missing `mark`, which raftfleet needs to find the end of each response",
+                section.mark,
+                hint="set it to a command that makes the client program print the text `{{ mark }}`, "
+                'such as `mark: "ECHO {{ mark }}"`. raftfleet sends that command after each query',
+            )
+        mark = section.template("mark", (*self.context.known, "mark"))
+        if "{{" not in mark:
+            raise section.error(
+                "mark",
+                "has to print {{ mark }}",
+                'raftfleet finds the end of each response by that text. Use a query such as "ECHO {{ mark }}"',
+            )
+        return mark
+
+    user = key(template)
+    """With `program`: the Unix user that runs it."""
+
+    @parsed_key()
+    def runs(self) -> tuple[str, ...]:
+        """With `program`: the other programs, plugins and code directories that it loads. raftfleet refuses to start `program` if another user than root and `user` can change it, or one of these."""
+        return self.section.texts("runs", self.context.known)
+
+    @parsed_key()
+    def environment(self) -> dict[str, str]:
+        """With `program`: environment variables, such as a password. Each value is one line, and appears on no command line. Empty values are omitted."""
+        for name in (variables := self.section.names("environment")):
+            if not (name.isascii() and name.isidentifier()):
+                raise variables.error(name, "is not a valid name for an environment variable")
+        return named(template)(self, "environment")
+
+    on_host = key(expression)
+    """With `program`: a condition on the variables. If it is true, the program runs on the host, and not in the node's container."""
+    read_only = key(template)
+    """With `program`: text that makes its session reject writes. It is sent after `login` in the sessions that read the facts of an audit."""
+
+    @parsed_key()
+    def timeout(self) -> float:
+        """With a `program` that is slow to start: the minimum seconds that it is given to respond. The program should then time out its queries by itself."""
+        timeout = self.section.given.get("timeout", 0)
+        if isinstance(timeout, bool) or not isinstance(timeout, int | float) or timeout < 0:
+            raise self.section.error("timeout", "must be a number of seconds")
+        return float(timeout)
+
+    @parsed_key()
+    def error(self) -> str:
+        """With `http` or `program`: a regular expression for the start of error messages that reveal nothing about the node's state, such as those of a rate limit, or of a client that keeps running while the node is down. Such output counts as no response."""
+        return self.section.pattern("error")
+
+    @parsed_key()
+    def login(self) -> str:
+        """With `tcp` or `program`: text that is sent first to every new connection, unless it is empty: `login: "AUTH {{ kv_password }}"`."""
+        if self.kind == "program":
+            return read_script(self.section, "login", self.context.known)
+        if (login := template(self, "login")) and not self.until:
+            raise self.section.error(
+                "login",
+                "needs `until`, to detect the end of the login's response",
+                "set `until` to a regular expression that matches the end of a response",
+            )
+        return login
+
+    @parsed_key()
+    def denied(self) -> dict[str, str]:
+        """Patterns for responses that deny access, each with a hint: `{^-NOAUTH: set kv_password}`. HTTP 401 and 403 are always recognised."""
+        denied = self.section.names("denied")
+        for pattern in denied:
+            check_pattern(pattern, denied.where, denied.given.key_mark(pattern))
+        return named(template)(self, "denied")
+
+    quotes = key(word(QUOTES))
+    r"""How keys and values are quoted: `sql` (`'it''s'`), `backslash` (`"it's"`, with `\"`, `\\` and `\n`), `shell`, `json`, `url` or `base64`. With the last two, the `length` of `value` counts bytes. Your own variables are not quoted."""
+
+    def _prepare(self) -> None:
+        kinds = [kind for kind in _UNSUPPORTED if kind in self.section]
+        if len(kinds) != 1:
+            problem = " and ".join(f"`{kind}`" for kind in kinds) or "no `program`, `http` or `tcp`"
+            raise SourceError(
+                f"{self.section} has {problem}",
+                self.section.mark,
+                hint="a connection method must have exactly one of these keys: `program`, `http`, `tcp`",
+            )
+        self.name, self.kind, self.port = self.entry, kinds[0], self.http or self.tcp
+        for name in _UNSUPPORTED[self.kind]:
+            if name in self.section:
+                hint = f"remove `{name}` from this connection method"
+                raise self.section.error(name, f"cannot be used together with `{self.kind}`", hint)
