@@ -28,7 +28,7 @@ import enum
 import re
 import unicodedata
 from functools import lru_cache
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from raftfleet.reasons import Cause, Reason, causes_of, joined
 from raftfleet.record import Record
@@ -59,11 +59,13 @@ __all__ = [
     "UnreachableError",
     "UsageError",
     "nearest",
+    "nearest_hint",
     "try_all",
     "worst",
 ]
 
 
+_Hint = TypeVar("_Hint", bound="str | None")
 _WIDEST = 160
 _BREAK = re.compile(r"\r\n|[\r\n\x85\u2028\u2029]")  # YAML's line breaks; splitlines() has more
 _CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]")
@@ -122,6 +124,12 @@ def nearest(word: str, known: Iterable[str]) -> str | None:
     folded = {candidate.casefold(): candidate for candidate in known}
     close = difflib.get_close_matches(word.casefold(), folded, n=1, cutoff=0.6)
     return folded[close[0]] if close else None
+
+
+def nearest_hint(word: str, known: Iterable[str], otherwise: _Hint) -> str | _Hint:
+    """Return a "did you mean" hint with the closest known word, or ``otherwise`` if none is close."""
+    close = nearest(word, known)
+    return f"did you mean {close}?" if close else otherwise
 
 
 class DecryptedText(str):

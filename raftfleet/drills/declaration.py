@@ -14,9 +14,10 @@ from raftfleet.checks.finding import Topic
 from raftfleet.checks.selection import OF_DATA, STANDARD
 from raftfleet.checks.weighing import protects_data
 from raftfleet.clock import seconds_in
-from raftfleet.errors import SourceError, UsageError, nearest
+from raftfleet.errors import SourceError, UsageError
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.booleans import as_boolean
+from raftfleet.inventory.settings_reader import SettingsReader
 from raftfleet.journal.run_kinds import RunKind, run_kind
 from raftfleet.playbook import has_template
 from raftfleet.record import Record
@@ -27,7 +28,7 @@ from .suite import BREAK_QUORUM, LEVELS, OPT_INS, REQUIREMENTS, Suite
 from .time_limits import EXAMPLES, LIMITS, named_limit, writes_in
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Mapping
+    from collections.abc import Callable, Collection, Mapping
 
     from raftfleet.errors import Mark
     from raftfleet.systems.protocol import System
@@ -156,19 +157,7 @@ class Declaration(Record, frozen=True):
 
 def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
     """Parse the value of `drill:`. Raise `SourceError` with the position of an invalid entry."""
-    if not isinstance(value, dict):
-        raise SourceError(
-            "`drill` must be a mapping",
-            mark_of(value) or mark,
-            hint="for example `drill: {id: leader-crash}`",
-        )
-    for key in value:
-        _check_word(
-            "limits" if key == "budget" else str(key),
-            _KEYS,
-            "key of `drill`",
-            mark_of(key) or mark_of(value) or mark,
-        )
+    drill = SettingsReader(value, "`drill`", (*_KEYS, "budget"), mark)
     name = value.get("id")
     if not isinstance(name, str) or not name:
         raise SourceError(
@@ -176,7 +165,7 @@ def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
             mark_of(value) or mark,
             hint="add a name for the drill under `drill:`, for example `id: leader-crash`",
         )
-    expects, forbids = _checks(value, "expects", _STANDARD), _checks(value, "forbids")
+    expects, forbids = _checks(drill, "expects", _STANDARD), _checks(drill, "forbids")
     standard = not expects or _STANDARD in expects
     templated = has_template(value.get("allow_quorum_loss"))
     return Declaration(
@@ -184,90 +173,39 @@ def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
         expects=tuple(check for check in expects if check != _STANDARD),
         standard=standard,
         forbids=forbids,
-        disables=_disables(value, (*expects, *forbids)),
-        evidence=_evidence(value, least=0 if standard else 1),
-        budget=_budget(value),
-        watch=_seconds(value, "watch"),
-        leaves=_leaves(value),
-        allow_quorum_loss=not templated and _flag(value, "allow_quorum_loss"),
+        disables=_disables(drill, (*expects, *forbids)),
+        evidence=_evidence(drill, least=0 if standard else 1),
+        budget=_budget(drill),
+        watch=_seconds(drill, "watch"),
+        leaves=drill.word("leaves", _LEAVES, "running"),
+        allow_quorum_loss=not templated and drill.switch("allow_quorum_loss"),
         quorum_loss_template=value["allow_quorum_loss"] if templated else "",
-        requires=_words(value, "requires", REQUIREMENTS),
-        suite=_suite(value),
+        requires=drill.words("requires", REQUIREMENTS),
+        suite=_suite(drill),
     )
 
 
-def _suite(drill: Mapping[str, Any]) -> Suite:
-    suite = drill.get("suite") or {}
-    mark = mark_of(suite) or mark_of(drill)
-    if not isinstance(suite, dict) or not isinstance(suite.get("vars", {}), dict):
-        raise SourceError(
-            "`suite` and its key `vars` must be mappings",
-            mark,
-            hint="for example `suite: {level: standard, vars: {victim: leader}}`",
-        )
-    for key in suite:
-        _check_word(str(key), _SUITE_KEYS, "key of `suite`", mark_of(key) or mark)
-    if "level" in suite:
-        _check_word(str(suite["level"]), LEVELS, "level", mark_of(suite["level"]) or mark)
-    implied = [BREAK_QUORUM] if drill.get("allow_quorum_loss") is True else []
+def _suite(drill: SettingsReader) -> Suite:
+    given = drill.mapping("suite", "{level: standard, vars: {victim: leader}}")
+    suite = SettingsReader(given, "`suite`", _SUITE_KEYS, drill.mark)
+    given = suite.mapping("vars_if_allowed", "{damage-data: {discard_history: true}}")
+    risks = SettingsReader(given, "`vars_if_allowed`", OPT_INS, suite.mark)
+    implied = [BREAK_QUORUM] if drill.given.get("allow_quorum_loss") is True else []
     return Suite(
-        level=str(suite.get("level", "")),
-        opt_in=tuple(dict.fromkeys([*_words(suite, "opt_in", OPT_INS), *implied])),
-        variables=suite.get("vars", {}),
-        exclusive=_flag(suite, "exclusive"),
-        variables_if_allowed=_variables_if_allowed(suite.get("vars_if_allowed", {}), mark),
+        level=suite.word("level", LEVELS),
+        opt_in=tuple(dict.fromkeys([*suite.words("opt_in", OPT_INS), *implied])),
+        variables=suite.mapping("vars", "{victim: leader}"),
+        exclusive=suite.switch("exclusive"),
+        variables_if_allowed={risk: risks.mapping(risk, "{NAME: VALUE}") for risk in risks.given},
     )
 
 
-def _variables_if_allowed(given: Any, mark: Mark | None) -> Mapping[str, Mapping[str, Any]]:
-    if not isinstance(given, dict) or not all(isinstance(each, dict) for each in given.values()):
-        raise SourceError(
-            "`vars_if_allowed` must map values of `--allow` to variables",
-            mark_of(given) or mark,
-            hint="for example, `vars_if_allowed: {damage-data: {discard_history: true}}` sets the variable "
-            "`discard_history` when the drill runs with `--allow damage-data`",
-        )
-    for risk in given:
-        _check_word(str(risk), OPT_INS, "value of `--allow`", mark_of(risk) or mark)
-    return given
+def _checks(drill: SettingsReader, key: str, *sets: str) -> tuple[str, ...]:
+    return canonical_names(drill.words(key, sorted([*CHECKS, *ALIASES, *sets])))
 
 
-def _words(value: Mapping[str, Any], key: str, known: Collection[str]) -> tuple[str, ...]:
-    words = value.get(key) or ()
-    if not isinstance(words, list | tuple):
-        raise SourceError(
-            f"`{key}` must be a list",
-            mark_of(words) or mark_of(value),
-            hint=f"known: {', '.join(known)}",
-        )
-    for word in words:
-        _check_word(str(word), known, f"valid value of `{key}`", mark_of(word) or mark_of(value))
-    return tuple(map(str, words))
-
-
-def _check_word(word: str, known: Iterable[str], noun: str, mark: Mark | None) -> None:
-    known = list(known)
-    if word not in known:
-        close = nearest(word, known)
-        hint = f"did you mean {close}?" if close else f"known: {', '.join(sorted(known))}"
-        raise SourceError(f"{word!r} is not a {noun}", mark, hint=hint)
-
-
-def _checks(value: Mapping[str, Any], key: str, *sets: str) -> tuple[str, ...]:
-    names = value.get(key) or ()
-    if not isinstance(names, list | tuple):
-        raise SourceError(
-            f"`{key}` must be a list of check names",
-            mark_of(names) or mark_of(value),
-            hint=f"for example `{key}: [writes-survive]`",
-        )
-    for name in names:
-        _check_word(str(name), [*CHECKS, *ALIASES, *sets], "check", mark_of(name) or mark_of(value))
-    return canonical_names(map(str, names))
-
-
-def _disables(value: Mapping[str, Any], listed: Collection[str]) -> tuple[str, ...]:
-    names, mark = _checks(value, "disables"), mark_of(value.get("disables")) or mark_of(value)
+def _disables(drill: SettingsReader, listed: Collection[str]) -> tuple[str, ...]:
+    names, mark = _checks(drill, "disables"), drill.at("disables")
     allowed = [name for name, check in CHECKS.items() if name in STANDARD or protects_data(check)]
     for name in names:
         if name in listed:
@@ -285,16 +223,10 @@ def _disables(value: Mapping[str, Any], listed: Collection[str]) -> tuple[str, .
     return names
 
 
-def _evidence(value: Mapping[str, Any], least: int) -> dict[str, Any]:
-    evidence = value.get("evidence") or {}
-    if not isinstance(evidence, dict):
-        raise SourceError(
-            "`evidence` must be a mapping of counts",
-            mark_of(evidence),
-            hint="for example, `evidence: {acknowledged_writes: 10}` makes a run with fewer than 10 acknowledged writes inconclusive",
-        )
+def _evidence(drill: SettingsReader, least: int) -> dict[str, Any]:
+    evidence = drill.mapping("evidence", "{acknowledged_writes: 10}")
+    SettingsReader(evidence, "`evidence`").allow(sorted(EVIDENCE))
     for key, count in evidence.items():
-        _check_word(str(key), EVIDENCE, "kind of evidence", mark_of(key) or mark_of(evidence))
         if not has_template(count) and _count(count) < least:
             raise SourceError(
                 f"`{key}` must be a count of at least {least}",
@@ -305,24 +237,16 @@ def _evidence(value: Mapping[str, Any], least: int) -> dict[str, Any]:
     return {str(key): count for key, count in evidence.items()}
 
 
-def _budget(value: Mapping[str, Any]) -> dict[str, float]:
-    if "limits" in value and "budget" in value:
-        raise SourceError(
-            "`budget` is an alias of `limits`", mark_of(value), hint="merge both under `limits`"
-        )
-    given = value.get("limits") or value.get("budget") or {}
-    if not isinstance(given, dict):
-        raise SourceError(
-            "`limits` must be a mapping of seconds",
-            mark_of(given) or mark_of(value),
-            hint="list the limits of the drill, for example `{failover: 10, outage: 15}`",
-        )
+def _budget(drill: SettingsReader) -> dict[str, float]:
+    if "limits" in drill.given and "budget" in drill.given:
+        raise drill.error("budget", "is an alias of `limits`", "merge both under `limits`")
+    given = drill.mapping("budget" if "budget" in drill else "limits", "{failover: 10, outage: 15}")
+    reader = SettingsReader(given, "`limits`", LIMITS)
     limits: dict[str, float] = {}
     for key, amount in given.items():
-        _check_word(str(key), LIMITS, "key of `limits`", mark_of(key) or mark_of(given))
         if key == "data_loss" and (writes := writes_in(amount)) is not None:
             limits[LOST_WRITES if writes else "data_loss"] = writes
-        elif (seconds := _seconds(given, str(key))) is not None:
+        elif (seconds := _seconds(reader, str(key))) is not None:
             limits[str(key)] = seconds
     return limits
 
@@ -367,7 +291,8 @@ def resolved(
         value_size=value_size_of(variables),
         key_count=key_count_of(variables),
     )
-    more = _checks({"also_expects": _names(variables, "also_expects")}, "also_expects")
+    added = SettingsReader({"also_expects": _names(variables, "also_expects")}, "the variables")
+    more = _checks(added, "also_expects")
     return replace(
         declaration,
         evidence=counts,
@@ -414,28 +339,11 @@ def _count(value: Any) -> int:
     return value if isinstance(value, int) and not isinstance(value, bool) else -1
 
 
-def _seconds(value: Mapping[str, Any], key: str) -> float | None:
-    given = value.get(key)
-    if given is None:
-        return None
-    seconds = seconds_in(given)
-    if seconds is None or seconds < 0:
-        mark = mark_of(given) or mark_of(value)
-        raise SourceError(f"`{key}` must be a time in seconds", mark, hint=EXAMPLES)
+def _seconds(reader: SettingsReader, key: str) -> float | None:
+    seconds = seconds_in(reader.given.get(key))  # unlike other durations, it can be infinite
+    if key in reader and (seconds is None or seconds < 0):
+        raise reader.wrong(key, "a time in seconds", EXAMPLES)
     return seconds
-
-
-def _leaves(value: Mapping[str, Any]) -> str:
-    leaves = str(value.get("leaves", "running"))
-    _check_word(leaves, _LEAVES, "valid value of `leaves`", mark_of(value))
-    return leaves
-
-
-def _flag(value: Mapping[str, Any], key: str) -> bool:
-    flag = value.get(key, False)
-    if not isinstance(flag, bool):
-        raise SourceError(f"`{key}` must be true or false", mark_of(flag) or mark_of(value))
-    return flag
 
 
 def with_limits(

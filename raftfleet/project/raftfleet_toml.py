@@ -11,8 +11,10 @@ from typing import TYPE_CHECKING, Any, Final
 from msgspec import field
 
 from raftfleet.drills.time_limits import LIMITS, TimeLimit, named_limit
-from raftfleet.errors import SourceError, UsageError, nearest
+from raftfleet.errors import SourceError, UsageError
+from raftfleet.inventory.marked import MarkedDict
 from raftfleet.inventory.positions import mark_at
+from raftfleet.inventory.settings_reader import SettingsReader
 from raftfleet.inventory.yaml_errors import name_character
 from raftfleet.inventory.yaml_loader import read_text
 from raftfleet.record import Record
@@ -118,49 +120,49 @@ def project_settings(folder: Path) -> Settings:
             mark_at(str(path), text, 0),
             hint="look for repeated `[` or `{` characters",
         ) from None
-    _refuse_unknown(settings, Settings.__struct_fields__, path, text)
+    top = _table(settings, SETTINGS, Settings.__struct_fields__, path, text)
     return Settings(
-        modules=_folders(settings.get("modules", []), folder, path, text),
-        inventory=_inventory(settings.get("inventory", []), folder, path, text),
-        runs=_runs(settings.get("runs"), folder, path, text),
-        clusters=_clusters(settings.get("clusters", {}), path, text),
-        **_limits(settings, path, text),
+        modules=_folders(top, path, text),
+        inventory=_inventory(top, folder),
+        runs=_runs(top, folder),
+        clusters=_clusters(top, path, text),
+        **_limits(top),
     )
 
 
-def _refuse_unknown(table: Mapping[str, Any], known: Sequence[str], path: Path, text: str) -> None:
-    for word in table:
-        if word not in known:
-            close = nearest(word, known)
-            hint = f"did you mean {close}?" if close else f"settings: {', '.join(known)}"
-            raise SourceError(f"unknown setting {word!r}", _mark(path, text, word), hint=hint)
+def _table(
+    table: Mapping[str, Any], name: str, known: Sequence[str], path: Path, text: str
+) -> SettingsReader:
+    marks = {key: _mark(path, text, key) for key in table}
+    return SettingsReader(MarkedDict(table, keys=marks), name, known)
 
 
-def _clusters(tables: object, path: Path, text: str) -> dict[str, ClusterSettings]:
+def _clusters(top: SettingsReader, path: Path, text: str) -> dict[str, ClusterSettings]:
+    tables = top.given.get("clusters", {})
     if not isinstance(tables, dict) or not all(isinstance(t, dict) for t in tables.values()):
-        raise SourceError(
-            "`clusters` must have one table per cluster",
-            _mark(path, text, "clusters"),
-            hint='write [clusters.NAME], followed by settings such as max_failover = "10s"',
-        )
-    clusters = {}
+        hint = 'write [clusters.NAME], followed by settings such as max_failover = "10s"'
+        raise top.error("clusters", "must have one table per cluster", hint)
+    clusters, known = {}, (*LIMITS.values(), "accepted_failures", "accepted_findings")
     for name, table in tables.items():
-        _refuse_unknown(
-            table, (*LIMITS.values(), "accepted_failures", "accepted_findings"), path, text
-        )
         clusters[name] = ClusterSettings(
             _mark(path, text, "clusters", name),
-            _limits(table, path, text),
+            _limits(_table(table, f"[clusters.{name}]", known, path, text)),
             table.get("accepted_failures", ()),
             table.get("accepted_findings", ()),
         )
     return clusters
 
 
-def _limits(table: Mapping[str, Any], path: Path, text: str) -> dict[str, TimeLimit]:
-    return {
-        name: _limit(name, table[name], path, text) for name in LIMITS.values() if name in table
-    }
+def _limits(table: SettingsReader) -> dict[str, TimeLimit]:
+    return {name: _limit(table, name) for name in LIMITS.values() if name in table}
+
+
+def _limit(table: SettingsReader, name: str) -> TimeLimit:
+    try:
+        return named_limit(name, table.given[name], f"{name} = {table.given[name]} in {SETTINGS}")
+    except UsageError as error:
+        kind = "or a number of writes" if name == "max_data_loss" else "above 0"
+        raise table.error(name, f"must be a duration {kind}", error.hint) from None
 
 
 def _refuse_writable_by_others(path: Path) -> None:
@@ -205,49 +207,33 @@ def _mark(path: Path, text: str, word: str, value: str = "") -> Mark:
     return mark_at(str(path), text, at)
 
 
-def _limit(name: str, value: object, path: Path, text: str) -> TimeLimit:
-    try:
-        return named_limit(name, value, f"{name} = {value} in {SETTINGS}")
-    except UsageError as error:
-        kind = "or a number of writes" if name == "max_data_loss" else "above 0"
-        raise SourceError(
-            f"`{name}` must be a duration {kind}", _mark(path, text, name), hint=error.hint
-        ) from None
-
-
-def _inventory(value: object, folder: Path, path: Path, text: str) -> tuple[Path, ...]:
+def _inventory(top: SettingsReader, folder: Path) -> tuple[Path, ...]:
+    value = top.given.get("inventory", [])
     named = [value] if isinstance(value, str) else value
     if not isinstance(named, list) or not all(isinstance(item, str) and item for item in named):
-        raise SourceError(
-            "`inventory` must be a file or a list of files",
-            _mark(path, text, "inventory"),
-            hint='write it like this: inventory = "hosts.yml"',
-        )
+        hint = 'write it like this: inventory = "hosts.yml"'
+        raise top.error("inventory", "must be a file or a list of files", hint)
     return tuple(Path(item) if "," in item else folder / item for item in named)  # `a,b`: host list
 
 
-def _runs(value: object, folder: Path, path: Path, text: str) -> Path | None:
+def _runs(top: SettingsReader, folder: Path) -> Path | None:
+    value = top.given.get("runs")
     if value is None:
         return None
     if not isinstance(value, str) or not value:
-        raise SourceError(
-            "`runs` must be the path of a directory",
-            _mark(path, text, "runs"),
-            hint='give the path under which runs are stored, like this: runs = "runs"',
-        )
+        hint = 'give the path under which runs are stored, like this: runs = "runs"'
+        raise top.error("runs", "must be the path of a directory", hint)
     return folder / value
 
 
-def _folders(value: object, folder: Path, path: Path, text: str) -> tuple[Path, ...]:
+def _folders(top: SettingsReader, path: Path, text: str) -> tuple[Path, ...]:
+    value = top.given.get("modules", [])
     if not isinstance(value, list) or not all(isinstance(part, str) for part in value):
-        raise SourceError(
-            "`modules` must be a list of directories",
-            _mark(path, text, "modules"),
-            hint='write it like this: modules = ["modules/"]',
-        )
+        hint = 'write it like this: modules = ["modules/"]'
+        raise top.error("modules", "must be a list of directories", hint)
     directories = []
     for part in value:
-        named = folder / str(part)
+        named = path.parent / str(part)
         if not _is_folder(named):
             raise SourceError(
                 f"there is no directory {part} to load modules from",

@@ -2,23 +2,22 @@
 
 from __future__ import annotations
 
-import math
 import re
 from typing import TYPE_CHECKING, Any
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError, available_timezones
 
 from msgspec import field
 
-from raftfleet.clock import seconds_in
 from raftfleet.errors import SourceError, nearest
-from raftfleet.inventory import load_yaml, mark_of
-from raftfleet.inventory.marked import MarkedDict, MarkedList, plain
+from raftfleet.inventory import load_yaml
+from raftfleet.inventory.marked import MarkedList
+from raftfleet.inventory.settings_reader import SettingsReader
 from raftfleet.record import Record
 
 from .timetable import Cron, Every
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
+    from collections.abc import Mapping
     from pathlib import Path
 
     from raftfleet.errors import Mark
@@ -87,7 +86,7 @@ def read_settings(path: Path) -> Settings:
     loaded = load_yaml(path)
     if loaded is None:
         return Settings()
-    reader = _Reader(loaded, _KEYS, "the settings")
+    reader = _Reader(loaded, "the settings", _KEYS)
     zone = reader.zone(ZoneInfo("UTC"))
     drills = reader.given.get("drills") or []
     if not isinstance(drills, MarkedList | list):
@@ -114,7 +113,7 @@ def read_settings(path: Path) -> Settings:
 
 
 def _scheduled(item: Any, zone: ZoneInfo, mark: Mark | None) -> Schedule:
-    reader = _Reader(item, _DRILL_KEYS, "a schedule", mark)
+    reader = _Reader(item, "a schedule", _DRILL_KEYS, mark)
     drills = reader.drills()
     when = reader.when(reader.zone(zone))
     jitter = reader.duration("jitter", 0.0, 0.0)
@@ -127,57 +126,17 @@ def _scheduled(item: Any, zone: ZoneInfo, mark: Mark | None) -> Schedule:
         jitter=jitter,
         rounds=reader.count("rounds"),
         variables=reader.variables(),
-        mark=reader.mark_of("drill"),
+        mark=reader.at("drill"),
     )
 
 
-class _Reader:
+class _Reader(SettingsReader):
     """Reads and validates one YAML mapping of `serve.yml`. Its errors include the file position."""
-
-    def __init__(
-        self, given: Any, known: Collection[str], what: str, mark: Mark | None = None
-    ) -> None:
-        self._mark = mark_of(given) or mark
-        if not isinstance(given, dict):
-            raise SourceError(
-                f"{what} must be a mapping, not {given!r}",
-                self._mark,
-                hint=f"valid keys: {', '.join(known)}",
-            )
-        self.given: Mapping[Any, Any] = given
-        for key in given:
-            if key not in known:
-                suggestion = nearest(str(key), known)
-                raise SourceError(
-                    f"{key!r} is not a key of {what}",
-                    given.key_mark(key) if isinstance(given, MarkedDict) else self._mark,
-                    hint=f"did you mean {suggestion}?"
-                    if suggestion
-                    else f"valid keys: {', '.join(known)}",
-                )
-
-    def mark_of(self, key: str) -> Mark | None:
-        """Return the file position of a key's value, or of the mapping if the key is missing."""
-        if isinstance(self.given, MarkedDict) and key in self.given:
-            return self.given.value_mark(key)
-        return self._mark
-
-    def wrong(self, key: str, expected: str, hint: str | None = None) -> SourceError:
-        """Return the error for an invalid value of a key."""
-        return SourceError(
-            f"{key}: must be {expected}, not {plain(self.given.get(key))!r}",
-            self.mark_of(key),
-            hint=hint,
-        )
 
     def drills(self) -> tuple[str, ...]:
         """Return the names of the drills to run."""
-        if "drill" not in self.given:
-            raise SourceError(
-                "a schedule needs a drill",
-                self._mark,
-                hint="add a key such as `drill: crash`. `raftfleet drill --list` shows the drills",
-            )
+        hint = "add a key such as `drill: crash`. `raftfleet drill --list` shows the drills"
+        self.need("drill", hint=hint)
         given = self.given["drill"]
         names = [given] if isinstance(given, str) else given
         if not isinstance(names, list) or not names or not all(isinstance(n, str) for n in names):
@@ -194,7 +153,7 @@ class _Reader:
                 raise self.wrong("name", expected, "`name:` is the schedule's label in metrics")
             raise SourceError(
                 f"the schedule has no `name:`, and its default name {name!r} cannot be a label in metrics",
-                self.mark_of("drill"),
+                self.at("drill"),
                 hint=f"set `name:` to {expected}",
             )
         return str(name)
@@ -204,7 +163,7 @@ class _Reader:
         if ("cron" in self.given) == ("every" in self.given):
             raise SourceError(
                 "a schedule needs either `cron` or `every`",
-                self._mark,
+                self.mark,
                 hint="set exactly one of them, such as `cron: '15 3 * * 1-5'` or `every: 6h`",
             )
         if "every" in self.given:
@@ -219,7 +178,7 @@ class _Reader:
         except ValueError as error:
             raise SourceError(
                 f"invalid `cron` expression {str(given)!r}: {error}",
-                self.mark_of("cron"),
+                self.at("cron"),
                 hint="the fields are minute, hour, day of month, month and day of week, as in '15 3 * * 1-5'",
             ) from None
 
@@ -239,17 +198,6 @@ class _Reader:
             )
             raise self.wrong("time_zone", "a time zone", hint) from None
 
-    def duration(self, key: str, default: float, minimum: float) -> float:
-        """Return a duration in seconds, from a number or a Prometheus duration such as `1h30m`."""
-        given = self.given.get(key, default)
-        seconds = seconds_in(given)
-        if seconds is None or not minimum <= seconds < math.inf:
-            more = f" of at least {minimum:g} s" if minimum else ""
-            raise self.wrong(
-                key, f"a duration{more}", "write it like 30s, 15m, 6h, 1d, or a number of seconds"
-            )
-        return seconds
-
     def count(self, key: str) -> int | None:
         """Return the value of ``key`` as a positive integer, or None if it is not set."""
         given = self.given.get(key)
@@ -266,9 +214,7 @@ class _Reader:
 
         If the schedule has a `messaging:` key, its value is added as `raft_messaging_clients`.
         """
-        given = self.given.get("vars") or {}
-        if not isinstance(given, dict):
-            raise self.wrong("vars", "a mapping of variables")
+        given = self.mapping("vars", "{victim: leader}")
         if (clients := self.given.get("messaging")) is None:
             return given
         if not isinstance(clients, bool | str | list):

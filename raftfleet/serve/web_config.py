@@ -20,16 +20,16 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec import field
 
-from raftfleet.errors import SourceError, UsageError, nearest
-from raftfleet.inventory import load_yaml, mark_of
+from raftfleet.errors import SourceError, UsageError
+from raftfleet.inventory import load_yaml
 from raftfleet.inventory.marked import MarkedDict
+from raftfleet.inventory.settings_reader import SettingsReader
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
+    from collections.abc import Mapping
     from pathlib import Path
 
-    from raftfleet.errors import Mark
 
 __all__ = ["Users", "WebConfig", "read_web_config"]
 
@@ -117,39 +117,23 @@ def read_web_config(path: Path) -> WebConfig:
     loaded = load_yaml(path)
     if loaded is None:
         return WebConfig()
-    config = _checked_mapping(loaded, _KEYS, "the web configuration", mark_of(loaded))
-    tls, requires_client_certificate = None, False
-    if config.get("tls_server_config") is not None:
-        tls, requires_client_certificate = _tls(config, path.parent)
-    return WebConfig(tls, requires_client_certificate, Users(_users(config)))
-
-
-def _checked_mapping(
-    given: Any, known: Collection[str], what: str, mark: Mark | None
-) -> MarkedDict:
-    if not isinstance(given, MarkedDict):
-        raise SourceError(
-            f"{what} must be a mapping", mark, hint=f"supported keys: {', '.join(known)}"
-        )
-    for key in given:
-        if key not in known:
-            suggestion = nearest(str(key), known)
-            hint = (
-                f"did you mean {suggestion}?"
-                if suggestion
-                else f"supported keys: {', '.join(known)}"
-            )
+    reader = SettingsReader(loaded, "the web configuration", secret=True)
+    for key, hint in _UNSUPPORTED.items():
+        if key in loaded:
             raise SourceError(
-                f"{key!r} is not a supported key of {what}",
-                given.key_mark(key),
-                hint=_UNSUPPORTED.get(str(key), hint),
+                f"{key!r} is not a supported key of {reader}", loaded.key_mark(key), hint=hint
             )
-    return given
+    reader.allow(_KEYS)
+    tls, requires_client_certificate = None, False
+    if "tls_server_config" in reader:
+        tls, requires_client_certificate = _tls(loaded, path.parent)
+    return WebConfig(tls, requires_client_certificate, Users(_users(loaded)))
 
 
 def _tls(config: MarkedDict, directory: Path) -> tuple[ssl.SSLContext, bool]:
     mark = config.key_mark("tls_server_config")
-    given = _checked_mapping(config["tls_server_config"], _TLS_KEYS, "tls_server_config", mark)
+    given = config["tls_server_config"]
+    reader = SettingsReader(given, "tls_server_config", _TLS_KEYS, mark)
     for key in ("cert_file", "key_file"):
         if not isinstance(given.get(key), str):
             raise SourceError(
@@ -157,8 +141,8 @@ def _tls(config: MarkedDict, directory: Path) -> tuple[ssl.SSLContext, bool]:
                 mark,
                 hint=f"add a key such as `{key}: server.pem`",
             )
-    version = _word(given, "min_version", _VERSIONS, "TLS12")
-    clients = _word(given, "client_auth_type", _CLIENTS, "")
+    version = reader.word("min_version", _VERSIONS, "TLS12")
+    clients = reader.word("client_auth_type", _CLIENTS, "")
     requires_client_certificate = clients == "RequireAndVerifyClientCert"
     if requires_client_certificate != bool(given.get("client_ca_file")):
         raise SourceError(
@@ -210,18 +194,6 @@ def _load(given: MarkedDict, key: str, load: Any) -> None:
             given.value_mark(key),
             hint="use PEM files: the certificate with its chain, and the matching private key",
         ) from None
-
-
-def _word(given: MarkedDict, key: str, known: Collection[str], default: str) -> str:
-    word = given.get(key, default)
-    if key in given and word not in known:
-        suggestion = nearest(str(word), known)
-        raise SourceError(
-            f"{key}: must be one of {', '.join(known)}, not {word!r}",
-            given.value_mark(key),
-            hint=f"did you mean {suggestion}?" if suggestion else None,
-        )
-    return str(word)
 
 
 def _users(config: MarkedDict) -> dict[str, bytes]:

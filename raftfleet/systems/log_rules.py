@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from raftfleet.errors import SourceError, nearest
+from raftfleet.errors import SourceError
 from raftfleet.inventory import load_yaml, mark_of
+from raftfleet.inventory.settings_reader import SettingsReader
 from raftfleet.inventory.yaml_errors import LOOKALIKE_SPACES, name_character
 from raftfleet.journal.log_rules import LogRule, LogVerdict, LogWindow
 from raftfleet.products import product_file
@@ -21,7 +22,6 @@ from raftfleet.products import product_file
 from .setting_errors import setting_error
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
     from pathlib import Path
 
     from raftfleet.errors import Mark
@@ -68,15 +68,11 @@ def read_log_rules(path: Path) -> tuple[LogRule, ...]:
 
 def _rule(entry: Any) -> LogRule:
     mark = mark_of(entry)
-    if not isinstance(entry, dict):
-        raise SourceError("a log rule must be a mapping", mark, hint=f"keys: {', '.join(_KEYS)}")
-    entry = {key: value for key, value in entry.items() if key not in _OBSOLETE_KEYS}
-    for key in entry:
-        _check_choice(key, _KEYS, "key of a log rule", mark_of(key) or mark)
-    for key in ("name", "judge"):
-        if key not in entry:
-            raise SourceError(f"the log rule is missing the key `{key}`", mark)
-    plain = {str(key): _value(str(key), value, mark) for key, value in entry.items()}
+    if isinstance(entry, dict):
+        entry = {key: value for key, value in entry.items() if key not in _OBSOLETE_KEYS}
+    reader = SettingsReader(entry, "a log rule", _KEYS, mark)
+    reader.need("name", "judge")
+    plain = {str(key): _value(reader, str(key)) for key in entry}
     try:
         rule = msgspec.convert(plain, LogRule)
     except msgspec.ValidationError as error:
@@ -90,18 +86,14 @@ def _rule(entry: Any) -> LogRule:
     return rule
 
 
-def _value(key: str, value: Any, mark: Mark | None) -> Any:
-    at = mark_of(value) or mark
+def _value(rule: SettingsReader, key: str) -> Any:
+    value = rule.given[key]
     if key in _LISTS:
         words = value if isinstance(value, list) else [value]
-        for word in words:
-            _check_choice(word, _LISTS[key], f"valid value for `{key}`", mark_of(word) or at)
-        return [str(word) for word in words]
-    if key == "judge":
-        _check_choice(value, LogVerdict, "valid value for `judge`", at)
+        return [rule.checked_word(key, word, _LISTS[key]) for word in words]
     if key == "message":
-        check_regex(value, "a log rule's `message`", at)
-    return value
+        check_regex(value, "a log rule's `message`", rule.at(key))
+    return rule.word(key, tuple(LogVerdict)) if key == "judge" else value
 
 
 def check_regex(value: Any, label: str, mark: Mark | None) -> None:
@@ -126,11 +118,3 @@ def check_regex(value: Any, label: str, mark: Mark | None) -> None:
             mark,
             hint=f"type an ordinary space or, if the character is intended, write \\u{ord(lookalike[0]):04x}",
         )
-
-
-def _check_choice(word: Any, known: Iterable[str], label: str, mark: Mark | None) -> None:
-    names = [str(name) for name in known]
-    if str(word) not in names:
-        close = nearest(str(word), names)
-        hint = f"did you mean {close}?" if close else f"known: {', '.join(names)}"
-        raise SourceError(f"{word!r} is not a {label}", mark, hint=hint)

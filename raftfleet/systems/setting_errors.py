@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.errors import SourceError, UsageError, nearest
+from raftfleet.errors import SourceError, UsageError, nearest_hint
 from raftfleet.inventory.marked import MarkedDict, mark_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Mapping
 
     from raftfleet.errors import Mark
 
@@ -31,9 +31,3 @@ def setting_error(message: str, mark: Mark | None, hint: str | None = None) -> U
     If ``mark`` gives the setting's file and line, the error quotes that line.
     """
     return SourceError(message, mark, hint=hint) if mark else UsageError(message, hint=hint)
-
-
-def nearest_hint(word: str, known: Iterable[str], otherwise: str) -> str:
-    """Return a "did you mean" hint with the closest known word, or ``otherwise`` if none is close."""
-    close = nearest(word, known)
-    return f"did you mean {close}?" if close else otherwise

@@ -35,8 +35,8 @@ def test_inventory_and_runs_are_defaults_for_the_options(
 @pytest.mark.parametrize(
     ("text", "line", "column", "message", "hint"),
     [
-        ("\nmodule = []\n", 2, 1, "unknown setting 'module'", "did you mean modules?"),
-        ("[zzz]\na = 1\n", 1, 2, "unknown setting 'zzz'", "settings: modules, inv"),
+        ("\nmodule = []\n", 2, 1, "'module' is not a valid key", "did you mean modules?"),
+        ("[zzz]\na = 1\n", 1, 2, "'zzz' is not a valid key", "valid keys: modules, inv"),
         (
             "modules = 'm'\n",
             1,
@@ -76,9 +76,9 @@ def test_inventory_and_runs_are_defaults_for_the_options(
             "`inventory` must be a file or a list of files",
             "write it like this: inventory = ",
         ),
-        ("a = 1\nruns = []\n", 1, 1, "unknown setting", "settings: modules"),
+        ("a = 1\nruns = []\n", 1, 1, "'a' is not a valid key", "valid keys: modules"),
         ("runs = []\n", 1, 1, "`runs` must be the path", "give the path"),
-        ("max_outages = 3\n", 1, 1, "unknown setting", "did you mean max_outage?"),
+        ("max_outages = 3\n", 1, 1, "'max_outages' is not a valid key", "did you mean max_outage?"),
     ],
 )
 def test_a_wrong_setting_is_refused_with_its_place(

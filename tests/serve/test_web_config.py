@@ -125,7 +125,7 @@ def test_an_unknown_user_costs_as_much_as_a_wrong_password(monkeypatch: pytest.M
         (
             "basic_auth: {}",
             "1:1",
-            "'basic_auth' is not a supported key",
+            "'basic_auth' is not a valid key",
             "did you mean basic_auth_users?",
         ),
         ("http_server_config: {http2: true}", "1:1", "not a supported key", "remove it"),

@@ -63,7 +63,7 @@ def test_obsolete_keys_are_ignored(tmp_path: Path) -> None:
         ("- {name: a, judge: note, levels: [WARNING]}\n", "1:35", "did you mean WARN?"),
         ("- {name: a, judge: note, during: [peer-awai]}\n", "1:35", "did you mean peer-away?"),
         ("- name: a\n  judge: note\n  message: '('\n", "3:12", "not a valid regular expression"),
-        ("- name: a\n  judge: note\n  message: 3\n", "1:3", "`message` must be a string"),
+        ("- name: a\n  judge: note\n  message: 3\n", "3:3", "`message` must be a string"),
         ("- {name: a, judge: note, target: x, why: 3}\n", "1:3", "rule a: Expected `str"),
         ("- {judge: note, target: x}\n", "1:3", "missing the key `name`"),
         ("- {name: a, judge: note}\n", "1:3", "would match every line"),

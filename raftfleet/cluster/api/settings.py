@@ -11,9 +11,12 @@ from typing import TYPE_CHECKING
 
 from msgspec import field
 
-from raftfleet.errors import Mark, SourceError, UsageError, nearest
-from raftfleet.inventory.marked import MarkedDict, mark_of
+from raftfleet.errors import UsageError, nearest
+from raftfleet.inventory.booleans import as_boolean
+from raftfleet.inventory.marked import MarkedDict
+from raftfleet.inventory.settings_reader import SettingsReader
 from raftfleet.record import Record
+from raftfleet.systems.setting_errors import mark_at, setting_error
 from raftfleet.transport import UnreachableTransport
 
 from .connections import NodeAccess
@@ -105,24 +108,24 @@ def api_settings_of(node: Node, ports: Collection[str]) -> ApiSettings:
     for name in variables:
         if name.startswith(_PREFIX) and name not in _NAMES and (close := nearest(name, _NAMES)):
             mark = variables.key_mark(name) if isinstance(variables, MarkedDict) else None
-            raise _setting_error(
+            raise setting_error(
                 f"{node.name}: {name} is not a known variable", mark, f"did you mean {close}?"
             )
     reader = _Reader(node.name, variables, ports)
     return ApiSettings(
         via=reader.word("api_via", _VIA, "direct"),
-        address=reader.text("api_address"),
+        address=reader.string("api_address"),
         ports=reader.numbers("api_ports"),
         tunnels=reader.addresses("api_tunnels"),
         scheme=reader.scheme("api_scheme"),
-        ca_file=reader.text("api_ca_file"),
-        ca="" if reader.text("api_ca_file") else reader.text("api_ca"),
-        cert_file=reader.text("api_cert_file"),
-        key_file=reader.text("api_key_file"),
-        host_ca_file=reader.text("api_host_ca_file"),
-        host_cert_file=reader.text("api_host_cert_file"),
-        host_key_file=reader.text("api_host_key_file"),
-        server_name=reader.text("api_server_name"),
+        ca_file=reader.string("api_ca_file"),
+        ca="" if reader.string("api_ca_file") else reader.string("api_ca"),
+        cert_file=reader.string("api_cert_file"),
+        key_file=reader.string("api_key_file"),
+        host_ca_file=reader.string("api_host_ca_file"),
+        host_cert_file=reader.string("api_host_cert_file"),
+        host_key_file=reader.string("api_host_key_file"),
+        server_name=reader.string("api_server_name"),
         verify=reader.switch("api_verify", default=True),
     )
 
@@ -225,9 +228,9 @@ def tls_context(node: Node, settings: ApiSettings) -> ssl.SSLContext:
     except (OSError, ssl.SSLError) as error:
         missing = isinstance(error, FileNotFoundError)
         why = "does not exist on this machine" if missing else f"holds no certificate: {error}"
-        raise _setting_error(
+        raise setting_error(
             f"{node.name}: api_ca_file: {path} {why}",
-            _value_mark(node.variables, "api_ca_file"),
+            mark_at(node.variables, "api_ca_file", of_value=True),
             "set it to a PEM file on the controller that contains the CA certificate",
         ) from None
     # Like the products' own clients, accept a CA without `keyUsage`. The node's own certificate is
@@ -246,8 +249,8 @@ def tls_context(node: Node, settings: ApiSettings) -> ssl.SSLContext:
 def _load_client_certificate(context: ssl.SSLContext, node: Node, settings: ApiSettings) -> None:
 
     def fail(name: str, problem: str, hint: str) -> UsageError:
-        mark = _value_mark(node.variables, name)
-        return _setting_error(f"{node.name}: {name}: {problem}", mark, hint)
+        mark = mark_at(node.variables, name, of_value=True)
+        return setting_error(f"{node.name}: {name}: {problem}", mark, hint)
 
     def ask_passphrase() -> str:
         raise fail(
@@ -287,65 +290,33 @@ def _load_client_certificate(context: ssl.SSLContext, node: Node, settings: ApiS
         ) from None
 
 
-class _Reader:
+class _Reader(SettingsReader):
     """Reads a node's `api_*` variables. Errors name the place where the invalid value is set."""
 
     def __init__(self, node: str, variables: Mapping[str, object], ports: Collection[str]) -> None:
-        self._node = node
-        self._variables = variables
+        super().__init__(variables, node, label=f"{node}: {{}}")
         self._ports = ports
 
-    def _invalid(self, name: str, expected: str, hint: str | None = None) -> UsageError:
-        value = self._variables[name]
-        return _setting_error(
-            f"{self._node}: {name} must be {expected}, not {value!r}",
-            _value_mark(self._variables, name),
-            hint,
-        )
-
-    def text(self, name: str) -> str:
-        value = self._variables.get(name)
-        if value is not None and not isinstance(value, str):
-            raise self._invalid(name, "a string")
-        return str(value or "")
-
-    def word(self, name: str, known: Collection[str], default: str) -> str:
-        value = self._variables.get(name, default)
-        if value not in known:
-            raise self._invalid(name, " or ".join(known), _suggestion(str(value), known))
-        return str(value)
-
-    def switch(self, name: str, *, default: bool) -> bool:
-        value = self._variables.get(name, default)
-        words = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
-        if isinstance(value, str) and value.lower() in words:
-            return words[value.lower()]
-        if not isinstance(value, bool):
-            raise self._invalid(name, "true or false")
-        return value
+    def switch(self, key: str, *, default: bool = False) -> bool:
+        word = str(self.given.get(key))  # a string if it comes from `-e` or an INI inventory
+        value = None if word.isdecimal() else as_boolean(word)
+        return super().switch(key, default=default) if value is None else value
 
     def _by_port(self, name: str) -> Mapping[str, object]:
-        value = self._variables.get(name) or {}
-        if not isinstance(value, dict):
-            raise self._invalid(name, f"a mapping of ports ({', '.join(self._ports)})")
-        for port in value:
-            if port not in self._ports:
-                raise _setting_error(
-                    f"{self._node}: {name}: the node has no port named {port!r}",
-                    value.key_mark(port) if isinstance(value, MarkedDict) else None,
-                    _suggestion(str(port), self._ports) or f"its ports: {', '.join(self._ports)}",
-                )
+        value = self.given.get(name) or {}
+        SettingsReader(value, f"{name} on {self}", self._ports, self.at(name))
         return value
 
     def numbers(self, name: str) -> dict[str, int]:
         numbers = {}
         for port, number in self._by_port(name).items():
-            if isinstance(number, bool) or not isinstance(number, int):
-                raise self._invalid(name, f"a mapping with a port number for {port}")
-            if not 0 < number <= _HIGHEST_PORT:
-                raise self._invalid(
-                    name, f"a mapping with a port number from 1 to {_HIGHEST_PORT} for {port}"
+            if isinstance(number, bool) or not (
+                isinstance(number, int) and 0 < number <= _HIGHEST_PORT
+            ):
+                problem = (
+                    f"needs a port number from 1 to {_HIGHEST_PORT} for {port}, not {number!r}"
                 )
+                raise self.error(name, problem)
             numbers[str(port)] = number
         return numbers
 
@@ -353,31 +324,11 @@ class _Reader:
         given = self._by_port(name)
         for port, address in given.items():
             if not isinstance(address, str) or not address:
-                raise self._invalid(name, f"a mapping with an address for {port}")
+                raise self.error(name, f"needs an address for {port}, not {address!r}")
         return {port: str(address) for port, address in given.items()}
 
     def scheme(self, name: str) -> dict[str, str]:
-        if isinstance(self._variables.get(name), str):
+        if isinstance(self.given.get(name), str):
             return {"*": self.word(name, _SCHEMES, "http")}
-        given = {port: str(word) for port, word in self._by_port(name).items()}
-        for word in given.values():
-            if word not in _SCHEMES:
-                raise self._invalid(
-                    name, "http or https for each port", _suggestion(word, _SCHEMES)
-                )
-        return given
-
-
-def _suggestion(word: str, known: Collection[str]) -> str | None:
-    close = nearest(word, known)
-    return f"did you mean {close}?" if close else None
-
-
-def _value_mark(variables: Mapping[str, object], name: str) -> Mark | None:
-    if isinstance(variables, MarkedDict):
-        return variables.value_mark(name)
-    return mark_of(variables.get(name))
-
-
-def _setting_error(message: str, mark: Mark | None, hint: str | None) -> UsageError:
-    return SourceError(message, mark, hint=hint) if mark else UsageError(message, hint=hint)
+        schemes = self._by_port(name).items()
+        return {port: self.checked_word(name, word, _SCHEMES) for port, word in schemes}

@@ -103,9 +103,9 @@ class _Entry(Entry):
             server=server.capitalize(),
             request=self._request(server, _SERVERS[server]),
             labels={node: self._labels()},
-            receiver=self._text("receiver") if "receiver" in self._settings else "",
+            receiver=self._text("receiver") if "receiver" in self.given else "",
             drills=self._drills(),
-            deadline=self._seconds("deadline", 0) if "deadline" in self._settings else None,
+            deadline=self._seconds("deadline", _DEADLINE) if "deadline" in self.given else None,
             resolve_deadline=self._seconds("resolve_deadline", _DEADLINE),
             interval=self._seconds("interval", _INTERVAL),
             timeout=self._seconds("timeout", _TIMEOUT),
@@ -116,38 +116,38 @@ class _Entry(Entry):
         if not (isinstance(name, str) and name.strip() and name.isprintable()):
             hint = "use the name after `alert:` in the Prometheus rule"
             raise invalid_setting(name, f"{name!r} in `{VARIABLE}` is not an alert's name", hint)
-        servers = [server for server in _SERVERS if server in self._settings]
+        servers = [server for server in _SERVERS if server in self.given]
         if len(servers) != 1:
             raise invalid_setting(
                 name,
                 f"`{VARIABLE}.{name}` must be a mapping with exactly one of the keys `alertmanager` and `prometheus`",
                 "for example: {alertmanager: 'http://10.0.0.9:9093', deadline: 2m}",
             )
-        if servers == ["prometheus"] and "receiver" in self._settings:
+        if servers == ["prometheus"] and "receiver" in self.given:
             hint = "replace `prometheus` with the URL of Alertmanager under `alertmanager`"
-            raise self._invalid("receiver", "cannot be checked in Prometheus", hint)
-        self._check_keys((*servers, *_KEYS, "receiver", *CONNECTION_KEYS), "an alert")
+            raise self.error("receiver", "cannot be checked in Prometheus", hint)
+        self._check_keys((*servers, *_KEYS, "receiver", *CONNECTION_KEYS))
         return servers[0]
 
     def _labels(self) -> dict[str, str]:
-        labels = self._settings.get("labels", {})
+        labels = self.given.get("labels", {})
         hint = "for example: {severity: page, instance: '{{ ansible_host }}:2379'}"
         if not isinstance(labels, dict):
-            raise self._invalid("labels", "must be a mapping from names to values", hint)
+            raise self.error("labels", "must be a mapping from names to values", hint)
         for name, value in labels.items():
             if isinstance(value, Unavailable):
                 value.fail()
             if isinstance(value, bool) or not isinstance(value, str | int):
-                raise self._invalid("labels", f"needs a text in quotes for `{name}`", hint)
+                raise self.error("labels", f"needs a text in quotes for `{name}`", hint)
         if "alertname" in labels:
             hint = f"remove it: the key under `{VARIABLE}` is the alert's name"
-            raise self._invalid("labels", "must not contain `alertname`", hint)
+            raise self.error("labels", "must not contain `alertname`", hint)
         return {str(name): str(value) for name, value in labels.items()}
 
     def _drills(self) -> tuple[str, ...]:
-        value = self._settings.get("drills", list(DEFAULT_DRILLS))
+        value = self.given.get("drills", list(DEFAULT_DRILLS))
         drills = value if isinstance(value, list) else [value]
         if not drills or not all(isinstance(drill, str) and drill for drill in drills):
             hint = "for example: [crash, isolate-leader]"
-            raise self._invalid("drills", "must be a list of one or more drill names", hint)
+            raise self.error("drills", "must be a list of one or more drill names", hint)
         return tuple(map(str, drills))

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import math
 import re
-from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
 
-from raftfleet.clock import seconds_in
 from raftfleet.errors import UsageError
 from raftfleet.inventory.marked import plain
+from raftfleet.inventory.settings_reader import SettingsReader
 from raftfleet.systems.client import Target
 from raftfleet.systems.drivers import client_class
 from raftfleet.systems.setting_errors import mark_at, nearest_hint
@@ -95,83 +93,57 @@ def _reject(message: str, mark: Mark | None, hint: str | None) -> NoReturn:
     raise secret_setting_error(message, mark, hint) from None
 
 
-class _Settings:
+class _Settings(SettingsReader):
     """The settings of one endpoint. An invalid value is rejected with its position in the file."""
 
     def __init__(self, name: object, values: object, mark: Mark | None) -> None:
         if not (isinstance(name, str) and _NAME.fullmatch(name)):
             hint = "use up to 32 letters, digits, hyphens and underscores, beginning with a letter"
             _reject(f"`{VARIABLE}`: {without_login(str(name))!r} is not a valid name", mark, hint)
+        self.name, where = str(name), f"endpoint {name}"
         if not isinstance(values, dict):
-            _reject(
-                f"endpoint {name}: its settings must be a mapping with `address`", mark, _EXAMPLE
-            )
-        self.name, self.values, self._mark = str(name), values, mark
-        for key in values.keys() - set(_KEYS):
-            known = f"the keys are {', '.join(_KEYS)}; a client's own settings go under `options`"
-            self.reject(key, f"unknown key `{key}`", nearest_hint(str(key), _KEYS, known))
-
-    def mark(self, key: str) -> Mark | None:
-        return mark_at(self.values, key) or self._mark
+            _reject(f"{where}: its settings must be a mapping with `address`", mark, _EXAMPLE)
+        super().__init__(values, where, mark=mark, label=f"{where}: `{{}}`", secret=True)
+        self.allow(_KEYS, "; a client's own settings go under `options`")
 
     def reject(self, key: str, problem: str, hint: str | None) -> NoReturn:
-        _reject(f"endpoint {self.name}: {problem}", self.mark(key), hint)
-
-    def text(self, key: str) -> str:
-        value = self.values.get(key)
-        if not isinstance(value, str | None):
-            self.reject(key, f"`{key}` must be a string", "put the value in quotes")
-        return (value or "").strip()
-
-    def duration(self, key: str) -> float | None:
-        if (value := self.values.get(key)) is None:
-            return None
-        seconds = seconds_in(value)
-        if seconds is None or not 0 < seconds < math.inf:
-            problem = f"`{key}` must be a positive duration, not {value!r}"
-            self.reject(key, problem, "write it as 500ms, 5s or 2m")
-        return seconds
+        _reject(f"endpoint {self.name}: {problem}", self.at(key), hint)
 
     def write_rate(self) -> float:
-        if (value := self.values.get("write_rate")) is None:
-            return _WRITE_RATE
-        with suppress(ValueError):
-            if _LOWEST_RATE <= (rate := float(str(value))) <= _HIGHEST_RATE:
-                return rate
-        problem = f"`write_rate` must be from {_LOWEST_RATE} to {_HIGHEST_RATE}, not {value!r}"
-        return self.reject("write_rate", problem, "give the writes per second of each writer")
+        bounds = f"from {_LOWEST_RATE} to {_HIGHEST_RATE}"
+        hint = f"give the writes per second of each writer, {bounds}"
+        rate = self.number("write_rate", hint)
+        if rate is not None and not _LOWEST_RATE <= rate <= _HIGHEST_RATE:
+            raise self.error("write_rate", f"must be {bounds}, not {rate:g}", hint)
+        return rate or _WRITE_RATE
 
 
 def _endpoint(settings: _Settings, system: System, hosts: Collection[str], base: Path) -> Endpoint:
-    if not (address := settings.text("address")):
+    if not (address := settings.string("address").strip()):
         hint = "set it to HOST:PORT or a connection string"
         settings.reject("address", "`address` is missing", hint)
-    options = settings.values.get("options") or {}
-    if not isinstance(options, dict):
-        hint = "for example `options: {user: app}`"
-        settings.reject("options", "`options` must be a mapping", hint)
-    if (via := settings.text("via")) and via not in hosts:
+    if (via := settings.string("via").strip()) and via not in hosts:
         hint = nearest_hint(via, hosts, "add that host to the inventory, or remove `via`")
         settings.reject("via", f"`via` names {via}, which is not a host of the inventory", hint)
     target = Target(
         name=settings.name,
         address=address,
-        options=plain(options),
+        options=plain(settings.mapping("options", "{user: app}")),
         prefix="raftfleet-",
-        timeout=settings.duration("timeout") or _TIMEOUT,
+        timeout=settings.duration("timeout", None) or _TIMEOUT,
     )
     return Endpoint(
         target=target,
         client=_client(settings, target, system, base),
         via=via,
-        recovery_timeout=settings.duration("recovery_timeout"),
+        recovery_timeout=settings.duration("recovery_timeout", None),
         write_rate=settings.write_rate(),
     )
 
 
 def _client(settings: _Settings, target: Target, system: System, base: Path) -> type[Client]:
     """Load an endpoint's client class, and let its constructor validate the target."""
-    name, source = settings.text("client"), settings.mark("client")
+    name, source = settings.string("client").strip(), settings.at("client")
     directory = Path(source.file).parent if source and Path(source.file).is_file() else base
     try:
         client = client_class(name or None, system, directory)

@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-import math
 import re
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.clock import seconds_in
 from raftfleet.errors import UsageError
 from raftfleet.inventory.booleans import as_boolean
 from raftfleet.inventory.marked import mark_of, plain
+from raftfleet.inventory.settings_reader import SettingsReader
 from raftfleet.reasons import Cause, Reason
 from raftfleet.systems.client import Target
 from raftfleet.systems.drivers import MissingLibraryError, built_in_drivers, load_messaging_client
@@ -273,7 +272,7 @@ class _Client:
             client=client,
             addresses=addresses,
             rate=self._rate(settings.get("rate")),
-            recovery_timeout=self._duration(settings, "recovery_timeout"),
+            recovery_timeout=self._reader(settings).duration("recovery_timeout", None),
             optional=optional,
         )
 
@@ -314,7 +313,7 @@ class _Client:
             address=_server(route.host, route.port),
             options={**route.options, **options},
             prefix="raftfleet-",
-            timeout=self._duration(settings, "timeout") or _TIMEOUT,
+            timeout=self._reader(settings).duration("timeout", None) or _TIMEOUT,
         )
         return Address(target, route.transport, self._setting_names(route))
 
@@ -330,14 +329,11 @@ class _Client:
             if key.removesuffix("_on").removesuffix("_off") not in self.overrides
         }
 
-    def _duration(self, settings: Mapping[str, Any], key: str) -> float | None:
-        if (value := settings.get(key)) is None:
-            return None
-        seconds = seconds_in(value)
-        if seconds is None or not 0 < seconds < math.inf:
-            problem = f"`{key}` must be a positive duration, not {value!r}"
-            raise self._error(problem, "write it as 500ms, 5s or 2m")
-        return seconds
+    def _reader(self, settings: Mapping[str, Any]) -> SettingsReader:
+        where = f"messaging client {self.name}"
+        return SettingsReader(
+            settings, where, mark=self.mark, label=f"{where}: `{{}}`", secret=True
+        )
 
     def _rate(self, value: object) -> float | None:
         if value is None:

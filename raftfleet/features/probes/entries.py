@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import re
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, ClassVar, Final, Self
+from typing import TYPE_CHECKING, ClassVar, Final, Self
 from urllib.parse import unquote, unquote_plus, urlencode, urlsplit
 
 from msgspec.structs import replace
 
-from raftfleet.clock import seconds_in
-from raftfleet.errors import SourceError, UsageError, nearest
+from raftfleet.errors import SourceError, UsageError
 from raftfleet.inventory import mark_of
+from raftfleet.inventory.settings_reader import SettingsReader
 from raftfleet.record import Record
 from raftfleet.redaction import HIDDEN
 from raftfleet.unavailable import Unavailable
@@ -85,7 +85,7 @@ def invalid_setting(value: object, message: str, hint: str) -> UsageError:
     return SourceError(message, replace(mark, source=None), hint=hint)
 
 
-class Entry:
+class Entry(SettingsReader):
     """The base class for the validation of one entry, such as a probe under `raft_probes`."""
 
     variable: ClassVar[str]
@@ -93,7 +93,10 @@ class Entry:
 
     def __init__(self, name: object, settings: object, folders: Sequence[Path]) -> None:
         self._name = name
-        self._settings: dict[str, Any] = settings if isinstance(settings, dict) else {}
+        given, path = settings if isinstance(settings, dict) else {}, f"{self.variable}.{name}"
+        super().__init__(
+            given, f"`{path}`", mark=mark_of(name), label=f"`{path}.{{}}`", secret=True
+        )
         self._folders = folders
 
     @classmethod
@@ -111,77 +114,62 @@ class Entry:
             )
         return [cls(name, settings, folders) for name, settings in value.items()]
 
-    def _check_keys(self, known: Sequence[str], owner: str) -> None:
-        for key, value in self._settings.items():
+    def _check_keys(self, known: Sequence[str]) -> None:
+        for value in self.given.values():
             if isinstance(value, Unavailable):
                 value.fail()
-            if key not in known:
-                close = nearest(str(key), known)
-                hint = f"did you mean `{close}`?" if close else f"its keys are {', '.join(known)}"
-                raise self._invalid(key, f"is not a setting of {owner}", hint)
-
-    def _invalid(self, key: str, problem: str, hint: str) -> UsageError:
-        marked = next((name for name in self._settings if name == key), self._name)
-        return invalid_setting(marked, f"`{self.variable}.{self._name}.{key}` {problem}", hint)
+        self.allow(known)
 
     def _text(self, key: str, hint: str = "write it in quotes") -> str:
-        value = self._settings.get(key)
+        value = self.given.get(key)
         if not isinstance(value, str) or not value.strip():
-            raise self._invalid(key, "is missing" if value is None else "must be a text", hint)
+            raise self.error(key, "is missing" if value is None else "must be a text", hint)
         return value.strip()
 
     def _seconds(self, key: str, default: float) -> float:
-        seconds = seconds_in(self._settings.get(key, default))
-        if seconds is None or not _SHORTEST <= seconds <= _LONGEST:
-            hint = "write it like 500ms, 10s or 2m"
-            raise self._invalid(key, "must be a duration between 50ms and 1d", hint)
+        if (seconds := self.duration(key, default, _SHORTEST)) > _LONGEST:
+            raise self.wrong(key, "at most 1d", "write it like 500ms, 10s or 2m")
         return seconds
-
-    def _flag(self, key: str, *, default: bool) -> bool:
-        value = self._settings.get(key, default)
-        if not isinstance(value, bool):
-            raise self._invalid(key, "must be true or false", "write it without quotes")
-        return value
 
     def _request(self, key: str, example: str) -> Request:
         hint = f"for example: {example}"
         url = self._text(key, hint)
         if not _is_http_url(url):
-            raise self._invalid(key, "is not a valid http:// or https:// URL", hint)
+            raise self.error(key, "is not a valid http:// or https:// URL", hint)
         ca_file, cert_file, key_file = map(self._file, ("ca_file", "cert_file", "key_file"))
         if key_file and not cert_file:
-            raise self._invalid("key_file", "needs `cert_file`", "add the client certificate")
+            raise self.error("key_file", "needs `cert_file`", "add the client certificate")
         return Request(
             url,
             self._headers(),
-            verify=self._flag("validate_certs", default=True) and (ca_file or True),
+            verify=self.switch("validate_certs", default=True) and (ca_file or True),
             cert=(cert_file, key_file) if key_file else cert_file or None,
-            method=self._text("method").upper() if "method" in self._settings else "GET",
-            data=self._text("data") if "data" in self._settings else "",
-            follow_redirects=self._flag("follow_redirects", default=False),
+            method=self._text("method").upper() if "method" in self.given else "GET",
+            data=self._text("data") if "data" in self.given else "",
+            follow_redirects=self.switch("follow_redirects", default=False),
         )
 
     def _headers(self) -> dict[str, str]:
-        headers = self._settings.get("headers", {})
+        headers = self.given.get("headers", {})
         hint = "for example: {Authorization: 'Bearer {{ token }}'}"
         if not isinstance(headers, dict):
-            raise self._invalid("headers", "must be a mapping from names to values", hint)
+            raise self.error("headers", "must be a mapping from names to values", hint)
         texts = {str(name): str(value).strip() for name, value in headers.items()}
         if not all(
             _HEADER_NAME.fullmatch(n) and _HEADER_VALUE.fullmatch(v) for n, v in texts.items()
         ):
-            raise self._invalid("headers", "has a character that HTTP does not allow", hint)
+            raise self.error("headers", "has a character that HTTP does not allow", hint)
         return texts
 
     def _file(self, key: str) -> str:
-        if key not in self._settings:
+        if key not in self.given:
             return ""
         name = self._text(key)
         for folder in self._folders:
             if (path := folder / Path(name).expanduser()).is_file():
                 return str(path)
         hint = "give a path on the controller: absolute, or relative to the inventory"
-        raise self._invalid(key, f"names the file {name}, which does not exist", hint)
+        raise self.error(key, f"names the file {name}, which does not exist", hint)
 
 
 def _is_http_url(text: str) -> bool:

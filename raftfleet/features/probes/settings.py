@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import math
 import re
-from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
@@ -94,7 +92,7 @@ class _Entry(Entry):
         )
         for key, seconds in (("interval", probe.interval), ("timeout", probe.timeout)):
             if seconds > limit:
-                raise self._invalid(
+                raise self.error(
                     key,
                     f"is longer than `limit` ({limit:g} s), so the drill could not be ended in time",
                     f"lower `{key}`, or raise `limit`",
@@ -108,13 +106,13 @@ class _Entry(Entry):
             host = self._text("host", "name the inventory host on which it runs, or localhost")
             if not has_host(host):
                 hint = "`raftfleet inventory` lists the hosts"
-                raise self._invalid("host", f"names {host}, which is not in the inventory", hint)
+                raise self.error("host", f"names {host}, which is not in the inventory", hint)
             return replace(probe, host=host, pattern=self._regex("stdout"))
         return replace(
             probe,
             request=self._request("prometheus", "http://10.0.0.9:9090"),
             bounds=self._bounds(),
-            allow_empty=self._flag("allow_empty", default=False),
+            allow_empty=self.switch("allow_empty", default=False),
         )
 
     def _kind(self) -> str:
@@ -122,47 +120,39 @@ class _Entry(Entry):
         if not _NAME.fullmatch(str(self._name)):
             hint = "use letters, digits, dots, hyphens and underscores"
             raise invalid_setting(self._name, f"{place} is not a valid name for a probe", hint)
-        kinds = [kind for kind in _KEYS if kind in self._settings]
+        kinds = [kind for kind in _KEYS if kind in self.given]
         if len(kinds) != 1:
             raise invalid_setting(
                 self._name,
                 f"{place} must be a mapping with exactly one of the keys `http`, `command` and `promql`",
                 "for example: {http: 'https://shop.example/health', limit: 10s}",
             )
-        self._check_keys((kinds[0], *_TIMES, *_KEYS[kinds[0]]), f"a probe of kind `{kinds[0]}`")
+        self._check_keys((kinds[0], *_TIMES, *_KEYS[kinds[0]]))
         return kinds[0]
 
     def _regex(self, key: str) -> re.Pattern[str] | None:
         try:
-            return re.compile(self._text(key), re.MULTILINE) if key in self._settings else None
+            return re.compile(self._text(key), re.MULTILINE) if key in self.given else None
         except re.error as error:
             hint = "escape special characters with a backslash"
-            raise self._invalid(key, f"is not a valid regular expression: {error}", hint) from None
+            raise self.error(key, f"is not a valid regular expression: {error}", hint) from None
 
     def _statuses(self) -> tuple[int, ...]:
-        value = self._settings.get("status", [])
+        value = self.given.get("status", [])
         statuses = list(map(str, value if isinstance(value, list) else [value]))
         if not all(re.fullmatch(r"[1-5]\d\d", status) for status in statuses):
             hint = "for example: 200, or [200, 429]"
-            raise self._invalid("status", "must be an HTTP status code or a list of them", hint)
+            raise self.error("status", "must be an HTTP status code or a list of them", hint)
         return tuple(map(int, statuses))
 
     def _bounds(self) -> tuple[float | None, float | None]:
-        lowest, highest = self._number("min"), self._number("max")
+        lowest, highest = (self.number(key, "for example: 0.01") for key in ("min", "max"))
         if lowest is None and highest is None:
-            raise self._invalid(
+            raise self.error(
                 "promql",
                 "needs `min` or `max`, which define the healthy values of the query",
                 "for example, `min: 1` for the query `up`, or `max: 0.01` for an error ratio",
             )
         if lowest is not None and highest is not None and lowest > highest:
-            raise self._invalid("min", "is above `max`, so no value is healthy", "swap them")
+            raise self.error("min", "is above `max`, so no value is healthy", "swap them")
         return lowest, highest
-
-    def _number(self, key: str) -> float | None:
-        if key not in self._settings:
-            return None
-        with suppress(ValueError):
-            if math.isfinite(number := float(str(self._settings[key]))):
-                return number
-        raise self._invalid(key, "must be a number", "for example: 0.01")

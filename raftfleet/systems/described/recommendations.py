@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.analysis.failovers import CAUSES
 from raftfleet.checks import ALIASES, CHECKS
-from raftfleet.errors import SourceError, nearest
+from raftfleet.errors import SourceError
 from raftfleet.inventory import load_yaml, mark_of
 from raftfleet.journal.tuning import Figure, Proposal, Setting, Symptom
 from raftfleet.playbook.templating import Scope, TemplatingError
@@ -27,7 +27,6 @@ from .keys import (
     optional,
     parsed_key,
     plain_text,
-    plain_texts,
     template,
 )
 from .section import Section
@@ -70,12 +69,8 @@ class _Symptom(Keys, heading="`recommendations.NAME.symptom`"):
     @parsed_key()
     def after(self) -> tuple[str, ...]:
         """The faults that count, such as `kill`, `pause`, `partition`, `power-off` or `lose-store`. `power-off-all` is a simultaneous power failure of all nodes. By default, all faults count."""
-        for fault in (faults := plain_texts(self, "after")):
-            if fault not in _FAULTS:
-                close = nearest(fault, _FAULTS)
-                hint = f"did you mean {close}?" if close else f"known: {', '.join(_FAULTS)}"
-                raise self.section.error("after", f"has the unknown fault {fault!r}", hint)
-        return faults
+        faults = self.section.texts("after")
+        return tuple(self.section.checked_word("after", fault, _FAULTS) for fault in faults)
 
 
 class Rule(Keys, heading="`recommendations.NAME`"):

@@ -5,8 +5,9 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.errors import SourceError, nearest
+from raftfleet.errors import SourceError
 from raftfleet.inventory.marked import MarkedDict, MarkedList, MarkedStr
+from raftfleet.inventory.settings_reader import SettingsReader, describe_value
 from raftfleet.playbook.templating.check_syntax import (
     check_expression,
     check_names,
@@ -24,54 +25,24 @@ _BACKSLASH: Final = re.compile(r"\\(.)", re.DOTALL)
 _ESCAPES: Final = frozenset("\\rnt'\"")
 
 
-class Section:
+class Section(SettingsReader):
     """A mapping in a YAML system description, with methods that read and validate its values.
 
     ``where`` is its dotted path, such as ``writes.read``, and ``known`` lists its valid keys.
     """
 
+    given: MarkedDict
+
     def __init__(self, given: Any, where: str, known: Iterable[str], mark: Mark | None) -> None:
-        self.where = where
-        self.known = tuple(known)
-        if not isinstance(given, dict):
-            hint = f"valid keys: {', '.join(self.known)}" if self.known else None
-            raise SourceError(f"{self} must be a mapping, not {_kind(given)}", mark, hint=hint)
-        self.given = given if isinstance(given, MarkedDict) else MarkedDict(given, mark)
-        self.mark = self.given.mark or mark
-        for key in self.given:
-            if key not in self.known:
-                close = nearest(str(key), self.known)
-                hint = f"did you mean {close}?" if close else f"valid keys: {', '.join(self.known)}"
-                raise SourceError(
-                    f"{key!r} is not a valid key of {self}", self.given.key_mark(key), hint=hint
-                )
+        if isinstance(given, dict) and not isinstance(given, MarkedDict):
+            given = MarkedDict(given, mark)
+        super().__init__(given, where, tuple(known), mark, label=f"{where}.{{}}" if where else "{}")
 
     def __str__(self) -> str:
         return self.where or "the description"
 
-    def __contains__(self, key: str) -> bool:
-        return self.given.get(key) is not None
-
     def __iter__(self) -> Iterator[str]:
         return iter(map(str, self.given))
-
-    def at(self, key: str) -> Mark | None:
-        """Return the file and line of a key's value."""
-        return self.given.value_mark(key)
-
-    def error(self, key: str, problem: str, hint: str | None = None) -> SourceError:
-        """Return a `SourceError` that reports a ``problem`` with a key, at the line of its value."""
-        return SourceError(f"{self.name_of(key)} {problem}", self.at(key), hint=hint)
-
-    def name_of(self, key: str) -> str:
-        """Return the dotted path of a key, such as ``writes.read``."""
-        return f"{self.where}.{key}" if self.where else key
-
-    def need(self, *keys: str) -> None:
-        """Raise `SourceError` if any of the given keys is missing."""
-        for key in keys:
-            if key not in self:
-                raise SourceError(f"{self} is missing the key `{key}`", self.mark)
 
     def section(self, key: str, known: Iterable[str]) -> Section:
         """Return the nested mapping under a key, or an empty section if the key is absent."""
@@ -89,24 +60,13 @@ class Section:
         if value is None:
             return default
         if isinstance(value, bool | list | dict):
-            raise self.error(key, f"must be a string, not {_kind(value)}")
+            raise self.error(key, f"must be a string, not {describe_value(value)}")
         return value if isinstance(value, str) else MarkedStr(str(value), self.at(key))
-
-    def switch(self, key: str) -> bool:
-        """Return a key's boolean value, or False if the key is absent."""
-        value = self.given.get(key, False)
-        if not isinstance(value, bool):
-            raise self.error(key, f"must be true or false, not {_kind(value)}")
-        return value
 
     def word(self, key: str, known: Collection[str], default: str = "") -> str:
         """Return a key's value. Raises `SourceError` if the value is not listed in ``known``."""
         value = self.text(key, default)
-        if value not in known and value != default:
-            close = nearest(value, known)
-            hint = f"did you mean {close}?" if close else f"known: {', '.join(known)}"
-            raise self.error(key, f"has the unknown value {str(value)!r}", hint)
-        return str(value)
+        return str(value) if value == default else self.checked_word(key, value, known)
 
     def texts(
         self,
@@ -129,7 +89,8 @@ class Section:
         for index, item in enumerate(items):
             if isinstance(item, bool | list | dict) or item is None:
                 raise SourceError(
-                    f"{self.name_of(key)} must contain strings, not {_kind(item)}", marks(index)
+                    f"{self.name_of(key)} must contain strings, not {describe_value(item)}",
+                    marks(index),
                 )
         texts = tuple(
             item if isinstance(item, str) else MarkedStr(str(item), marks(index))
@@ -174,7 +135,7 @@ class Section:
 
     def _wrapped(self, key: str, text: Any, names: Collection[str]) -> str:
         if isinstance(text, list | dict):
-            raise self.error(key, f"must be an expression, not {_kind(text)}")
+            raise self.error(key, f"must be an expression, not {describe_value(text)}")
         if not isinstance(text, MarkedStr):
             text = MarkedStr(str(text), self.at(key))
         check_expression(text)
@@ -215,10 +176,3 @@ def check_pattern(text: str, where: str, mark: Mark | None) -> None:
         re.compile(text)
     except re.error as error:
         raise SourceError(f"{where} is not a valid regular expression: {error}", mark) from None
-
-
-def _kind(value: Any) -> str:
-    if value is None:
-        return "null"
-    names = {bool: "a boolean", list: "a list", dict: "a mapping"}
-    return next((name for kind, name in names.items() if isinstance(value, kind)), repr(value))

@@ -25,7 +25,7 @@ AM = {"alertmanager": "http://127.0.0.1:1"}
         ({"Down": {**AM, "prometheus": "http://p"}}, "exactly one of the keys"),
         ({"a\nb": AM}, "is not an alert's name"),
         ({"Down": {"alertmanager": "host:9093"}}, "is not a valid http"),
-        ({"Down": {**AM, "dedline": 1}}, "`raft_alerts.Down.dedline` is not a setting of an alert"),
+        ({"Down": {**AM, "dedline": 1}}, "'dedline' is not a valid key of `raft_alerts.Down`"),
         ({"Down": {**AM, "deadline": "soon"}}, "must be a duration"),
         ({"Down": {**AM, "resolve_deadline": 0}}, "must be a duration"),
         ({"Down": {**AM, "labels": ["a"]}}, "must be a mapping"),

@@ -54,7 +54,7 @@ def test_the_plan_lists_an_endpoint_without_its_templated_password(tmp_path: Pat
 @pytest.mark.parametrize(
     ("settings", "of_n2", "expected"),
     [
-        ("adress: '{{ word }}'", "", "endpoint app: unknown key `adress`"),
+        ("adress: '{{ word }}'", "", "'adress' is not a valid key of endpoint app"),
         ("address: '127.0.0.1:1'", "raft_endpoints: {}", "differs between the nodes n1 and n2"),
     ],
 )

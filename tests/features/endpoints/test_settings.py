@@ -68,7 +68,7 @@ def test_settings_are_read_and_a_client_file_is_relative_to_the_inventory(tmp_pa
         ("{app: {address: db, via: app2}}", "app2, which is not a host"),
         ("{app: {address: db, timeout: 0}}", "`timeout` must be a positive duration"),
         ("{app: {address: db, write_rate: 0}}", "`write_rate` must be from 1 to 100, not 0"),
-        ("{app: {address: db, write_rate: fast}}", "`write_rate` must be from 1 to 100"),
+        ("{app: {address: db, write_rate: fast}}", "`write_rate` must be a number"),
         ("{app: {address: db, client: etdc}}", "no driver named 'etdc'"),
         ("{app: {address: 'http://u:hunter22@db:port'}}", "endpoint app: "),
         ("{app: {address: db, client: 'mine.py:Mine'}}", "mine.py:5"),

@@ -29,8 +29,8 @@ def read(settings: object, folder: Path = Path()) -> Probe:
     [
         (URL, "exactly one of the keys"),
         ({"http": URL, "command": "true"}, "exactly one of the keys"),
-        ({"http": URL, "limt": 3}, "did you mean `limit`"),
-        ({"http": URL, "host": "app1"}, "not a setting of a probe of kind `http`"),
+        ({"http": URL, "limt": 3}, "did you mean limit"),
+        ({"http": URL, "host": "app1"}, "'host' is not a valid key"),
         ({"http": "shop.example/health"}, "not a valid http"),
         ({"http": "http://shop:port/"}, "not a valid http"),
         ({"http": URL, "limit": "soon"}, "limit` must be a duration"),

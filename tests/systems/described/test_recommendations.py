@@ -223,7 +223,7 @@ def test_rabbitmqs_default_is_questioned_only_if_a_limit_is_missed() -> None:
         ("symptom: {figure: latency}", "unknown value 'latency'"),
         ("symptom: {check: progress, over: 1}", "applies only to `figure`"),
         ("symptom: {figure: outage, over: soon}", "must be a number of seconds"),
-        ("symptom: {figure: outage, after: [freeze]}", "unknown fault 'freeze'"),
+        ("symptom: {figure: outage, after: [freeze]}", "unknown value 'freeze'"),
     ],
 )
 def test_a_mistake_in_a_rule_is_reported_with_its_place(
