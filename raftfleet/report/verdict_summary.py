@@ -46,7 +46,6 @@ __all__ = [
     "Limit",
     "VerdictSummary",
     "is_clean",
-    "product_of_run",
     "summarize_drill",
     "summarize_judgement",
     "summarize_verdict",
@@ -239,12 +238,6 @@ def _summary(
         write_rate=lowest_write_rate(drill.write_rate for drill in judgement.drills),
         recommendations=judgement.recommendations,
     )
-
-
-def product_of_run(journal: Journal) -> str:
-    """Return the name and version of the product that a run tested, or "" if they are not recorded."""
-    clusters = journal.of(ClusterDescribed)
-    return clusters[-1].product if clusters else ""
 
 
 def summarize_drill(drill: DrillJudgement, target: str = "") -> DrillSummary:

@@ -13,8 +13,9 @@ from pathlib import Path
 from shlex import quote, shlex
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.errors import SourceError, UsageError, nearest
+from raftfleet.errors import nearest
 from raftfleet.inventory.marked import MarkedDict, mark_of
+from raftfleet.systems.setting_errors import setting_error
 
 from .external import ExternalSupervisor, OutputLine
 from .unit_journal import JOURNAL_FUNCTIONS, NO_JOURNAL, journal_lines
@@ -22,7 +23,6 @@ from .unit_journal import JOURNAL_FUNCTIONS, NO_JOURNAL, journal_lines
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from raftfleet.errors import Mark
     from raftfleet.systems.protocol import Node, System
 
 __all__ = ["ExternalCommands"]
@@ -112,24 +112,22 @@ def _read(node: str, variables: Mapping[str, object]) -> dict[str, str]:
     name = ExternalCommands.variable
     given = variables[name]
     if not isinstance(given, dict):
-        raise _wrong(f"{node}: {name} must be {_shape()}, not {given!r}", mark_of(given))
+        raise setting_error(f"{node}: {name} must be {_shape()}, not {given!r}", mark_of(given))
     for key in given:
         if key not in _KEYS:
             mark = given.key_mark(key) if isinstance(given, MarkedDict) else None
             close = nearest(str(key), _KEYS)
             hint = f"did you mean {close}?" if close else f"expected {_shape()}"
-            raise _wrong(f"{node}: {name} has no {key!r}", mark, hint)
+            raise setting_error(f"{node}: {name} has no {key!r}", mark, hint)
     for key, what in _KEYS.items():
         if key not in given and key == _OPTIONAL:
             continue
         if not isinstance(given.get(key), str) or not given[key].strip():
-            raise _wrong(f"{node}: {name} is missing {key!r}", mark_of(given), f"{key} is {what}")
+            raise setting_error(
+                f"{node}: {name} is missing {key!r}", mark_of(given), f"{key} is {what}"
+            )
     return {key: str(given[key]).strip() for key in _KEYS if key in given}
 
 
 def _shape() -> str:
     return f"{{{', '.join(f'{key}: ...' for key in _KEYS)}}}"
-
-
-def _wrong(message: str, mark: Mark | None, hint: str | None = None) -> UsageError:
-    return SourceError(message, mark, hint=hint) if mark else UsageError(message, hint=hint)

@@ -3,11 +3,18 @@
 from __future__ import annotations
 
 import difflib
-from typing import TYPE_CHECKING, Annotated, Any, Final, get_type_hints
+from typing import TYPE_CHECKING, Annotated, Final, get_type_hints
 
 import msgspec
 
 from raftfleet.systems.setting_errors import mark_at, setting_error
+from raftfleet.systems.typed_variables import (
+    Milliseconds,
+    Port,
+    Table,
+    Text,
+    typed_variable,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -18,7 +25,6 @@ __all__ = ["DEFAULTS_FOR_TOPICS", "TIMEOUTS", "Variables", "read_variables", "va
 
 _PREFIX: Final = "kafka_"
 
-_Text = Annotated[str, msgspec.Meta(description="a string")]
 _Roles = Annotated[
     str,
     msgspec.Meta(
@@ -26,14 +32,11 @@ _Roles = Annotated[
         description="`broker`, `controller` or `broker,controller`",
     ),
 ]
-_Port = Annotated[int, msgspec.Meta(ge=1, le=0xFFFF, description="a port from 1 to 65535")]
-_Ports = Annotated[tuple[_Port, ...], msgspec.Meta(description="a list of ports")]
+_Ports = Annotated[tuple[Port, ...], msgspec.Meta(description="a list of ports")]
 _Paths = Annotated[tuple[str, ...], msgspec.Meta(description="a list of directories")]
 _Ids = Annotated[tuple[int, ...], msgspec.Meta(description="a list of node IDs")]
-_Milliseconds = Annotated[int, msgspec.Meta(ge=1, description="a whole number of milliseconds")]
 _Count = Annotated[int, msgspec.Meta(ge=1, description="a positive integer")]
 _Flag = Annotated[bool, msgspec.Meta(description="true or false")]
-_Mapping = Annotated[dict[str, Any], msgspec.Meta(description="a mapping")]
 
 TIMEOUTS: Final = {
     "broker.session.timeout.ms": "kafka_session_timeout",
@@ -55,27 +58,27 @@ class Variables(msgspec.Struct, frozen=True):
     """The validated `kafka_*` variables of one node. The defaults are those of Kafka."""
 
     roles: _Roles = "broker,controller"
-    client_port: _Port = 9092
-    controller_port: _Port = 9093
+    client_port: Port = 9092
+    controller_port: Port = 9093
     other_ports: _Ports = ()
     voters: _Ids = ()
-    client_sasl: _Text = ""
-    controller_sasl: _Text = ""
-    user: _Text = ""
-    password: _Text = ""
-    data_dir: _Text = "/var/lib/kafka"
+    client_sasl: Text = ""
+    controller_sasl: Text = ""
+    user: Text = ""
+    password: Text = ""
+    data_dir: Text = "/var/lib/kafka"
     other_data_dirs: _Paths = ()
-    logs: _Text = "output"
-    session_timeout: _Milliseconds = 9000
-    heartbeat_interval: _Milliseconds = 2000
-    fetch_timeout: _Milliseconds = 2000
-    election_timeout: _Milliseconds = 1000
-    election_backoff: _Milliseconds = 1000
+    logs: Text = "output"
+    session_timeout: Milliseconds = 9000
+    heartbeat_interval: Milliseconds = 2000
+    fetch_timeout: Milliseconds = 2000
+    election_timeout: Milliseconds = 1000
+    election_backoff: Milliseconds = 1000
     replication_factor: _Count = 1
     min_insync_replicas: _Count = 1
     unclean_election: _Flag = False
     fewest_replicas: _Count = 1
-    config: _Mapping = {}
+    config: Table = {}
 
     @property
     def is_broker(self) -> bool:
@@ -100,9 +103,11 @@ def read_variables(node: Node) -> Variables:
     Other variables with the prefix `kafka_` are allowed, because many Ansible roles use it.
     """
     values = {}
-    for name, value in node.variables.items():
+    for name in node.variables:
         if name in _TYPES:
-            values[name.removeprefix(_PREFIX)] = _converted(node, name, value)
+            values[name.removeprefix(_PREFIX)] = typed_variable(
+                node.name, node.variables, name, _TYPES[name]
+            )
         elif name.startswith(_PREFIX) and (
             close := difflib.get_close_matches(name, _TYPES, 1, 0.93)
         ):
@@ -112,21 +117,6 @@ def read_variables(node: Node) -> Variables:
                 f"did you mean {close[0]}?",
             )
     return Variables(**values)
-
-
-def _converted(node: Node, name: str, value: object) -> Any:
-    wanted = _TYPES[name]
-    try:
-        # `-e name=100` yields a string, and text from an inventory is a subclass of `str`.
-        return msgspec.convert(
-            str(value) if isinstance(value, str) else value, wanted, strict=False
-        )
-    except msgspec.ValidationError:
-        problem = f"{node.name}: `{name}` must be {wanted.__metadata__[0].description}"
-        if name == "kafka_password":
-            raise setting_error(problem, None, "put it in quotes") from None
-        mark = mark_at(node.variables, name, of_value=True)
-        raise setting_error(f"{problem}, not {value!r}", mark) from None
 
 
 def variables_in(settings: Mapping[str, str], names: Mapping[str, str]) -> dict[str, object]:

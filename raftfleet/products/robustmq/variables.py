@@ -13,6 +13,9 @@ from typing import TYPE_CHECKING
 
 from raftfleet.simulator.defects import DEFECTS
 from raftfleet.systems.setting_errors import mark_at, nearest_hint, setting_error
+from raftfleet.systems.typed_variables import (
+    home_in,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -96,16 +99,7 @@ def read_variables(node: str, variables: Mapping[str, object]) -> Variables:
 
 def home_of(node: str, variables: Mapping[str, object]) -> PurePosixPath:
     """Return the absolute path of the node's installation directory on its host."""
-    name = f"{PREFIX}home"
-    home = _checked(node, name, variables) if name in variables else Variables().home
-    path = PurePosixPath(str(home))
-    if not path.is_absolute() or path == path.parent or ".." in path.parts:
-        raise setting_error(
-            f"{node}: {name} must be an absolute path below /, not {str(home)!r}",
-            mark_at(variables, name, of_value=True),
-            "for example /opt/robustmq (raftfleet manages the entire directory)",
-        )
-    return path
+    return home_in(node, variables, f"{PREFIX}home", Variables().home)
 
 
 def check_certificates(node: Node) -> None:
