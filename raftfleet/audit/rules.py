@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from raftfleet.errors import nearest
+from raftfleet.errors import nearest_hint
 from raftfleet.inventory import load_yaml, mark_of
 from raftfleet.journal.audit import Gap, Hazard, Unknown
 from raftfleet.playbook.templating.check_syntax import cached_on_disk, names_in
@@ -320,7 +320,6 @@ def _refuses(rule: Section, names: Collection[str]) -> dict[Hazard, str]:
 
 def _hazard(rule: Section, word: str) -> Hazard:
     if word not in (known := [*map(str, Hazard)]):
-        close = nearest(word, known)
-        hint = f"did you mean {close}?" if close else f"known: {', '.join(known)}"
+        hint = nearest_hint(word, known, f"known: {', '.join(known)}")
         raise rule.error("refuses", f"has the unknown event {str(word)!r}", hint)
     return Hazard(word)

@@ -13,7 +13,7 @@ import click
 from msgspec.structs import replace
 
 from raftfleet.clock import SystemClock
-from raftfleet.errors import ExitCode, JournalError, TaskError, UsageError, nearest
+from raftfleet.errors import ExitCode, JournalError, TaskError, UsageError, nearest_hint
 from raftfleet.report.finding_labels import check_name
 from raftfleet.suggestions import program
 
@@ -74,8 +74,7 @@ def _named(text: str | None, known: Collection[str], refusal: str) -> tuple[str,
     names = tuple(dict.fromkeys(name.strip() for name in text.split(","))) if text else ()
     for name in names:
         if name not in known:
-            close = nearest(name, known)
-            hint = f"did you mean {close}?" if close else f"choose from {', '.join(known)}"
+            hint = nearest_hint(name, known, f"choose from {', '.join(known)}")
             raise UsageError(f"{refusal} {name!r}", hint=hint)
     return names
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import click
 import yaml
 
-from raftfleet.errors import UsageError, nearest
+from raftfleet.errors import UsageError, nearest_hint
 from raftfleet.inventory import load_inventory
 from raftfleet.inventory.printing import InventoryPrinter
 from raftfleet.project.ansible_cfg import ansible_settings
@@ -152,8 +152,7 @@ def _host(inventory: Inventory, name: str) -> Host:
 
 
 def _hint(word: str, known: Iterable[str]) -> str | None:
-    close = nearest(word, known)
-    return f"did you mean {close}?" if close else None
+    return nearest_hint(word, known, None)
 
 
 def _limited(inventory: Inventory, limit: str | None) -> set[str]:

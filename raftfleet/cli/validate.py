@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from raftfleet.drills.suite import LEVELS, OPT_INS
-from raftfleet.errors import ExitCode, UsageError, nearest
+from raftfleet.errors import ExitCode, UsageError, nearest_hint
 
 from .audit_options import ignore_finding_option, no_audit_option
 from .completion import drill_names
@@ -37,10 +37,9 @@ _FILE = click.Path(path_type=Path, dir_okay=False)
 def _opt_ins(_: click.Context, __: click.Parameter, values: tuple[str, ...]) -> tuple[str, ...]:
     words = {word.strip() for value in values for word in value.split(",")}
     for word in sorted(words - {*OPT_INS, "all"}):
-        close = nearest(word, OPT_INS)
         raise UsageError(
             f"`--allow`: unknown value {word!r}",
-            hint=f"did you mean {close}?" if close else f"choose from {', '.join(OPT_INS)}, all",
+            hint=nearest_hint(word, OPT_INS, f"choose from {', '.join(OPT_INS)}, all"),
         )
     return tuple(name for name in OPT_INS if words & {name, "all"})
 

@@ -7,7 +7,7 @@ from contextlib import contextmanager, suppress
 from signal import SIGKILL
 from typing import TYPE_CHECKING, Protocol
 
-from raftfleet.errors import UnreachableError, UsageError, nearest, try_all
+from raftfleet.errors import UnreachableError, UsageError, nearest_hint, try_all
 from raftfleet.journal import events as ev
 from raftfleet.journal.events import ClusterDescribed
 from raftfleet.journal.values import MemberState
@@ -286,8 +286,7 @@ class Cluster:
     def process(self, name: str) -> NodeProcess:
         """Return the object that starts, stops and inspects the named node's process."""
         if name not in self._processes:
-            close = nearest(name, self._processes)
-            hint = f"did you mean {close}?" if close else f"its nodes: {', '.join(self.names)}"
+            hint = nearest_hint(name, self._processes, f"its nodes: {', '.join(self.names)}")
             raise UsageError(f"the cluster {self.name} has no node {name!r}", hint=hint)
         return self._processes[name]
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec import field
 
-from raftfleet.errors import TaskError, nearest
+from raftfleet.errors import TaskError, nearest, nearest_hint
 from raftfleet.journal import ProcessState
 from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.record import Record
@@ -200,8 +200,7 @@ def select(view: RaftView, wanted: str | Sequence[str]) -> tuple[str, ...]:
     if word == "leader" or word.startswith("leader of "):
         return (_leader(view, word),)
     known = [*view.nodes, *SELECTORS]
-    close = nearest(word, known)
-    hint = f"did you mean {close}?" if close else f"known: {', '.join(known)}"
+    hint = nearest_hint(word, known, f"known: {', '.join(known)}")
     raise TaskError(f"the task cannot select its target: no node is called {word!r}", hint=hint)
 
 

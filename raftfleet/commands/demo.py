@@ -13,7 +13,7 @@ import jinja2
 import msgspec
 import yaml
 
-from raftfleet.errors import SandboxError, UsageError, nearest
+from raftfleet.errors import SandboxError, UsageError, nearest_hint
 from raftfleet.inventory.marked import plain
 from raftfleet.products import product_sections
 from raftfleet.project.shipped_drills import Step, playbook_of
@@ -120,10 +120,9 @@ def product_demo(name: str, variables: Mapping[str, Any]) -> Demo:
     """
     products = _products()
     if name not in products:
-        close = nearest(name, products)
         raise UsageError(
             f"there is no demo for the product {name!r}",
-            hint=f"did you mean {close}?" if close else f"products: {', '.join(products)}",
+            hint=nearest_hint(name, products, f"products: {', '.join(products)}"),
         )
     product = products[name]
     inventory = shipped("inventory", f"{name}-sandbox.yml").read_text(encoding="utf-8")

@@ -14,7 +14,7 @@ from raftfleet.cluster.inspection.discovery import find_setup
 from raftfleet.cluster.inspection.privileges import missing_privileges
 from raftfleet.cluster.nodes import identity_of, user_to_become
 from raftfleet.cluster.supervisors import is_externally_managed
-from raftfleet.errors import RaftfleetError, UnreachableError, UsageError, nearest
+from raftfleet.errors import RaftfleetError, UnreachableError, UsageError, nearest_hint
 from raftfleet.systems import Node
 from raftfleet.transport import ask_all
 from raftfleet.transport.probe import Health, probe
@@ -36,10 +36,9 @@ def hosts_of(session: Session, pattern: str) -> Sequence[Host]:
     if hosts:
         return hosts
     known = [*session.inventory.groups, *session.inventory.hosts]
-    close = nearest(pattern, known)
     raise UsageError(
         f"no host matches {pattern!r}" + (f" --limit {limit}" if limit else ""),
-        hint=f"did you mean {close}?" if close else f"known: {', '.join(known)}",
+        hint=nearest_hint(pattern, known, f"known: {', '.join(known)}"),
     )
 
 

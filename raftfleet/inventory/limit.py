@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.errors import UsageError, nearest
+from raftfleet.errors import UsageError, nearest_hint
 
 from .patterns import evaluate, identity, split, unmatched
 from .yaml_loader import read_text
@@ -32,8 +32,11 @@ def check_limit(inventory: HostsAndGroups, limit: str) -> None:
     """Raise `UsageError` if `--limit` has an unknown name or matches no host."""
     unknown = unmatched(inventory, split_limit(limit))
     if unknown:
-        close = nearest(unknown[0].lstrip("&!"), [*inventory.hosts, *inventory.groups])
-        hint = f"did you mean {close}?" if close else "use host or group names from the inventory"
+        hint = nearest_hint(
+            unknown[0].lstrip("&!"),
+            [*inventory.hosts, *inventory.groups],
+            "use host or group names from the inventory",
+        )
         raise UsageError(f"--limit: no host or group matches {', '.join(unknown)}", hint=hint)
     all_hosts = evaluate(inventory, ["all"])
     if not apply_limit(inventory, all_hosts, limit) and not evaluate(inventory, split(limit)):

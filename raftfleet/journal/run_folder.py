@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from raftfleet.errors import JournalError, nearest
+from raftfleet.errors import JournalError, nearest_hint
 
 from .reader import JOURNAL
 from .run_order import CLOCK_SKEW, STEP
@@ -163,11 +163,8 @@ def find_run(name: str | Path, runs: Path) -> Path:
         if folder.exists():
             return folder
     known = [folder.name for folder in folders]
-    close = nearest(str(name), known)
-    hint = (
-        f"did you mean {close}?"
-        if close
-        else f"there are {len(known)} runs in {runs}; `raftfleet runs` lists them"
+    hint = nearest_hint(
+        str(name), known, f"there are {len(known)} runs in {runs}; `raftfleet runs` lists them"
     )
     raise JournalError(f"there is no run {str(name)!r}", hint=hint)
 

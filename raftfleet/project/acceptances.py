@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.dates import AmbiguousDateError, parse_date
-from raftfleet.errors import SourceError, nearest
+from raftfleet.errors import SourceError, nearest_hint
 from raftfleet.inventory import mark_of
 from raftfleet.record import Record
 
@@ -63,11 +63,10 @@ class AcceptanceList(Record, frozen=True):
         self, word: object, known: Collection[str], noun: str, mark: Mark | None
     ) -> None:
         if str(word) not in known:
-            close = nearest(str(word), known)
             raise SourceError(
                 f"`{self.variable}` has the unknown {noun} {str(word)!r}",
                 mark_of(word) or mark,
-                hint=f"did you mean {close}?" if close else f"choose from {', '.join(known)}",
+                hint=nearest_hint(str(word), known, f"choose from {', '.join(known)}"),
             )
 
     def _date(self, value: object, mark: Mark | None) -> dt.date:

@@ -10,7 +10,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
 
-from raftfleet.errors import UsageError, nearest
+from raftfleet.errors import UsageError, nearest_hint
 from raftfleet.shipped import shipped
 
 if TYPE_CHECKING:
@@ -76,10 +76,9 @@ def playbook_of(name: str) -> Path:
     if name in known:
         return shipped("playbooks", f"{name}.yml")
     words = [*known, *SEQUENCES]
-    close = nearest(name, words)
     raise UsageError(
         f"there is no drill {name!r}",
-        hint=f"did you mean {close}?" if close else f"drills: {', '.join(words)}",
+        hint=nearest_hint(name, words, f"drills: {', '.join(words)}"),
     )
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.errors import SandboxError, nearest
+from raftfleet.errors import SandboxError, nearest_hint
 from raftfleet.sandbox import owner, rootless, state
 from raftfleet.sandbox.model import SANDBOX_VARIABLE, Phase, Sandbox, SandboxHost, check_name
 from raftfleet.sandbox.processes import PROC, is_alive
@@ -34,11 +34,10 @@ def load(name: str = "raftfleet") -> Sandbox:
     check_name(name)
     if not exists(name):
         others = names()
-        guess = nearest(name, others)
         raise SandboxError(
             f"there is no sandbox {name}"
             + (f"; existing sandboxes: {', '.join(others)}" if others else ""),
-            hint=f"did you mean {guess}?" if guess else f"run: raftfleet sandbox up --name {name}",
+            hint=nearest_hint(name, others, f"run: raftfleet sandbox up --name {name}"),
         )
     sandbox = state.read(name)
     remedy = f"recreate it: raftfleet sandbox down --name {name}, then raftfleet sandbox up --name {name}"

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from raftfleet.errors import SandboxError, nearest
+from raftfleet.errors import SandboxError, nearest_hint
 from raftfleet.sandbox.owner import HOME
 from raftfleet.sandbox.processes import Process, is_alive
 
@@ -168,10 +168,9 @@ class Sandbox(msgspec.Struct, frozen=True):
             if host.name == name:
                 return host
         names = [host.name for host in self.hosts]
-        guess = nearest(name, names)
         raise SandboxError(
             f"sandbox {self.name} has no host {name!r}",
-            hint=f"did you mean {guess}?" if guess else f"its hosts are {', '.join(names)}",
+            hint=nearest_hint(name, names, f"its hosts are {', '.join(names)}"),
         )
 
     def inventory(self) -> str:

@@ -7,7 +7,7 @@ import math
 from typing import TYPE_CHECKING
 from urllib.parse import parse_qs
 
-from raftfleet.errors import RaftfleetError, UsageError, nearest
+from raftfleet.errors import RaftfleetError, UsageError, nearest, nearest_hint
 from raftfleet.history import history_path
 from raftfleet.metrics.collector import make_registry
 
@@ -164,8 +164,9 @@ class Pages:
         if timeout is None:
             return text(400, "X-Prometheus-Scrape-Timeout-Seconds must be a number of seconds")
         if name not in self.groups:
-            suggestion = nearest(name[:_MAX_NAME_LENGTH], self.groups)
-            hint = f"did you mean {suggestion}?" if suggestion else f"groups: {self._group_names()}"
+            hint = nearest_hint(
+                name[:_MAX_NAME_LENGTH], self.groups, f"groups: {self._group_names()}"
+            )
             return text(404, f"the inventory has no group {name[:_MAX_NAME_LENGTH]!r}; {hint}")
         try:
             target = self.targets(name)

@@ -8,7 +8,7 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError, available_timezones
 
 from msgspec import field
 
-from raftfleet.errors import SourceError, nearest
+from raftfleet.errors import SourceError, nearest_hint
 from raftfleet.inventory import load_yaml
 from raftfleet.inventory.marked import MarkedList
 from raftfleet.inventory.settings_reader import SettingsReader
@@ -190,11 +190,8 @@ class _Reader(SettingsReader):
         try:
             return ZoneInfo(str(given))
         except (ZoneInfoNotFoundError, ValueError, OSError):
-            suggestion = nearest(str(given), available_timezones())
-            hint = (
-                f"did you mean {suggestion}?"
-                if suggestion
-                else "use a name such as Europe/Berlin or UTC"
+            hint = nearest_hint(
+                str(given), available_timezones(), "use a name such as Europe/Berlin or UTC"
             )
             raise self.wrong("time_zone", "a time zone", hint) from None
 

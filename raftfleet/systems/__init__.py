@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.errors import UsageError, nearest
+from raftfleet.errors import UsageError, nearest_hint
 from raftfleet.products import product_module, products_with
 from raftfleet.secret_syntax import declare_secret_names
 
@@ -94,11 +94,10 @@ def system_named(name: str, folders: Iterable[Path] = ()) -> System:
     adapter = adapter or shipped_file(name)
     if adapter is None:
         known = system_names(folders)
-        close = nearest(name, known)
-        hint = (
-            f"did you mean {close}?"
-            if close
-            else f"known: {', '.join(known)}. docs/guides/write-a-description.md explains how to add a product"
+        hint = nearest_hint(
+            name,
+            known,
+            f"known: {', '.join(known)}. docs/guides/write-a-description.md explains how to add a product",
         )
         raise UsageError(f"there is no adapter for a system named {name!r}", hint=hint)
     declare_secret_names(adapter.secret_variables)

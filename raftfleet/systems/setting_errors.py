@@ -1,10 +1,10 @@
-"""Helpers that build errors for invalid settings, with source locations and spelling hints."""
+"""Helpers that build errors for invalid settings, with source locations."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.errors import SourceError, UsageError, nearest_hint
+from raftfleet.errors import SourceError, UsageError
 from raftfleet.inventory.marked import MarkedDict, mark_of
 
 if TYPE_CHECKING:
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
     from raftfleet.errors import Mark
 
-__all__ = ["mark_at", "nearest_hint", "setting_error"]
+__all__ = ["mark_at", "setting_error"]
 
 
 def mark_at(container: Mapping[str, object], key: str, *, of_value: bool = False) -> Mark | None:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from raftfleet.checks import Severity, Verdict
-from raftfleet.errors import UsageError, nearest
+from raftfleet.errors import UsageError, nearest_hint
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -77,9 +77,8 @@ def chosen(names: Sequence[str]) -> list[Expected]:
     known = dict.fromkeys(entry.drill for entry in every)
     for name in names:
         if name not in known:
-            close = nearest(name, known)
             raise UsageError(
                 f"there is no drill {name!r} in {FILE.name}",
-                hint=f"did you mean {close}?" if close else f"drills: {', '.join(known)}",
+                hint=nearest_hint(name, known, f"drills: {', '.join(known)}"),
             )
     return [entry for entry in every if not names or entry.drill in names]

@@ -19,7 +19,7 @@ from raftfleet.cluster.api.settings import ON_HOST
 from raftfleet.cluster.hosts.host_shell import HostShell, plain
 from raftfleet.cluster.nodes import identity_of
 from raftfleet.cluster.supervisors import EXTERNAL_SUPERVISORS, external_supervisor
-from raftfleet.errors import UsageError, nearest
+from raftfleet.errors import UsageError, nearest_hint
 from raftfleet.inventory.hash_behaviour import merged
 from raftfleet.record import Record
 from raftfleet.systems.protocol import Node, RunningProcess
@@ -259,12 +259,13 @@ def _no_such(node: Node, reply: Reply) -> UsageError:
     wanted = next(
         str(node.variables[name]) for name in EXTERNAL_SUPERVISORS if node.variables.get(name)
     )
-    close = nearest(wanted, map(plain, reply.all("known")))
     return UsageError(
         f"{node.name}: {plain(reply.last('refused'))}",
-        hint=f"did you mean {close}?"
-        if close
-        else plain(reply.last("hint", "run `raftfleet init` to detect how the node is managed")),
+        hint=nearest_hint(
+            wanted,
+            map(plain, reply.all("known")),
+            plain(reply.last("hint", "run `raftfleet init` to detect how the node is managed")),
+        ),
     )
 
 

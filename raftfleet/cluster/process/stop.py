@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from raftfleet.cluster.hosts.host_clocks import METHODS, meet
 from raftfleet.cluster.hosts.host_shell import ConnectionBrokenError, host_script, plain
-from raftfleet.errors import TaskError, UnreachableError, UsageError, nearest
+from raftfleet.errors import TaskError, UnreachableError, UsageError, nearest_hint
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
 from raftfleet.portability import LinuxSignal
@@ -81,8 +81,7 @@ def signal_number(name: str) -> int:
         return int(LinuxSignal[f"SIG{word}"])
     except KeyError:
         known = [member.name.removeprefix("SIG") for member in LinuxSignal]
-        close = nearest(word, known)
-        hint = f"did you mean {close}?" if close else "for example INT, TERM, QUIT, HUP or KILL"
+        hint = nearest_hint(word, known, "for example INT, TERM, QUIT, HUP or KILL")
         raise UsageError(f"{name!r} is not a signal", hint=hint) from None
 
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping  # noqa: TC003 - msgspec resolves it to deco
 from typing import TYPE_CHECKING
 
 from raftfleet.cluster.selection import SELECTORS, select
-from raftfleet.errors import PrerequisiteError, TaskError, nearest
+from raftfleet.errors import PrerequisiteError, TaskError, nearest_hint
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
@@ -65,11 +65,8 @@ class Topology(Record, frozen=True):
         zones = sorted({placement.zone for placement in self.placements} - {""})
         if zone in zones:
             return tuple(placement for placement in self.placements if placement.zone == zone)
-        close = nearest(zone, zones)
         known = f"known zones: {', '.join(zones)}" if zones else "set `raft_zone` on the hosts"
-        raise TaskError(
-            f"no node has `raft_zone: {zone}`", hint=f"did you mean {close}?" if close else known
-        )
+        raise TaskError(f"no node has `raft_zone: {zone}`", hint=nearest_hint(zone, zones, known))
 
     def dependents_of(self, clusters: Collection[str]) -> list[str]:
         """Return the clusters whose leader is elected by one of ``clusters``."""

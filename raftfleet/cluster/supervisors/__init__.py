@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, Protocol
 
-from raftfleet.errors import UsageError, nearest
+from raftfleet.errors import UsageError, nearest_hint
 
 from .external_commands import ExternalCommands
 from .external_container import ExternalContainer
@@ -136,11 +136,10 @@ def manager_of(node: Node) -> str:
     """Return a node's `raft_service_manager`; raise `UsageError` for an unknown one."""
     wanted = str(node.variables.get(MANAGER, "none"))
     if wanted not in SUPERVISORS:
-        close = nearest(wanted, SUPERVISORS)
         raise UsageError(
             f"{node.name}: {MANAGER} must be {' or '.join(SUPERVISORS)}, not {wanted!r}",
-            hint=f"did you mean {close}?"
-            if close
-            else "omit it to run the node without a service manager",
+            hint=nearest_hint(
+                wanted, SUPERVISORS, "omit it to run the node without a service manager"
+            ),
         )
     return wanted

@@ -13,7 +13,7 @@ from pathlib import Path
 from shlex import quote, shlex
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.errors import nearest
+from raftfleet.errors import nearest_hint
 from raftfleet.inventory.marked import MarkedDict, mark_of
 from raftfleet.systems.setting_errors import setting_error
 
@@ -116,8 +116,7 @@ def _read(node: str, variables: Mapping[str, object]) -> dict[str, str]:
     for key in given:
         if key not in _KEYS:
             mark = given.key_mark(key) if isinstance(given, MarkedDict) else None
-            close = nearest(str(key), _KEYS)
-            hint = f"did you mean {close}?" if close else f"expected {_shape()}"
+            hint = nearest_hint(str(key), _KEYS, f"expected {_shape()}")
             raise setting_error(f"{node}: {name} has no {key!r}", mark, hint)
     for key, what in _KEYS.items():
         if key not in given and key == _OPTIONAL:

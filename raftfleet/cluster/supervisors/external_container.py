@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.inspection.program_names import INTERPRETERS
-from raftfleet.errors import UsageError, nearest
+from raftfleet.errors import UsageError, nearest_hint
 
 from .external import ExternalSupervisor, OutputLine, by_sudo
 
@@ -73,10 +73,9 @@ class ExternalContainer(ExternalSupervisor):
             )
         engine = str(node.variables.get(_ENGINE) or "")
         if engine and engine not in _ENGINES:
-            close = nearest(engine, _ENGINES)
             raise UsageError(
                 f"{node.name}: {_ENGINE} must be {' or '.join(_ENGINES)}, not {engine!r}",
-                hint=f"did you mean {close}?" if close else "omit it to detect the engine",
+                hint=nearest_hint(engine, _ENGINES, "omit it to detect the engine"),
             )
         self.root_commands = {
             "start": f"{engine or _ENGINES[0]} start {self.name}",

@@ -14,7 +14,7 @@ from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.errors import UsageError, nearest
+from raftfleet.errors import UsageError, nearest_hint
 
 from .external import ExternalSupervisor, OutputLine
 from .unit_journal import JOURNAL_FUNCTIONS, NO_JOURNAL, journal_lines
@@ -98,10 +98,11 @@ def _targets_main_process(system: System, node: Node) -> bool:
         text = f"{node.name}: `{PROCESS}: {wanted}` is not supported, because {first} immediately restarts {wanted}"
         hint = f"remove `{PROCESS}`, or set it to {first}. To test that restart, run `raftfleet drill crash-process`"
         raise UsageError(text, hint=hint)
-    close = nearest(str(wanted), system.processes)
     raise UsageError(
         f"{node.name}: {PROCESS} names no process of {system.name}: {wanted!r}",
-        hint=f"did you mean {close}?"
-        if close
-        else f"the processes of a node are {' and '.join(system.processes)}",
+        hint=nearest_hint(
+            str(wanted),
+            system.processes,
+            f"the processes of a node are {' and '.join(system.processes)}",
+        ),
     )

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from raftfleet.audit import Target, collect, evaluate
 from raftfleet.drills.declaration import Declaration, with_limits
-from raftfleet.errors import UsageError, nearest
+from raftfleet.errors import UsageError, nearest_hint
 from raftfleet.journal.audit import Hazard
 from raftfleet.playbook.engine.interrupt import pause
 from raftfleet.project.audit_settings import is_audit_enabled
@@ -57,10 +57,9 @@ class AuditRun(FeatureRun):
         for cluster in fleet.clusters if self._ignored - known else ():
             known.update(self.run.audit_rules(self.run.related.fleet(cluster.group).system).names)
         for name in sorted(self._ignored - known):
-            close = nearest(name, known)
             raise UsageError(
                 f"`--ignore-finding` or `raft_ignore_findings`: there is no audit rule {name!r}",
-                hint=f"did you mean {close}?" if close else "see docs/reference/audit-rules.md",
+                hint=nearest_hint(name, known, "see docs/reference/audit-rules.md"),
             )
 
     def admit(self, control: Control, playbook: Playbook, predict: Callable[[], DryRun]) -> None:

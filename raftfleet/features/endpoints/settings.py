@@ -7,12 +7,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
 
-from raftfleet.errors import UsageError
+from raftfleet.errors import UsageError, nearest_hint
 from raftfleet.inventory.marked import plain
 from raftfleet.inventory.settings_reader import SettingsReader
 from raftfleet.systems.client import Target
 from raftfleet.systems.drivers import client_class
-from raftfleet.systems.setting_errors import mark_at, nearest_hint
+from raftfleet.systems.setting_errors import mark_at
 from raftfleet.unavailable import Unavailable
 from raftfleet.workload.connection import describe_error
 from raftfleet.workload.credentials import conceal_passwords, secret_setting_error, without_login

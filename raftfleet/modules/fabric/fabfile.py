@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 from invoke.collection import Collection
 from invoke.tasks import Call
 
-from raftfleet.errors import RaftfleetError, TaskError, nearest
+from raftfleet.errors import RaftfleetError, TaskError, nearest_hint
 from raftfleet.inventory.booleans import as_boolean
 from raftfleet.record import Record
 from raftfleet.transport.fabric_connection import fabric_config
@@ -52,12 +52,13 @@ class Fabfile(Record, frozen=True):
             task = self.tasks[name]
         except (KeyError, ValueError):
             known = sorted(self.tasks.task_names)
-            close = nearest(name, known)
             raise TaskError(
                 f"{self.path} has no task {name!r}",
-                hint=f"did you mean {close}?"
-                if close
-                else f"its tasks are: {', '.join(known) or 'none. Decorate a function with @task'}",
+                hint=nearest_hint(
+                    name,
+                    known,
+                    f"its tasks are: {', '.join(known) or 'none. Decorate a function with @task'}",
+                ),
             ) from None
         signature = inspect.signature(task.body)
         keywords = {str(key).replace("-", "_"): value for key, value in arguments.items()}

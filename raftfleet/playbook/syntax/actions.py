@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.errors import SourceError, nearest
+from raftfleet.errors import SourceError, nearest_hint
 from raftfleet.playbook.module import Argument
 from raftfleet.playbook.templating.values import is_text_template
 
@@ -72,6 +72,5 @@ def check_meta(arguments: MarkedDict) -> None:
             hint="write a separate task with `when:` for each action",
         )
     if action not in META:
-        close = nearest(str(action), META)
-        hint = f"did you mean {close}?" if close else f"known: {', '.join(META)}"
+        hint = nearest_hint(str(action), META, f"known: {', '.join(META)}")
         raise SourceError(f"meta: there is no action {action!r}", mark, hint=hint)

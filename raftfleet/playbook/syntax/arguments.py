@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any, Protocol
 
-from raftfleet.errors import SourceError, nearest
+from raftfleet.errors import SourceError, nearest_hint
 from raftfleet.inventory.positions import mark_at_offset
 from raftfleet.inventory.yaml_loader import MarkedDict, MarkedStr, Octal, plain
 from raftfleet.playbook.key_value import words_of
@@ -198,11 +198,10 @@ def _unknown(module: ArgumentSpec, key: str, mark: Mark | None) -> SourceError:
         message = f"{module.name}: the argument `{key}` is not supported"
         return SourceError(message, mark, hint=alternatives, unsupported=True)
     known = _names_of(module)
-    close = nearest(key, known)
     if key in TASK:
         hint = f"`{key}` is a task keyword: move it out of the module's arguments, to the same indentation as `{module.name}:`"
         return ArgumentsError(f"{module.name} has no argument {key!r}", mark, hint=hint)
-    hint = f"did you mean {close}?" if close else f"known: {', '.join(sorted(known)) or 'none'}"
+    hint = nearest_hint(key, known, f"known: {', '.join(sorted(known)) or 'none'}")
     return ArgumentsError(f"{module.name} has no argument {key!r}", mark, hint=hint)
 
 
@@ -293,11 +292,10 @@ def _converted(module: ArgumentSpec, name: str, value: Any, mark: Mark | None) -
     try:
         return convert(value, argument)
     except WrongKindError as error:
-        close = nearest(str(value), argument.choices)
         raise ArgumentsError(
             f"{module.name}: {name} must be {error.wanted}, not {_shown(value)}",
             mark,
-            hint=f"did you mean {close}?" if close else error.hint,
+            hint=nearest_hint(str(value), argument.choices, error.hint),
         ) from None
 
 

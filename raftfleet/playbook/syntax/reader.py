@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Any
 
-from raftfleet.errors import Mark, SourceError, nearest
+from raftfleet.errors import Mark, SourceError, nearest_hint
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.yaml_errors import lookalike_space
 from raftfleet.inventory.yaml_loader import MarkedDict, MarkedList, MarkedStr
@@ -40,8 +40,7 @@ def unknown_keyword(word: str, known: Iterable[str], what: str, mark: Mark | Non
             hint=alternative,
             unsupported=True,
         )
-    close = nearest(word, known)
-    hint = f"did you mean {close}?" if close else f"known: {', '.join(sorted(known))}"
+    hint = nearest_hint(word, known, f"known: {', '.join(sorted(known))}")
     return SourceError(f"{word!r} is not a keyword of {what}", mark, hint=hint)
 
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
-from raftfleet.errors import SourceError, nearest
+from raftfleet.errors import SourceError, nearest_hint
 from raftfleet.inventory.yaml_loader import MarkedDict, MarkedList, plain
 from raftfleet.playbook.templating.values import is_text_template
 from raftfleet.record import Record
@@ -86,12 +86,11 @@ def _no_role(name: str, folders: list[Path], mark: Mark | None) -> SourceError:
         return SourceError(message, mark, hint=_COPY, unsupported=True)
     places = filter(Path.is_dir, folders)
     known = [entry.name for folder in places for entry in folder.iterdir() if entry.is_dir()]
-    close = nearest(str(name), known)
     looked = f"looked in {', '.join(map(str, folders))}"
     return SourceError(
         f"the role {str(name)!r} was not found",
         mark,
-        hint=f"did you mean {close}?" if close else looked,
+        hint=nearest_hint(str(name), known, looked),
     )
 
 

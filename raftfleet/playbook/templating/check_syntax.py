@@ -14,7 +14,7 @@ from jinja2 import Environment, TemplateSyntaxError, meta, nodes
 from jinja2.lexer import Lexer
 
 from raftfleet.disk_cache import DiskCache
-from raftfleet.errors import nearest
+from raftfleet.errors import nearest_hint
 from raftfleet.inventory.positions import mark_at_offset
 from raftfleet.playbook.spelling import nearest_spelling
 
@@ -130,8 +130,7 @@ def check_names(text: MarkedStr, known: Collection[str], *, expression: bool = F
     unknown = names_in(whole) - {*known, *GLOBALS, *_environment().globals}
     for node in _environment().parse(whole).find_all(nodes.Name) if unknown else ():
         if node.name in unknown:
-            close = nearest(node.name, known)
-            hint = f"did you mean {close}?" if close else f"known here: {', '.join(sorted(known))}"
+            hint = nearest_hint(node.name, known, f"known here: {', '.join(sorted(known))}")
             at = max(node.lineno - len(before), 0)
             message = f"{node.name} is not defined"
             raise TemplatingError(message, mark_at_offset(text, at), hint=hint)

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, cast
 
 from jinja2 import pass_context
 
-from raftfleet.errors import DecryptedText, Mark, RaftfleetError, nearest
+from raftfleet.errors import DecryptedText, Mark, RaftfleetError, nearest_hint
 from raftfleet.inventory import Group, Host, Inventory
 from raftfleet.inventory.vault import VAULT
 from raftfleet.inventory.yaml_loader import read_text
@@ -223,11 +223,10 @@ def ini(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> 
         try:
             parser.read_string(text, str(settings["file"]))
             if not parser.has_section(section):
-                close = nearest(section, parser.sections())
                 raise TemplatingError(
                     f"ini: {settings['file']} has no section {section!r}",
                     None,
-                    hint=f"did you mean {close}?" if close else None,
+                    hint=nearest_hint(section, parser.sections(), None),
                 )
             if settings["re"]:
                 entries = parser.items(section)
@@ -294,8 +293,7 @@ def _split_options(
     unknown = [name for name in options if name not in known]
     unknown += [word.key for word in words if word.key is not None and word.key not in known]
     if unknown:
-        close = nearest(unknown[0], known)
-        hint = f"did you mean {close}?" if close else f"known: {', '.join(known)}"
+        hint = nearest_hint(unknown[0], known, f"known: {', '.join(known)}")
         raise TemplatingError(
             f"the `{lookup}` lookup has no option {unknown[0]!r}", None, hint=hint
         )
@@ -599,8 +597,7 @@ def _variable(scope: TemplateVariables, name: str, default: Any) -> Any:
         return scope[name]
     if default is not _ABSENT:
         return default
-    close = nearest(name, scope)
-    hint = f"did you mean {close}?" if close else None
+    hint = nearest_hint(name, scope, None)
     message = f"{name!r} is undefined"
     return deferred(TemplatingError(message, None, hint=hint, undefined=True))
 
@@ -631,8 +628,7 @@ def _run(
     """Run a lookup. With `errors='ignore'` or `errors='warn'`, a failure returns None."""
     bare = _bare(str(name))
     if bare not in LOOKUPS and not ansible_may_have("lookup", bare):
-        close = nearest(bare, LOOKUPS)
-        hint = _NOT_SUPPORTED.get(bare) or (f"did you mean {close}?" if close else None)
+        hint = _NOT_SUPPORTED.get(bare) or (nearest_hint(bare, LOOKUPS, None))
         known = ", ".join(sorted(LOOKUPS))
         raise TemplatingError(f"there is no lookup {bare!r}", None, hint=hint or f"known: {known}")
     errors = options.pop("errors", "strict")

@@ -17,7 +17,7 @@ from jinja2.exceptions import (
 )
 from msgspec.structs import replace
 
-from raftfleet.errors import Mark, RaftfleetError, nearest
+from raftfleet.errors import Mark, RaftfleetError, nearest, nearest_hint
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.vault import PASSWORD_HINT, VAULT, EncryptedValue
 from raftfleet.inventory.yaml_loader import read_text
@@ -154,8 +154,9 @@ def _unknown_plugin_hint(message: str) -> str | None:
     if name in NOT_SUPPORTED:
         return NOT_SUPPORTED[name]
     environment = environment_of("inline")
-    close = nearest(name, environment.filters if "filter" in message else environment.tests)
-    return f"did you mean {close}?" if close else None
+    return nearest_hint(
+        name, environment.filters if "filter" in message else environment.tests, None
+    )
 
 
 def _error_mark(error: Exception, text: str) -> Mark | None:

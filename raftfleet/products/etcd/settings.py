@@ -14,9 +14,10 @@ from functools import cache
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
+from raftfleet.errors import nearest_hint
 from raftfleet.journal.values import Port
 from raftfleet.record import Record
-from raftfleet.systems.setting_errors import mark_at, nearest_hint, setting_error
+from raftfleet.systems.setting_errors import mark_at, setting_error
 
 from .variables import PREFIX, Variables, read_variables
 

@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING, Annotated, get_type_hints
 
 import msgspec
 
-from raftfleet.systems.setting_errors import mark_at, nearest_hint, setting_error
+from raftfleet.errors import nearest_hint
+from raftfleet.systems.setting_errors import mark_at, setting_error
 from raftfleet.systems.typed_variables import (
     Milliseconds,
     Port,

@@ -15,11 +15,11 @@ import psycopg
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from psycopg.sql import SQL, Identifier
 
+from raftfleet.errors import nearest_hint
 from raftfleet.redaction import conceal
 from raftfleet.systems.drivers.library import LibraryClient
 from raftfleet.systems.drivers.settings import container_name, describe, invalid, silence
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown
-from raftfleet.systems.setting_errors import nearest_hint
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

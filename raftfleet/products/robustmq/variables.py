@@ -11,8 +11,9 @@ from dataclasses import dataclass, field, fields
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
+from raftfleet.errors import nearest_hint
 from raftfleet.simulator.defects import DEFECTS
-from raftfleet.systems.setting_errors import mark_at, nearest_hint, setting_error
+from raftfleet.systems.setting_errors import mark_at, setting_error
 from raftfleet.systems.typed_variables import (
     home_in,
 )

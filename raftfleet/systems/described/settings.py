@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
+from raftfleet.errors import nearest_hint
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.booleans import as_boolean
 from raftfleet.journal.values import Port
 from raftfleet.playbook.templating import Scope
-from raftfleet.systems.setting_errors import mark_at, nearest_hint, setting_error
+from raftfleet.systems.setting_errors import mark_at, setting_error
 
 from .description import prefix_of
 

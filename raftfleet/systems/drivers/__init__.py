@@ -13,11 +13,10 @@ import sys
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from raftfleet.errors import UsageError
+from raftfleet.errors import UsageError, nearest_hint
 from raftfleet.products import product_module, product_sections
 from raftfleet.systems.client import Client
 from raftfleet.systems.messaging import MessagingClient
-from raftfleet.systems.setting_errors import nearest_hint
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

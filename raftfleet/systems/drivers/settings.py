@@ -12,9 +12,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 from urllib.parse import parse_qsl, unquote
 
-from raftfleet.errors import UsageError
+from raftfleet.errors import UsageError, nearest_hint
 from raftfleet.redaction import conceal, is_secret_name
-from raftfleet.systems.setting_errors import nearest_hint
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
