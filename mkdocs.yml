@@ -121,4 +121,5 @@ nav:
       - reference/python.md
       - measurements.md
       - compatibility.md
+  - Architecture: architecture.md
   - Contributing: contributing.md

@@ -83,8 +83,8 @@ def test_the_home_page_links_every_page_except_those_of_products() -> None:
     assert unlinked == set(docs.glob("products/*.md"))
 
 
-def test_every_package_is_described_in_the_contributing_guide() -> None:
-    text = (REPOSITORY / "docs" / "contributing.md").read_text()
+def test_every_package_is_described_in_the_architecture() -> None:
+    text = (REPOSITORY / "docs" / "architecture.md").read_text()
     table = text.partition("| package |")[2].partition("\n\n")[0]
     folders = {path.parent.name for path in (REPOSITORY / "raftfleet").glob("*/__init__.py")}
     assert set(re.findall(r"`(\w+)/`", table)) == folders

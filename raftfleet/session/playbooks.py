@@ -31,7 +31,7 @@ from raftfleet.shipped import shipped
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
-    from raftfleet.cluster import Control, TaskControl
+    from raftfleet.cluster import TaskControl
     from raftfleet.playbook import Module, Playbook
     from raftfleet.playbook.extension import PlayExtension
 
@@ -77,13 +77,13 @@ def other_modules(connection: Mapping[str, object], plugins: PluginFolders) -> O
     return OtherModules(ansible_connection(PROJECT / "known_hosts", connection), plugins)
 
 
+def _no_cluster() -> NoReturn:
+    raise UsageError("this command does not connect to hosts, so no cluster is available")
+
+
 def project_modules() -> dict[str, Module]:
     """Return the custom task modules from the directories that raftfleet.toml lists."""
-
-    def no_cluster() -> Control:
-        raise RuntimeError("a `raft_*` module cannot run here: no cluster is connected")
-
-    shipped = {*ansible_modules(), *raft_modules(no_cluster)}
+    shipped = {*ansible_modules(), *raft_modules(_no_cluster)}
     return load_custom_modules(project_settings(Path()).modules, shipped)
 
 
@@ -97,19 +97,14 @@ def role_folders(playbook: Path, named: Sequence[Path]) -> list[Path]:
     return [shipped("roles"), *named] if ships else [*named, shipped("roles")]
 
 
+_OFFLINE: Final = {"drill": DrillExtension(_no_cluster)}
 _NO_SETTINGS: Final = AnsibleSettings()
 _ERRORS_IGNORED: Final = "this is only a warning, because the task's errors are ignored"
 
 
 def check_syntax(paths: Sequence[Path], ansible: AnsibleSettings = _NO_SETTINGS) -> None:
     """Validate playbooks without an inventory. Raises `SourceError` if any is invalid."""
-
-    def no_cluster() -> NoReturn:
-        raise UsageError("--syntax-check does not connect to hosts, so no cluster is available")
-
-    for playbook in read_playbooks(
-        paths, no_cluster, {"drill": DrillExtension(no_cluster)}, ansible
-    ):
+    for playbook in read_playbooks(paths, _no_cluster, _OFFLINE, ansible):
         for error in playbook.blocking_errors:
             warn(f"{error.mark}: {error.message}: {error.hint}")
 
@@ -120,15 +115,9 @@ def explain(paths: Sequence[Path], ansible: AnsibleSettings) -> Iterator[tuple[s
     ``how`` is "by raftfleet", "through Ansible" or "cannot run". ``detail`` is the task's module
     name, or the reason why the task cannot run.
     """
-
-    def no_cluster() -> NoReturn:
-        raise UsageError("--explain does not connect to hosts, so no cluster is available")
-
     for path in paths:
         try:
-            playbook = read_playbook(
-                path, no_cluster, {"drill": DrillExtension(no_cluster)}, ansible
-            )
+            playbook = read_playbook(path, _no_cluster, _OFFLINE, ansible)
         except SourceError as error:
             for problem in (error, *error.more):
                 yield "cannot run", f"{problem.mark}: {problem.message}"
