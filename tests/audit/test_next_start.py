@@ -22,8 +22,8 @@ from raftfleet.cluster.hosts.host_shell import Reply
 from raftfleet.cluster.on_host.audit_reboot import competing_units
 from raftfleet.cluster.on_host.audit_requirements import StartCheck
 from raftfleet.cluster.on_host.audit_service import Process, Service
-from raftfleet.systems.facts import start
 from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.audit import functions
 from tests.products.waiting import eventually
 
 pytestmark = pytest.mark.root
@@ -109,7 +109,9 @@ def node(request):
 
 def test_a_healthy_node_has_no_problem(node: Node) -> None:
     (node.data / "lost+found").mkdir(0o700)
-    needs = start.zookeeper_requirements({"clientPort": 2181}, str(node.data), str(node.data))
+    needs = functions.zookeeper.start_requirements(
+        {"clientPort": 2181}, str(node.data), str(node.data)
+    )
     unit = f"ProtectSystem=strict\nReadWritePaths={node.data} -/gone"
     assert node.problems(*needs, {"kind": "output", "value": node.data / "log"}, unit=unit) == {}
 
@@ -134,7 +136,7 @@ def test_files_are_checked_as_the_user_of_the_node(node: Node) -> None:
     (node.data / "version-2").mkdir(0o755)
     (node.data / "version-2/currentEpoch").touch(0o644)
     os.mkfifo(node.data / "version-2/acceptedEpoch")  # opening it would block
-    needs = start.zookeeper_requirements({}, str(node.data), "")
+    needs = functions.zookeeper.start_requirements({}, str(node.data), "")
     assert node.problems(*needs) == dict.fromkeys(
         ("version-2", "currentEpoch", "acceptedEpoch"), "fails"
     )
@@ -182,9 +184,11 @@ def test_only_a_definite_rejection_of_a_token_is_a_problem(
     with HTTPServer(("127.0.0.1", 0), Seal) as server:
         threading.Thread(target=server.handle_request, daemon=True).start()
         stanza = f'seal "transit" {{ address = "http://127.0.0.1:{server.server_port}" }}'
-        seal = start.transit_seal([stanza], {"VAULT_TOKEN": "canary"}, ["vault"])
+        seal = functions.vault.transit_seal([stanza], {"VAULT_TOKEN": "canary"}, ["vault"])
         result = node.check(
-            *start.vault_requirements([], {}, [], seal, statements="", next_environment={}),
+            *functions.vault.start_requirements(
+                [], {}, [], seal, statements="", next_environment={}
+            ),
             unit="PrivateTmp=yes",
         )
     assert (len(result["problems"]), len(result["unknown"])) == counts
@@ -202,12 +206,12 @@ def test_missing_and_empty_data_files_are_risks(node: Node) -> None:
     (logs / "log.1").write_text("ZKLG")
     (logs / "log.a").touch()
     needs = [{"kind": "present", "value": node.data, "pattern": p} for p in ("*/log.*", "db")]
-    needs += start.zookeeper_requirements({}, str(node.data), "")
+    needs += functions.zookeeper.start_requirements({}, str(node.data), "")
     assert node.problems(*needs) == {"log.a": "risk", "db": "risk"}
 
 
 def test_locking_memory_needs_a_capability_or_no_limit(node: Node) -> None:
-    needs = start.vault_requirements(
+    needs = functions.vault.start_requirements(
         [], {}, [], {}, statements="disable_mlock = false", next_environment={}
     )
     assert node.problems(*needs, unit="LimitMEMLOCK=9") == {"LimitMEMLOCK": "risk"}
@@ -227,7 +231,9 @@ def test_a_stopped_unit_competes_if_it_has_the_same_settings_or_data(node: Node)
 
 def test_a_log_directory_has_to_have_the_ids_of_its_node_and_cluster(node: Node) -> None:
     def effects(node_id: str, cluster_id: str) -> list[str]:
-        needs = start.kafka_requirements({"node.id": node_id}, [str(node.data)], {}, cluster_id)
+        needs = functions.kafka.start_requirements(
+            {"node.id": node_id}, [str(node.data)], {}, cluster_id
+        )
         return [*node.problems(*needs).values()]
 
     (node.data / "meta.properties").write_text("cluster.id=A-1\nnode.id=1\n")
