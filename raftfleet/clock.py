@@ -17,7 +17,17 @@ from raftfleet.record import Record
 if TYPE_CHECKING:
     import threading
 
-__all__ = ["DRIFT", "Clock", "Deadline", "FakeClock", "HostClock", "SystemClock", "seconds_in"]
+__all__ = [
+    "DRIFT",
+    "Clock",
+    "Deadline",
+    "FakeClock",
+    "HostClock",
+    "SystemClock",
+    "note_launch",
+    "seconds_in",
+    "take_startup_time",
+]
 
 DRIFT = 500e-6
 """The maximum rate at which a kernel adjusts its clock (NTP), in seconds per second."""
@@ -25,6 +35,17 @@ DRIFT = 500e-6
 _NUMBER = re.compile(r"\d+(?:\.\d+)?")
 _DURATION = re.compile(r"(\d+(?:\.\d+)?)(ms|s|m|h|d|w)")
 _UNITS = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0, "w": 604800.0}
+_launches: list[float] = []
+
+
+def note_launch() -> None:
+    """Note that this process is a command that has just been launched."""
+    _launches[:] = [time.monotonic() - time.process_time()]  # so far it has only imported modules
+
+
+def take_startup_time() -> float:
+    """Return the seconds since the command was launched. Every later run of the process gets 0."""
+    return round(time.monotonic() - _launches.pop(), 3) if _launches else 0.0
 
 
 def seconds_in(value: object) -> float | None:

@@ -17,6 +17,7 @@ import click
 from click.shell_completion import CompletionItem
 
 from raftfleet import __version__
+from raftfleet.clock import note_launch
 from raftfleet.debug_log import internal_error_text, stop_debug
 from raftfleet.errors import ExitCode, RaftfleetError, UsageError, nearest
 from raftfleet.redaction import escape_controls
@@ -165,6 +166,7 @@ add_debug_option(root)
 
 def main(argv: Sequence[str] | None = None) -> None:
     """Run the command line and exit the process with its exit code."""
+    note_launch()
     # Imported objects are never garbage, and scanning them takes a fifth of a short run.
     gc.set_threshold(100_000)
     if isinstance(sys.stdout, io.TextIOWrapper):  # escape what the terminal cannot encode

@@ -80,7 +80,7 @@ def headline(summary: VerdictSummary) -> str:
         parts = [f"{counts[verdict]} {verdict}" for verdict in Verdict if counts[verdict]]
         what = f"{len(drills)} drills ({', '.join(parts)})"
     on = f" on {one_line(summary.cluster)}" if summary.cluster else ""
-    text = f"verdict: {format_verdict(whole)}  {what}{on}, {whole.seconds:.0f} s"
+    text = f"verdict: {format_verdict(whole)}  {what}{on}, {summary.waited or whole.seconds:.0f} s"
     if summary.exit_code in _CODES:
         text += f"; {_CODES[ExitCode(summary.exit_code)]}"
     return text

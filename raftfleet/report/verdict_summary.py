@@ -182,6 +182,8 @@ class VerdictSummary(Record, frozen=True):
     """The name of the product's adapter."""
     failed_fast: str = ""
     """Why `--fail-fast` cut a drill short, followed by any error in restoring the cluster."""
+    waited: float | None = None
+    """The seconds from the launch of the command to the verdict, if the journal records both."""
 
 
 def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
@@ -197,6 +199,9 @@ def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
             end.aborted for end in journal.of(DrillEnded) if Cause.FAILED_FAST in end.causes
         ),
         exit_code=ended[-1].exit_code if ended else None,
+        waited=run[0].startup + ended[-1].t - run[0].t
+        if run and ended and run[0].startup is not None
+        else None,
     )
 
 

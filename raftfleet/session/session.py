@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Self
 import msgspec
 
 from raftfleet import __version__
-from raftfleet.clock import SystemClock
+from raftfleet.clock import SystemClock, take_startup_time
 from raftfleet.debug_log import internal_error_text, run_log
 from raftfleet.drills import DrillExtension
 from raftfleet.drills.extension import DrillTarget
@@ -160,6 +160,7 @@ class Session:
                 run=self.run_name,
                 format=FORMAT,
                 position=recorded_position(self.folder) if self.folder else 0.0,
+                startup=take_startup_time(),
                 argv=without_secrets(sys.argv),
                 versions={"raftfleet": __version__} | {n: metadata.version(n) for n in _PACKAGES},
                 seed=int.from_bytes(os.urandom(4), "big"),

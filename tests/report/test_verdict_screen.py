@@ -11,7 +11,8 @@ import pytest
 from msgspec.structs import replace
 
 from raftfleet.checks import judge
-from raftfleet.journal.events import Event, RunStarted
+from raftfleet.journal import Journal
+from raftfleet.journal.events import Event, RunEnded, RunStarted
 from raftfleet.journal.values import Interval
 from raftfleet.reasons import Cause, Reason
 from raftfleet.report import show_end
@@ -23,7 +24,6 @@ from raftfleet.testing.journal import Story, with_changes
 if TYPE_CHECKING:
     import io
 
-    from raftfleet.journal import Journal
     from raftfleet.report import Terminal
 
 FOLDER = Path("runs/20261220T045747Z-a-remove-2378")
@@ -69,6 +69,13 @@ def answer(screen: str, about: str) -> str:
     start = next(n for n, line in enumerate(lines) if line.startswith(f"{about:<10}"))
     more = itertools.takewhile(lambda line: line.startswith(" " * 10), lines[start + 1 :])
     return " ".join(line[10:].strip() for line in [lines[start], *more])
+
+
+def test_the_verdict_gives_the_time_since_the_launch_of_the_command(show: Show) -> None:
+    first, *events = failover(Story().running().drill("leader-moves")).journal().events
+    ended = RunEnded(seq=events[-1].seq + 1, t=first.t + 30, exit_code=0)
+    journal = Journal((replace(first, startup=2.0), *events, ended))
+    assert show(journal).splitlines()[1].endswith(", 32 s")
 
 
 def test_the_verdict_of_a_drill_that_passed(show: Show) -> None:

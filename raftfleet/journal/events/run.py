@@ -19,6 +19,7 @@ class RunStarted(Event, frozen=True, kw_only=True, tag="run.started"):
         recording: The directory that `raftfleet import` read, or "" if raftfleet ran the drill.
         format: The version of the journal's format. `old_formats` translates earlier versions.
         position: The position (see `run_order`) if an earlier run has a later date, or else 0.
+        startup: The seconds from the launch of the command to this event, if they were recorded.
     """
 
     run: str
@@ -29,6 +30,7 @@ class RunStarted(Event, frozen=True, kw_only=True, tag="run.started"):
     recording: str = ""
     format: int = 1
     position: float = 0.0
+    startup: float | None = None
 
 
 class RunError(Event, frozen=True, kw_only=True, tag="run.error"):
