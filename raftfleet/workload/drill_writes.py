@@ -120,7 +120,11 @@ class DrillWrites:
         self.participants.prepare(self.traffic)
         self.traffic.start()
         self._waits.first_statuses()  # the next wait ignores nodes whose status is outdated
-        return self.traffic.await_acknowledged(_BEFORE, _FIRST_WRITES)
+        state = cluster.recorder.cluster_state
+        # A check that a drill lists can need the time before the fault for its evidence.
+        is_plain = state.drill is not None and not (state.drill.expects or state.drill.forbids)
+        ahead = is_plain and state.run_kind.controls_faults and not self.traffic.needs_baseline
+        return self.traffic.await_acknowledged(_BEFORE, _FIRST_WRITES, ahead=ahead)
 
     @property
     def remaining_budget(self) -> int | None:

@@ -8,6 +8,7 @@ replicas' data is compared. At high rates, a separate process sends most of the 
 from __future__ import annotations
 
 import logging
+import math
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -47,6 +48,7 @@ __all__ = ["Rates", "Traffic"]
 
 _log = logging.getLogger(__name__)
 _CHECK_INTERVAL = 0.2
+_COUNT_INTERVAL = 0.02
 _REMOVE_ATTEMPTS = 3
 _LONGEST_NAME = 60
 """Maximum bytes of a node name within a key. Some products limit keys to 128 characters."""
@@ -98,6 +100,8 @@ class Traffic:
         """Each is called with True when the writers stop or pause, and with False when they run."""
         self.on_acknowledged: list[Callable[[ev.WriteEnded], None]] = []
         """Each is called for every acknowledged write, except those of the load generator."""
+        self.needs_baseline = rates != Rates()
+        """Whether the writes before the first fault have to keep to their schedule."""
         most = rates.entries
         self._kinds = (writes := needed(system.writes, "writes", system)).kinds
         if rates.only_creates and "create" in self._kinds:
@@ -151,6 +155,7 @@ class Traffic:
         self._writers: list[NodeWriter] = []
         self._pace: Pace | None = None
         self._running = threading.Event()
+        self._wakeup = threading.Condition()
         self._pacing: threading.Thread | None = None
         self._error: Exception | None = None
 
@@ -176,7 +181,9 @@ class Traffic:
 
     def end(self) -> None:
         """Stop the workload and wait for requests in flight. Re-raise any thread's exception."""
-        self._running.clear()
+        with self._wakeup:
+            self._running.clear()
+            self._wakeup.notify_all()
         if self._pacing is not None:
             self._pacing.join()
             self._pacing = None
@@ -245,11 +252,11 @@ class Traffic:
         return f"{self.prefix}{kind[0]}-{name}-"
 
     def _keep_pace(self) -> None:
-        turn = threading.Condition()
         try:
             while self._running.is_set():
-                with turn:
-                    self._clock.wait(turn, _CHECK_INTERVAL)
+                with self._wakeup:
+                    if self._running.is_set():
+                        self._clock.wait(self._wakeup, _CHECK_INTERVAL)
                 with self._lock:
                     self._load.look()
                     pace = self.budget.look(self._recorder.cluster_state)
@@ -294,12 +301,15 @@ class Traffic:
         timeout: float,
         before: Mapping[str, int] = MappingProxyType({}),
         node: str | None = None,
+        *,
+        ahead: bool = False,
     ) -> str | None:
         """Wait until every running node has acknowledged at least ``each`` writes.
 
         If ``node`` is given, only that node is awaited. ``before`` maps a node to its number of
         earlier writes, which do not count. Returns None on success. On timeout, returns a message
-        that names the nodes with too few writes.
+        that names the nodes with too few writes. With ``ahead``, the writes are sent ahead of their
+        schedule, until one fails.
         """
         deadline, wakeup = Deadline.after(timeout, self._clock), threading.Condition()
         what = f"{each} writes through {node or 'every node'}"
@@ -315,9 +325,18 @@ class Traffic:
                 if deadline.passed or self._stop.is_set():
                     wait.met = False
                     return wait.last_seen
-                self._clock.wait(wakeup, min(_CHECK_INTERVAL, deadline.left))
+                if ahead and not self._failed:
+                    self._write_ahead(short)
+                self._clock.wait(wakeup, min(_COUNT_INTERVAL, deadline.left))
             wait.last_seen = ""
         return None
+
+    def _write_ahead(self, vias: Collection[str]) -> None:
+        """Send an extra write of the most frequent kind, and the first write of any other kind."""
+        frequent = min(self._kinds, key=self._period)
+        for writer in self._writers:
+            if writer.via in vias and writer.is_idle:
+                writer.write_extra(0.0 if writer.kind == frequent else math.inf)
 
     def _check(self) -> None:
         """Raise the error that stopped a writer, such as a rejected password, if there is one."""

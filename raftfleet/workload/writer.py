@@ -222,6 +222,11 @@ class Writer(ABC, Generic[C]):
                 self._schedule.add_extra(self._clock.monotonic(), idle)
                 self._wakeup.notify_all()
 
+    @property
+    def is_idle(self) -> bool:
+        """Whether no scheduled write is in flight."""
+        return self._schedule is None or not self._schedule.under_way
+
     def _run(self, period: float, after: float) -> None:
         schedule = self._schedule = Schedule(self._clock.monotonic() + after, period, self._most)
         pool = ThreadPoolExecutor(self._most, self.name)

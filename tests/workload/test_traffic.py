@@ -104,6 +104,18 @@ def test_every_write_and_the_end_of_every_writer_are_recorded(scene: Scene) -> N
     assert all(len(write.legs) == (0 if write.via == "n1" else 2) for write in writes)
 
 
+def test_the_first_writes_of_each_kind_can_be_sent_ahead_of_their_schedule() -> None:
+    scene = Scene(Rates(total=0.01, creates=0.002))
+    scene.traffic.start()
+    try:
+        assert scene.traffic.await_acknowledged(5, SECONDS, ahead=True) is None
+    finally:
+        scene.traffic.end()
+    creates = [write.via for write in scene.all(ev.WriteEnded) if "create" in write.writer]
+    assert creates
+    assert len(creates) == len({*creates})
+
+
 def test_keys_are_short_however_long_a_nodes_name_is(scene: Scene) -> None:
     """Products limit them, to 128 characters or fewer bytes."""
     name = "ü" * 110

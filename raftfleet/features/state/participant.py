@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from raftfleet.cluster import Control
     from raftfleet.drills.declaration import Declaration
     from raftfleet.journal.user_data import DataState
+    from raftfleet.workload.traffic import Traffic
 
     from .reader import StateReader
     from .settings import StateSettings
@@ -107,6 +108,12 @@ class StateGate(Participant):
             self._restored_cluster = event.read_from
         elif isinstance(event, ev.RestoreRead) and not event.problem:
             self._restored_keys = event
+
+    def prepare(self, traffic: Traffic) -> None:
+        """Leave the application time to show its own deletions, unless the cluster is empty."""
+        data = self._first[0][1]
+        has_objects = any((entry.unit, entry.count) != ("keys", 0) for entry in data.objects)
+        traffic.needs_baseline |= bool(has_objects or data.unlisted or data.unchecked)
 
     def begin(self) -> str:
         """Record the state before the first fault, with the application's own deletions."""
