@@ -194,8 +194,8 @@ def read_stubbed_playbook(
     ``stub`` is a function that replaces task modules with versions that do not touch hosts. The
     `raft_*` modules need no replacement, because they act on ``control``, the simulated cluster.
     """
-    stubs = stub({**ansible_modules(), **project_modules()})
-    modules = chain({**stubs, **raft_modules(control)}, planned_fabric_modules(stub))
+    stubs = stub(chain(project_modules(), ansible_modules()))
+    modules = chain(raft_modules(control), stubs, planned_fabric_modules(stub))
     plugins = PluginFolders(path.absolute().parent, ansible.plugin_folders)
     load_library = libraries(modules, connection, plugins)
     return load_playbook(

@@ -7,8 +7,11 @@ import threading
 from functools import cache
 from typing import Final
 
+from raftfleet.disk_cache import DiskCache
+
 __all__ = ["for_old_python"]
 
+_CONVERTED: Final = DiskCache(__file__)
 _PARSING: Final = threading.Lock()
 """Serialises parsing, which is not thread-safe before Python 3.11.8.
 
@@ -50,5 +53,9 @@ class _Downgrader(ast.NodeTransformer):
 def for_old_python(program: str) -> str:
     """Return a script's source without type annotations, so that Python 3.6 can run it."""
     with _PARSING:
-        tree = ast.parse(program)
-    return ast.unparse(ast.fix_missing_locations(_Downgrader().visit(tree)))
+        converted: str | None = _CONVERTED.get(program)
+        if converted is None:
+            tree = _Downgrader().visit(ast.parse(program))
+            converted = ast.unparse(ast.fix_missing_locations(tree))
+            _CONVERTED.set(program, converted)
+    return converted

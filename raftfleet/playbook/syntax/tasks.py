@@ -129,7 +129,7 @@ class TaskReader:
         alternatives: Mapping[str, str],
         errors: ErrorCollector,
     ) -> None:
-        known: Mapping[str, ArgumentSpec] = chain(available.all, STATIC, DYNAMIC)
+        known: Mapping[str, ArgumentSpec] = chain(STATIC, DYNAMIC, available.all)
         self._importer = importer
         self._errors = errors
         self._warnings = available.warnings

@@ -7,10 +7,12 @@ import hashlib
 import re
 from importlib.resources import files
 
+import jinja2
 import msgspec
-from jinja2 import Environment, FunctionLoader
+from jinja2 import Environment, FunctionLoader, MemcachedBytecodeCache
 from markupsafe import Markup, escape
 
+from raftfleet.disk_cache import DiskCache
 from raftfleet.report.finding_labels import check_name
 from raftfleet.report.text import seconds
 from raftfleet.suggestions import runnable
@@ -37,7 +39,10 @@ def render_section(package: str, **values: object) -> str:
 
 
 def _environment() -> Environment:
-    environment = Environment(loader=FunctionLoader(_asset), autoescape=True)
+    compiled = MemcachedBytecodeCache(DiskCache(__file__, jinja2.__version__))
+    environment = Environment(
+        loader=FunctionLoader(_asset), autoescape=True, bytecode_cache=compiled
+    )
     environment.filters |= {
         "allowed": _allowed,
         "check_name": check_name,
