@@ -148,9 +148,9 @@ class SettingsReader:
 
         Without ``least``, they have to be positive. Null is valid only if ``default`` is None.
         """
-        if (value := self.given.get(key, default)) is default:
+        if key not in self.given or (default is None and key not in self):
             return default
-        seconds = seconds_in(value)
+        seconds = seconds_in(self.given[key])
         if (
             seconds is not None
             and seconds < math.inf

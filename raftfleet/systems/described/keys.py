@@ -17,7 +17,6 @@ if TYPE_CHECKING:
     from raftfleet.errors import Mark
 
     from .section import Section
-    from .sections.ways import ConnectionMethod
 
 __all__ = [
     "ANSWER",
@@ -59,6 +58,7 @@ class Context(Record, frozen=True):
         inserted: The additional variables of the section's query, which are quoted on insertion.
         results: The additional variables of the expressions over a response.
         variables: The product's inventory variables.
+        ways: Each `ConnectionMethod` by name. That class is itself declared with this module.
     """
 
     known: tuple[str, ...] = ()
@@ -66,7 +66,7 @@ class Context(Record, frozen=True):
     results: tuple[str, ...] = ()
     variables: tuple[str, ...] = ()
     ports: tuple[str, ...] = ()
-    ways: Mapping[str, ConnectionMethod] = {}
+    ways: Mapping[str, Any] = {}
 
     def adding(
         self, *both: str, inserted: Iterable[str] = (), results: Iterable[str] = ()
