@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from raftfleet.session.feature_run import FeatureRun
-from raftfleet.workload.participants import Background
+from raftfleet.workload.participants import Participant
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
     from raftfleet.cluster import Control
@@ -18,23 +18,35 @@ if TYPE_CHECKING:
 
 __all__ = ["HistoryRun"]
 
+_TIMEOUT = 2.0
+"""The seconds for which a busy history can delay the first fault."""
+
 
 class HistoryRun(FeatureRun):
     """Lets the history find a run that was killed."""
 
-    def join(self, control: Control, drill: Declaration) -> Background | None:
+    def join(self, control: Control, drill: Declaration) -> Participant | None:
         """Return a participant that writes the mark while the drill waits for its first writes."""
         del control, drill
         folder = self.run.recorder.folder
-        return Background(_marking(folder)) if folder else None
+        return _Marker(folder) if folder else None
 
 
-@contextmanager
-def _marking(folder: Path) -> Iterator[None]:
-    from raftfleet.history import history_path  # noqa: PLC0415 - only for drills
-    from raftfleet.history.stored_runs import mark_unfinished  # noqa: PLC0415
+class _Marker(Participant):
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
 
-    with ThreadPoolExecutor(1, "history") as pool:
-        # The end of the run reports an unusable history.
-        pool.submit(mark_unfinished, history_path(), folder)
-        yield
+    @contextmanager
+    def observing(self, undo: Callable[[], object]) -> Iterator[str]:
+        from raftfleet.history import history_path  # noqa: PLC0415 - only for drills
+        from raftfleet.history.stored_runs import mark_unfinished  # noqa: PLC0415
+
+        del undo
+        with ThreadPoolExecutor(1, "history") as pool:
+            # The end of the run reports an unusable history.
+            self._marked = pool.submit(mark_unfinished, history_path(), self._folder)
+            yield ""
+
+    def begin(self) -> str:
+        wait([self._marked], _TIMEOUT)
+        return ""
