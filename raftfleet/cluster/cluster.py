@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from signal import SIGKILL
 from typing import TYPE_CHECKING, Protocol
 
@@ -426,6 +426,10 @@ class Cluster:
         """Sample each node's CPU time, list of peers and readiness during the `with` block."""
         with self._watching.sampling(), self._starter.watching():
             yield
+
+    def polling_slowly(self) -> AbstractContextManager[None]:
+        """Return a context for work that times no event, and would compete with the polls for CPU."""
+        return nullcontext() if self.system.asked_by_host else self._watching.observer.slowed()
 
     def follow_logs(self) -> None:
         """Start tailing the nodes' logs, to detect operations such as a snapshot as they happen."""

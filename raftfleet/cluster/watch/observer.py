@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import logging
 import threading
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Self
 
 from raftfleet.cluster.hosts.pace import back_off
@@ -19,7 +19,7 @@ from raftfleet.portability import pin_thread_to_one_cpu
 from .poller import Poller
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterator, Mapping
 
     from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
@@ -40,6 +40,7 @@ _LOOK = 0.005
 _RECHECK_AFTER = 0.5
 _RECHECK_PERIODS = 5
 _SUSPENDED = 0.1
+_SLOW_PERIOD = 0.1
 _JOIN = 10.0
 
 
@@ -71,6 +72,8 @@ class Observer:
         self._wakeup = threading.Condition()
         self._observing = threading.Lock()  # held until `stop`; the cheapest object to sleep on
         self._stopping = True
+        self._full_rate = threading.Event()
+        self._full_rate.set()
         self._suspects: dict[str, float] = {}
         self._errors: list[tuple[str, Exception]] = []
         status_recorder = recorder.status_recorder()
@@ -131,6 +134,15 @@ class Observer:
         if kind is None:
             self.check()
 
+    @contextmanager
+    def slowed(self) -> Iterator[None]:
+        """Poll each node at most ten times per second during the `with` block."""
+        self._full_rate.clear()
+        try:
+            yield
+        finally:
+            self._full_rate.set()
+
     def check(self) -> None:
         """If a thread that polls the nodes has crashed, raise its exception."""
         errors = self._errors + [
@@ -185,6 +197,7 @@ class Observer:
             due = poller.poll()
             if poller.suspicious:
                 self._suspect(poller.name)
+            self._full_rate.wait(_SLOW_PERIOD)
 
     def _tick(self) -> None:
         due = self._clock.monotonic() + _TICK

@@ -140,7 +140,8 @@ class AuditRun(FeatureRun):
         rules = self.run.audit_rules(control.system).only(only)
         if control.stopped:  # the quorum guard accounts for the nodes that this run has stopped
             rules = rules.only(lambda rule: not (rule.out_now or rule.transient))
-        audit = self._after_recovery(target, rules)
+        with control.cluster.polling_slowly():
+            audit = self._after_recovery(target, rules)
         if risks := {e.rule: e.cause for e in audit.unchecked if rules.rules[e.rule].refuses}:
             self._events.append(RisksUnchecked(cluster=name, rules=risks))
         return audit

@@ -138,7 +138,7 @@ def redirected(kind: str) -> Mapping[str, str]:
     for directory in _packages():
         with suppress(OSError):
             text = (directory / "config/ansible_builtin_runtime.yml").read_text(encoding="utf-8")
-            section = re.search(rf"^  {kind}:\n(.*?)(?=^  \w|\Z)", text, re.MULTILINE | re.DOTALL)
+            section = re.search(rf"\n  {kind}:\n((?:(?!  \w).*\n)*+)", f"\n{text}\n")
             return dict(_REDIRECT.findall(section[1] if section else ""))
     return {}
 

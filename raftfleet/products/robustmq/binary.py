@@ -12,6 +12,7 @@ import tarfile
 from pathlib import Path, PurePosixPath
 from typing import IO, TYPE_CHECKING
 
+from raftfleet.disk_cache import cache_directory
 from raftfleet.errors import UsageError
 from raftfleet.systems.program import existing_file, file_digest, program_artifact
 from raftfleet.systems.protocol import Artifact
@@ -66,8 +67,7 @@ def _simulator() -> Artifact:
 
 def _unpacked(release: Path) -> Path:
     """Extract the broker binary from a release tarball, and return its path in the local cache."""
-    base = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
-    cached = base / "raftfleet" / "robustmq" / file_digest(release) / PROGRAM.name
+    cached = cache_directory() / "robustmq" / file_digest(release) / PROGRAM.name
     if cached.is_file():
         return cached
     cached.parent.mkdir(parents=True, exist_ok=True)
