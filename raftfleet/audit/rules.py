@@ -188,13 +188,24 @@ class RuleSet(Record, frozen=True):
         return frozenset(names - _DERIVED_FROM.keys())
 
 
+_BUILT_IN: Final[dict[str, tuple[object, RuleSet]]] = {}
+"""The rules of each product without the user's files, and the description or adapter class they fit."""
+
+
 def load_rules(system: System, folders: Iterable[Path] = ()) -> RuleSet:
     """Return the built-in facts and rules for a product, with those in ``folders`` added.
 
     Raises `SourceError` with the location of the first mistake.
     """
+    folders = [folder for folder in folders if (folder / "audit").is_dir()]
+    source = system.description if isinstance(system, Described) else type(system)
+    if not folders and (loaded := _BUILT_IN.get(system.name)) and loaded[0] is source:
+        return loaded[1]
     with cached_on_disk(f"rules of {system.name}"):
-        return _load_rules(system, folders)
+        rules = _load_rules(system, folders)
+    if not folders:
+        _BUILT_IN[system.name] = source, rules
+    return rules
 
 
 def _load_rules(system: System, folders: Iterable[Path]) -> RuleSet:

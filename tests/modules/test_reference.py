@@ -37,7 +37,7 @@ def of_ansible(name: str) -> set[str]:
     (folder,) = spec.submodule_search_locations or ()
     source = (Path(folder) / f"{name}.py").read_text(encoding="utf-8")
     (text,) = re.findall(r'^DOCUMENTATION = r?"""(.*?)"""', source, re.DOTALL | re.MULTILINE)
-    options = yaml.safe_load(text).get("options") or {}
+    options = yaml.load(text, yaml.CSafeLoader).get("options") or {}
     return {word for key, item in options.items() for word in (key, *item.get("aliases", ()))}
 
 

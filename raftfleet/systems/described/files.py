@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from typing import TYPE_CHECKING
 
 from raftfleet.inventory import load_yaml
@@ -14,6 +15,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
     from pathlib import Path
 
+    from .description import Description
+
 __all__ = ["described_file", "described_names", "shipped_file"]
 
 _FOLDER = "systems"
@@ -24,12 +27,14 @@ def described_file(name: str, folders: Iterable[Path]) -> Described | None:
 
     Raises `SourceError` if the file is invalid.
     """
-    return _read(name, (folder / _FOLDER / f"{name}.yml" for folder in folders))
+    paths = (folder / _FOLDER / f"{name}.yml" for folder in folders)
+    return next((Described(_read(name, path)) for path in paths if path.is_file()), None)
 
 
 def shipped_file(name: str) -> Described | None:
     """Return the adapter defined by a built-in product's description, or None if none exists."""
-    return _read(name, [product_file(name, "description.yml")])
+    path = product_file(name, "description.yml")
+    return Described(_read_built_in(name, path)) if path.is_file() else None
 
 
 def described_names(folders: Iterable[Path]) -> set[str]:
@@ -38,6 +43,8 @@ def described_names(folders: Iterable[Path]) -> set[str]:
     return names.union(products_with("description.yml"))
 
 
-def _read(name: str, paths: Iterable[Path]) -> Described | None:
-    path = next((path for path in paths if path.is_file()), None)
-    return Described(read_description(load_yaml(path=path), name)) if path else None
+def _read(name: str, path: Path) -> Description:
+    return read_description(load_yaml(path=path), name)
+
+
+_read_built_in = cache(_read)

@@ -7,6 +7,7 @@ import ssl
 import tempfile
 import urllib.parse
 import urllib.request
+from functools import partial
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, Any, Final
 
@@ -16,7 +17,7 @@ from raftfleet.errors import TaskError
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
     from raftfleet.modules.on_host import OnHost
     from raftfleet.transport.protocol import Tunnel
@@ -79,7 +80,18 @@ def _basic(parts: urllib.parse.SplitResult) -> str:
     return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
 
 
-def tls_of(host: OnHost, arguments: Mapping[str, Any]) -> ssl.SSLContext:
+def tls_of(host: OnHost, arguments: Mapping[str, Any]) -> Callable[[], ssl.SSLContext]:
+    """Check a task's TLS arguments, and return a function that returns its TLS context.
+
+    Loading the system's certificates takes longer than a request, and plain HTTP does not need them.
+    """
+    if not any(arguments[name] for name in ("ca_path", "client_cert", "client_key", "ciphers")):
+        return partial(_context, host, arguments)
+    context = _context(host, arguments)
+    return lambda: context
+
+
+def _context(host: OnHost, arguments: Mapping[str, Any]) -> ssl.SSLContext:
     """Build the TLS context for a task. Certificate and key files are read from the host."""
     with tempfile.TemporaryDirectory(prefix="raftfleet-") as directory:
         files = {

@@ -25,7 +25,7 @@ from .connection import authorization, pass_through
 
 if TYPE_CHECKING:
     import ssl
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Callable, Iterator, Mapping
     from email.message import Message
 
     from raftfleet.modules.on_host import OnHost
@@ -66,7 +66,7 @@ class Request(Record, frozen=True, kw_only=True):
     headers: Mapping[str, str]
     body: bytes | None
     seconds: float
-    tls: ssl.SSLContext
+    tls: Callable[[], ssl.SSLContext]
 
     @property
     def parts(self) -> urllib.parse.SplitResult:
@@ -157,7 +157,7 @@ def _connected(
     try:
         if proxy is not None:
             pass_through(tunnel, f"{name}:{port}", authorization(proxy), seconds)
-        return TlsTunnel(tunnel, request.tls, name, f"{name}:{port}", timeout=seconds)
+        return TlsTunnel(tunnel, request.tls(), name, f"{name}:{port}", timeout=seconds)
     except BaseException:
         tunnel.close()
         raise
