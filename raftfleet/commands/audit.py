@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -28,7 +28,6 @@ if TYPE_CHECKING:
 
     from raftfleet.audit import Rule, RuleSet
     from raftfleet.journal.audit import AcceptedFinding, Audit
-    from raftfleet.project.fleet import Fleet
     from raftfleet.project.options import RunOptions
 
 __all__ = [
@@ -53,13 +52,13 @@ def audit(
     an invalid rule or acceptance, before any fact is read.
     """
     rules, accepted = read_rules(session)
+    cluster = session.control().cluster
+    variables = session.fleet.variables(next(iter(session.fleet.hosts.values())))
     target = Target(
         name=session.related.selected_name,
-        cluster=session.control().cluster,
+        cluster=cluster,
         topology=session.related.topology(),
-        objectives=with_limits(
-            Declaration("", ()), _variables(session.fleet), *session.limits
-        ).budget,
+        objectives=with_limits(Declaration("", ()), variables, *session.limits).budget,
         accepted=accepted,
         missing=tuple(missing),
     )
@@ -89,10 +88,6 @@ def read_rules(session: Session) -> tuple[RuleSet, tuple[AcceptedFinding, ...]]:
     """Return the rules and the accepted findings of the session's cluster. No host is contacted."""
     rules = load_rules(session.fleet.system, session.fleet.system_folders)
     return rules, accepted_findings(session.fleet, rules)
-
-
-def _variables(fleet: Fleet) -> dict[str, Any]:
-    return fleet.variables(next(iter(fleet.hosts.values())))
 
 
 def for_audit(options: RunOptions) -> RunOptions:
