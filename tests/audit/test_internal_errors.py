@@ -65,7 +65,7 @@ def test_the_command_reports_the_error_in_its_exit_code(tmp_path, monkeypatch, c
 
 def test_only_a_built_in_rule_that_fails_is_an_internal_error(tmp_path) -> None:
     (tmp_path / "audit").mkdir()
-    (tmp_path / "nats/audit.yml").write_text(
+    (tmp_path / "audit/nats.yml").write_text(
         "rules: {stream-not-replicated: {extends: true, when: item.copies < 3}}"
     )
     facts = cluster_facts("nats", {"streams": [{}]})

@@ -57,7 +57,8 @@ def _content(script: Section) -> MarkedStr:
     # A user's copy of a built-in description works without copies of its scripts.
     directory = str(Path(name).parent)
     product = description.stem if directory == "scripts" else directory
-    if not path.is_file() and (built_in := product_file(product, "scripts", path.name)).is_file():
+    built_in = product_file(product, "scripts", path.name)
+    if not path.is_file() and "/" not in product and built_in.is_file():
         path = built_in
     if not path.is_file():
         hint = "give the path relative to the file that contains the description"

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import json
+import re
+import shutil
+import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -16,10 +19,11 @@ import pytest
 from nats import connect
 from nats.js.errors import APIError
 
-from raftfleet.inventory import load_inventory
+from raftfleet.inventory import load_inventory, load_yaml
+from tests.audit.helpers import stored_audits
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.e2e.client_loop import NatsServer
-from tests.e2e.conftest import Fleet, only_in_soak, shipped_fleet
+from tests.e2e.conftest import REPOSITORY, Fleet, Output, only_in_soak, shipped_fleet
 from tests.e2e.many_kills import check_many_kills
 from tests.e2e.test_existing_cluster import on
 from tests.products.audited_hosts import assert_fit_for_production
@@ -199,3 +203,51 @@ def test_the_public_layout(tmp_path) -> None:
         (summary,) = hosts.fleet.runs.glob("2*/*crash-data-leader*/summary.json")
         (outage,) = json.loads(summary.read_text())["drills"][0]["topics"]["outages"]
         assert outage["names"] == ["orders"]
+
+
+class _WithCopiedPackage(Fleet):
+    """Runs commands with the copy of raftfleet in the directory `copy`."""
+
+    def _run_once(self, words, timeout, _prepare) -> Output:
+        process = subprocess.run(
+            self.argv(*words),
+            cwd=self.folder,
+            env=self.environment | {"PYTHONPATH": str(self.folder / "copy")},
+            capture_output=True,
+            text=True,
+            timeout=timeout,
+            check=False,
+        )
+        return Output(process.returncode, process.stdout + process.stderr)
+
+
+def _renamed(text: str) -> str:
+    """Rename the product `nats` to `bus`, with its variables and the calls of its functions."""
+    text = re.sub(r"\bnats(?=_)|(?<=function: )nats|(?<=raft_system: )nats", "bus", text)
+    return text.replace("Nats.", "Bus.")
+
+
+@pytest.mark.in_ci
+def test_a_renamed_copy_of_the_directory_audits_and_drills(cluster) -> None:
+    folder = cluster.fleet.folder
+    fleet = _WithCopiedPackage(cluster.fleet.name, folder, folder / "bus.yml")
+    package = shutil.copytree(REPOSITORY / "raftfleet", folder / "copy/raftfleet")
+    (package / "share").symlink_to(REPOSITORY)
+    copy = shutil.copytree(package / "products/nats", package / "products/bus")
+    for path in (*copy.glob("*.yml"), *copy.glob("*.py")):
+        path.write_text(_renamed(path.read_text()))
+    fleet.inventory.write_text(_renamed(cluster.fleet.inventory.read_text()))
+    fleet.write("bus-login.yml", _renamed((folder / "group_vars/all.yml").read_text()))
+    options = ("-i", fleet.inventory, "-e", "@bus-login.yml")
+
+    output = fleet.run("audit", *options, "--json", "bus.json")
+    audit = stored_audits(folder / "bus.json")["bus"]
+    assert not audit.internal_errors, output.text
+    assert {*audit.passed} & {*load_yaml(copy / "audit.yml")["rules"]}, output.text
+    assert "orders" in {entry.name.rpartition("/")[2] for entry in audit.facts.data.objects}
+
+    shutil.rmtree(package / "products/nats")  # the copy does not depend on the original
+    output = fleet.run("drill", "crash", *options)
+    assert output.code == 0, output.text
+    assert fleet.summary()["failovers"]
+    cluster.await_healthy()
