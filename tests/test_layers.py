@@ -56,39 +56,6 @@ LAYER_OF_FILE = {
 }
 """The highest package that a feature's file or subdirectory can import. For others it is `session`."""
 APART = {"simulator", "testing"}
-PRODUCT_FREE = (
-    "api",
-    "audit",
-    "cli",
-    "cluster",
-    "checks",
-    "drills",
-    "faults",
-    "history",
-    "journal",
-    "playbook",
-    "observe",
-    "commands",
-    "preflight",
-    "project",
-    "results",
-    "serve",
-    "session",
-    "modules",
-    "report",
-    "metrics",
-    "transport",
-    "inventory",
-    "sandbox",
-    "testing",
-    "analysis",
-    "init",
-    "explore",
-    "plan",
-    "workload",
-    "validate",
-    "features",
-)
 PRODUCTS = {name.partition("-")[0] for name in system_names()}
 INTERNALS = (
     "openraft",
@@ -102,6 +69,9 @@ INTERNALS = (
     "offset_0",
     "data_0",
     "zxid",
+    "wsrep",
+    "mariadb",
+    "valkey",
     "jetstream",
 )
 """Terms that belong to one product."""
@@ -265,8 +235,16 @@ def test_every_package_has_a_layer() -> None:
     assert packages - APART <= LAYER_OF.keys()
 
 
-OF_ANSIBLE = {"inventory/vault.py", "modules/ansible_library/installed_ansible.py"}
-"""Files about Ansible Vault and about Ansible's own modules, some of which are named after products."""
+NAMES_PRODUCTS = {
+    "systems/__init__.py": "the default of `raft_system`",
+    "systems/drivers/settings.py": "the URL schemes that imply TLS",
+    "systems/facts/replicas.py": "the name of a fact in the audits that 1.2 stored",
+    "redaction.py": "ordinary words, which are not masked",
+    "analysis/data_rotation.py": "`tenant` as a word in the names of users' objects",
+    "inventory/vault.py": "Ansible Vault",
+    "modules/ansible_library/installed_ansible.py": "the names of Ansible's modules",
+}
+"""The files of the core that contain a product's name or term, each with the reason."""
 
 
 def products_in(text: str) -> set[str]:
@@ -291,18 +269,20 @@ def code_of(path: Path) -> str:
     return ast.unparse(tree)
 
 
-@pytest.mark.parametrize("package", PRODUCT_FREE)
-def test_no_product_is_named_outside_its_adapter(package: str) -> None:
-    files = [p for p in (PACKAGE / package).rglob("*") if p.is_file() and p.suffix != ".pyc"]
+def test_the_core_names_no_product() -> None:
+    files = [path for path in PACKAGE.rglob("*") if path.is_file() and path.suffix != ".pyc"]
+    # The simulator is a program for hosts that imitates a product.
+    core = [path for path in files if package_of(path) not in {"products", "simulator"}]
+    naming = {str(path.relative_to(PACKAGE)) for path in core if products_in(code_of(path))}
+    assert naming == NAMES_PRODUCTS.keys()
+
+
+def test_a_product_imports_no_product_by_name() -> None:
+    """A renamed copy of its directory would otherwise run the original's code."""
+    described = (path.parent for path in PACKAGE.glob("products/*/description.yml"))
+    files = [path for directory in described for path in directory.rglob("*.py")]
     assert files
-    named = {
-        str(path.relative_to(PACKAGE)): products
-        for path in files
-        if (products := products_in(code_of(path)))
-    }
-    if package == "analysis":  # a word in the names of users' objects, on any product
-        assert named.pop("analysis/data_rotation.py") == {"tenant"}
-    assert {path: named[path] for path in named.keys() - OF_ANSIBLE} == {}
+    assert [path for path in files if "raftfleet.products" in path.read_text()] == []
 
 
 def test_a_planted_product_is_seen() -> None:

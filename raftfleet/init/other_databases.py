@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections import ChainMap
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import UnreachableError
 from raftfleet.inventory import load_yaml
-from raftfleet.shipped import shipped
+from raftfleet.products import product_sections
 from raftfleet.transport import Command
 
 from .search import in_parallel
@@ -36,7 +38,8 @@ def other_databases(clusters: Sequence[FoundCluster]) -> Iterator[str]:
         for node in cluster.nodes
         for name in _process_names(cluster.system)
     }
-    products = load_yaml(shipped("config", "other-databases.yml"))
+    products = load_yaml(Path(__file__).with_suffix(".yml"))
+    products = ChainMap(products, *product_sections("standalone").values())
     for host, output in zip(hosts, outputs, strict=True):
         for name in () if isinstance(output, UnreachableError) else output.split():
             if name in products and (host, name) not in drilled:

@@ -1,4 +1,5 @@
 driver: {name: mysql, class_name: MysqlClient, library: pymysql}
+standalone: {mariadbd: MariaDB without Galera, mysqld: MySQL without Galera}
 compared_settings:
   sources:
     evs.keepalive_period: galera_keepalive_period

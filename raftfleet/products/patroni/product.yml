@@ -1,4 +1,5 @@
 driver: {name: postgresql, class_name: PostgresqlClient, library: psycopg}
+standalone: {postgres: PostgreSQL without Patroni}
 compared_settings:
   sources:
     ttl: patroni_ttl

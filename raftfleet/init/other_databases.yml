@@ -4,11 +4,8 @@ cockroach: CockroachDB
 dragonfly: Dragonfly
 influxd: InfluxDB
 keydb-server: KeyDB
-mariadbd: MariaDB without Galera
 memcached: Memcached
 mongod: MongoDB
-mysqld: MySQL without Galera
-postgres: PostgreSQL without Patroni
 redpanda: Redpanda
 scylla: ScyllaDB
 sqlservr: SQL Server
