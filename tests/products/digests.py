@@ -81,6 +81,7 @@ class Digests:
                 pending += [(file, word) for word in words & definitions.keys()]
                 for word in words:
                     beside = normpath(f"{file}/../{word}")
+                    pending.append((f"{beside}.py", "main"))  # a module that runs as a program
                     yield from self._data.get(word) or self._data.get(beside, ())
 
 
