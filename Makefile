@@ -49,12 +49,13 @@ demo: packages $(VENV)/.run
 	@if test -x "$(ETCD)"; then $(BIN)/raftfleet demo etcd; else \
 		echo "etcd is not installed, so this demo runs on raftfleet's simulator instead."; $(BIN)/raftfleet demo; fi
 
-# The type checker uses one core, so it runs beside the tests.
+# The type checker uses one core, so it runs beside the tests, with a lower priority than their drill.
 test: packages-test $(VENV)/.dev
 	@$(MAKE) --no-print-directory --keep-going --jobs 2 lint quick
 
+# Collecting all tests in every worker would take a fifth of the time.
 quick:
-	@$(PYTEST) -n 3 -m quick
+	@$(PYTEST) -n 3 -m quick --dist each --split-files --max-worker-restart 0 -o console_output_style=classic
 
 # apt and pip run in parallel.
 set-up: python
@@ -77,7 +78,7 @@ test-all: test
 lint: packages-test $(VENV)/.dev
 	@$(BIN)/ruff check --quiet .
 	@$(BIN)/ruff format --check --quiet .
-	@$(BIN)/mypy --no-error-summary
+	@nice -n 5 $(BIN)/mypy --no-error-summary
 	@$(SQLFLUFF) --dialect postgres raftfleet/products/patroni/scripts
 	@$(SQLFLUFF) --dialect mariadb raftfleet/products/galera/scripts
 	@if command -v shellcheck >/dev/null; then \
