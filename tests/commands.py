@@ -18,6 +18,11 @@ from typing import TYPE_CHECKING, NoReturn
 
 import raftfleet
 from raftfleet.cli import main
+from raftfleet.entry_points import offers
+from raftfleet.inventory.marked import MarkedStr
+from raftfleet.playbook import Scope
+from raftfleet.playbook.templating.check_syntax import check_template
+from raftfleet.session.session import _library_versions
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -67,10 +72,15 @@ def run(
 
 @cache
 def _import_raftfleet() -> None:
-    """Import all lazily loaded modules once, so that the forks inherit them."""
+    """Import all lazily loaded modules and fill common caches, so that the forks inherit them."""
     for module in pkgutil.walk_packages(raftfleet.__path__, "raftfleet."):
         if not module.name.startswith(("raftfleet.testing", "raftfleet.__main__")):
             importlib.import_module(module.name)
+    offers("raftfleet.modules")
+    _library_versions()
+    check_template(template := MarkedStr("{{ 1 | string }}"))
+    for condition in (False, True):
+        Scope(()).evaluate(template, condition=condition)
     gc.freeze()
 
 

@@ -10,8 +10,7 @@ import os
 import sys
 from contextlib import ExitStack
 from dataclasses import replace
-from functools import cached_property, partial
-from importlib import metadata
+from functools import cache, cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
@@ -91,7 +90,12 @@ if TYPE_CHECKING:
 
 __all__ = ["RunResult", "Session"]
 
-_PACKAGES = ("fabric", "paramiko", "jinja2", "msgspec", "pyyaml")
+
+@cache
+def _library_versions() -> dict[str, str]:
+    from importlib.metadata import version  # noqa: PLC0415 - slow to import
+
+    return {name: version(name) for name in ("fabric", "paramiko", "jinja2", "msgspec", "pyyaml")}
 
 
 class Session:
@@ -162,7 +166,7 @@ class Session:
                 position=recorded_position(self.folder) if self.folder else 0.0,
                 startup=take_startup_time(),
                 argv=without_secrets(sys.argv),
-                versions={"raftfleet": __version__} | {n: metadata.version(n) for n in _PACKAGES},
+                versions={"raftfleet": __version__} | _library_versions(),
                 seed=int.from_bytes(os.urandom(4), "big"),
                 inventory={
                     name: str(host.variables.get("ansible_host", name))
