@@ -25,7 +25,7 @@ from raftfleet.systems.protocol import JOINS, Ack, Refused, Unknown
 from raftfleet.testing.system import FakeSystem
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
     from raftfleet.cluster import Cluster
     from raftfleet.systems.protocol import Access, Node, WriteOutcome
@@ -95,7 +95,7 @@ def system() -> Members:
 
 
 @pytest.fixture
-def cluster(bench: Bench, system: Members) -> Cluster:
+def cluster(bench: Bench, system: Members) -> Iterator[Cluster]:
     made = bench.cluster(system, bench.nodes(3), holder=Holder(run="the-run"))
     assert made.lock is not None
     made.lock.acquire()
@@ -103,7 +103,8 @@ def cluster(bench: Bench, system: Members) -> Cluster:
         for name in made.names:
             made.launch(name)
         assert made.await_ready() == ()
-    return made
+    yield made
+    made.lock.release()
 
 
 def test_a_change_is_asked_of_the_leader_until_it_is_accepted_and_shows(

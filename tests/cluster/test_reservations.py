@@ -136,6 +136,13 @@ def test_other_nodes_and_other_clusters_of_the_same_run_are_not_excluded(hosts: 
     assert acquires(hosts.lock("alice", group="store"))
 
 
+def test_clusters_with_one_login_and_inventory_group_are_told_to_rename_it(hosts: Hosts) -> None:
+    hosts.lock("alice").acquire()
+    with pytest.raises(LockHeldError) as caught:
+        hosts.lock("alice", key="cache", run="second").acquire(timeout=0)
+    assert "inventory groups different names" in str(caught.value.hint)
+
+
 @pytest.mark.parametrize(
     ("field", "value"), [(0, "earlier-boot"), (1, "1"), (1, "soon"), (4, "x\ntaken")]
 )

@@ -478,5 +478,6 @@ def lock_held_error(others: Sequence[LockStatus]) -> LockHeldError:
     return LockHeldError(
         f"another controller holds the cluster lock: {status.describe()}",
         hint=f"wait until that raftfleet run has finished. If it has crashed, its lock expires within {status.left:.0f} s. "
-        "In that case, undo its faults with: raftfleet heal -i INVENTORY",
+        "In that case, undo its faults with: raftfleet heal -i INVENTORY. "
+        "If it drills another cluster on the same hosts, give the two clusters' inventory groups different names",
     )
