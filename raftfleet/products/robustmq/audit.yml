@@ -28,12 +28,16 @@ facts:
   compared_keys: "'(%s|meta_addrs[.].*)$' % default_settings | join('|')"
   running_settings:
     applies: running
-    value: dict(running_config | dictsort | selectattr(0, 'match', compared_keys))
+    value: dict(running_config | dictsort | selectattr(0, 'match', compared_keys)) | combine(other_changes.running)
   # A variable such as ROBUST_MQ_SERVER_HTTP_PORT replaces the value of a key that is in the file. Its value is TOML too.
   overrides: {function: robustmq.overrides}
-  next_settings: {function: robustmq.next_settings}
-  shared_settings: dict(next_settings | dictsort | selectattr(0, 'match', 'cluster_name|meta_|runtime[.]'))
-  valid_settings: {applies: config, value: next_settings}
+  main_settings: {function: robustmq.next_settings}
+  other_changes: {applies: running, function: robustmq.other_changes}
+  next_settings:
+    value: main_settings | combine(other_changes.next if other_changes else {})
+    if_unknown: {other_changes: null}
+  shared_settings: dict(main_settings | dictsort | selectattr(0, 'match', 'cluster_name|meta_|runtime[.]'))
+  valid_settings: {applies: config, value: main_settings}
   config_error: {function: robustmq.config_error}
   # The running node reports every key that its version supports, except for the token.
   unknown_keys:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import yaml
 
+from raftfleet.products.robustmq.server_keys import server_keys
 from raftfleet.systems.facts.replicas import replica_entry
 from raftfleet.systems.facts.unknown import UnknownFactError
 
@@ -39,6 +40,13 @@ _TOPIC_DEFAULTS: Final = {
     "runtime.default_topic_replica_num": 1,
     "runtime.default_topic_partition_num": 1,
 }
+_RESET_BY_START: Final = ("cluster_limit.", "meta_runtime.", "mqtt_runtime.limit.")
+"""The sections that can change at run time, and that a start reads from server.toml again."""
+_RESTORED_BY_START: Final = re.compile(
+    r"mqtt_runtime[.](protocol|slow_subscribe|flapping_detect|offline_message|schema|system_monitor)[.]"
+    r"|kafka_runtime[.]auto_create_topics_enable"
+)
+"""The settings for which a value in the meta service overrides server.toml."""
 
 
 def default_settings(config: Mapping[str, Any]) -> dict[str, Any]:
@@ -84,6 +92,26 @@ def next_settings(
     if not isinstance(settings["roles"], (list, str)):
         raise UnknownFactError(f"`roles` in {settings_source} is not a list")
     return settings
+
+
+def other_changes(
+    config: Mapping[str, Any],
+    running_config: Mapping[str, Any],
+    compared_keys: str,
+    next_environment: Mapping[str, str],
+) -> dict[str, dict[str, Any]]:
+    """Return the `running` and the `next` values of the further settings that a restart would change."""
+    overridden = overrides(config, "", next_environment)
+    planned = {
+        name: config.get(name, key.default)
+        for name, key in server_keys().items()
+        if (name in config or name.startswith(_RESET_BY_START))
+        and not (key.secret or name in overridden)
+        and (config.get(name) or not name.endswith("_worker_threads"))  # 0 means automatic
+        and not (re.match(compared_keys, name) or _RESTORED_BY_START.match(name))
+    }
+    changed = {name: v for name, v in planned.items() if running_config.get(name, v) != v}
+    return {"running": {name: running_config[name] for name in changed}, "next": changed}
 
 
 def config_error(

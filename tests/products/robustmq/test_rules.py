@@ -63,6 +63,15 @@ def test_pending_changes() -> None:
     assert finding_on("pending-changes", overridden) is None
 
 
+def test_only_a_change_at_run_time_that_a_start_resets_is_pending() -> None:
+    reset, restored = "cluster_limit.max_connection_per_ip", "mqtt_runtime.protocol.receive_max"
+    section = "[mqtt_runtime.protocol]\nreceive_max = 9\n[runtime]"
+    node = broker("[runtime]", section, running_config=RUNNING | {reset: 7, restored: 7})
+    assert finding_on("pending-changes", node).items == (reset,)
+    edited = broker("[runtime]", "[runtime]\nchannels_per_address = 77")
+    assert finding_on("pending-changes", edited).items == ("runtime.channels_per_address",)
+
+
 def test_settings_hold_no_secrets() -> None:
     assert "password" not in str([broker()["running_settings"], broker()["next_settings"]])
 
