@@ -239,6 +239,7 @@ def run_command(
         by_node=by_node,
         seconds=seconds,
         in_container="yes" if is_inside else "",
+        in_unit="yes" if as_node or in_container else "",
         direct=direct[1] if direct else "",
     )
     if "untrusted" in reply:

@@ -63,6 +63,7 @@ _KINDS: Final = (
     "installed",
     "space",
     "locale",
+    "computed",
     "unknown",
 )
 _LOCAL_IMPORT: Final = re.compile(r"^from [.]\w+ import (\([^)]*\)|.*)", re.MULTILINE)
@@ -70,8 +71,9 @@ _LOCAL_IMPORT: Final = re.compile(r"^from [.]\w+ import (\([^)]*\)|.*)", re.MULT
 
 @cache
 def host_program() -> str:
-    """Return the `HOST_MODULES` as one script."""
-    return for_old_python(_LOCAL_IMPORT.sub("", "\n".join(map(host_script, HOST_MODULES))))
+    """Return the `HOST_MODULES` as one script, with form feeds between them."""
+    modules = (_LOCAL_IMPORT.sub("", host_script(name)) for name in HOST_MODULES)
+    return "\n\f\n".join(map(for_old_python, modules))
 
 
 def read_next_start(

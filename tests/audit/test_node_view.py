@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 import socket
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 
@@ -101,9 +102,34 @@ def test_a_check_that_fails_does_not_stop_the_others(node: Node) -> None:
     assert "/gone" in [problem["name"] for problem in result["problems"]]
 
 
-def test_an_own_root_directory_leaves_only_the_files_unchecked(node: Node) -> None:
-    result = node.check({"kind": "memory", "value": 2**60}, unit="RootDirectory=/srv")
-    assert (len(result["problems"]), len(result["unknown"])) == (1, 1)
+def test_a_missing_root_directory_prevents_the_start(node: Node) -> None:
+    result = node.check({"kind": "memory", "value": 2**60}, unit="RootDirectory=/gone")
+    assert {problem["name"] for problem in result["problems"]} == {"/gone", "a test"}
+
+
+def test_files_are_checked_in_the_root_directory_of_the_unit(node: Node, monkeypatch) -> None:
+    (node.data / "key").touch(0o600)
+    (node.data / "crt").touch(0o644)
+    code = (
+        f"import os; os.chroot('{node.home}'); os.setuid(65534); os.write(1, b'.'); os.read(0, 1)"
+    )
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    with subprocess.Popen([sys.executable, "-ISc", code], **pipes) as process:
+        process.stdout.read(1)
+        monkeypatch.setattr(node, "process", process)
+        monkeypatch.setattr(node, "script", "/server")
+        needs = [
+            {"kind": "readable", "value": p} for p in ("/data/key", "/data/crt", "/etc/passwd")
+        ]
+        result = node.check(*needs, unit=f"RootDirectory={node.home}", directories=["/data"])
+    assert {problem["name"] for problem in result["problems"]} == {"/data/key", "/etc/passwd"}
+
+
+def test_computed_options_are_unknown_after_an_edit(node: Node) -> None:
+    need = {"kind": "computed", "value": "", "source": "-Xmx"}
+    assert node.problems(need) == {}
+    node.script.write_text("#!/bin/sh\n")
+    assert "cannot check -Xmx" in node.check(need)["unknown"][0]
 
 
 @pytest.mark.hosts
@@ -114,6 +140,9 @@ def test_the_scripts_read_a_file_through_the_mounts_of_the_process(node: Node) -
         process.stdout.readline()
         script = f'life_pid={process.pid}\n{host_script("node_view.sh")}\nlocate /mnt/conf; cat "$located"'
         assert subprocess.check_output(["sh", "-c", script], text=True) == "mounted"
+        script = f"life_pid={process.pid} node_uid=65534 node_groups=7,8\n{host_script('unit_mounts.sh')}"
+        script += "\nin_mounts 'cat $1; id -u; id -G' /mnt/conf"
+        assert subprocess.check_output(["sh", "-c", script], text=True) == "mounted65534\n7 8\n"
 
 
 @pytest.mark.hosts

@@ -1,7 +1,9 @@
 # Runs $guard (audit_guard.sh) for the shell code $fact_code, as the node's user if $by_node is set. "$@" are the programs that the
 # code loads. Prints the output of $guard, or `denied USER`. With $in_container, the code runs in the node's container.
 # If that has no shell, only the node's own binary can run, with the quoted arguments $direct.
+# With $in_unit, it runs as the node's user with the mounts of a unit that has its own files.
 # include as_node.sh
+# include unit_mounts.sh
 if [ -n "$in_container" ]; then
   [ -n "$life_pid" ] && container_says || { echo "untrusted the node's container is not running"; exit 0; }
   own_id() { awk -v id="$1" 'id >= $2 && id < $2 + $3 { print id - $2 + $1 }' "/proc/$life_pid/$2"; }
@@ -22,6 +24,15 @@ if [ -n "$in_container" ]; then
   exit 0
 fi
 set -- "$seconds" "$fact_code" "$fact_binary" "$binary_names" "$life_pid" "$@"
+if [ -n "$in_unit" ] && has_own_files; then
+  if can_enter_mounts; then
+    in_mounts "$guard" "$@"
+    exit
+  elif unit_sets RootDirectory,RootImage; then
+    echo "untrusted a command in the root directory of the node's unit needs root, python3 on the host, and a shell in that directory"
+    exit 0
+  fi
+fi
 if [ -z "$by_node" ]; then
   sh -c "$guard" sh "$@"
 elif can_be_node; then

@@ -70,7 +70,9 @@ print_unit() {
   } | while read -r setting path; do
     # A command that precedes ExecStart can write an environment file under /run.
     case $setting$path in EnvironmentFile/run/*) continue ;; esac
-    case $setting:$(mode_of "$path") in
+    located=$path
+    [ "$setting" = EnvironmentFile ] || locate "$path"
+    case $setting:$(mode_of "$located") in
       *:missing) echo "start_error $path ($setting= of $u_Id) does not exist" ;;
       *:hidden) echo "start_hidden $path" ;;
       Exec*:*[xst]*) ;;
@@ -141,6 +143,7 @@ for directory; do
   if [ -z "$path" ]; then # not in a volume
     place=container path=$node_root$directory
   else
+    ! [ "$u_RootDirectory$path" -ef "$node_view$path" ] || path=$u_RootDirectory$path
     place=host path=$(realpath -m -- "$path")
     case $path/ in /tmp/*) place=tmp ;; esac
     [ -z "$manifest" ] || [ "$(mode_of "$path")" != missing ] || place=unknown # the volume has another path on the host

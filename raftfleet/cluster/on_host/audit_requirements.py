@@ -401,6 +401,17 @@ class StartCheck:
             text = f"{need['source']} needs {need['value'] // MEBIBYTE} MiB, but the node's memory is limited to {min(limits) // MEBIBYTE} MiB"
             self.report(need["source"], text)
 
+    def computed(self, need: dict[str, Any]) -> None:
+        """Note options that a script or variable provides. Until an edit, the running node proves them."""
+        service = self.service
+        is_literal = service.starts_directly and not re.search(
+            "[$@]", " ".join(service.commands[-1])
+        )
+        if service.has_changed and not is_literal:
+            self.unknown.append(
+                f"cannot check {need['source']}, because the unit or a start script has changed"
+            )
+
     def hostname(self, need: dict[str, Any]) -> None:
         """Check that the host keeps the short name from which the node derives its identity."""
         stored = re.findall(r"(?m)^[\w-]+", read_text("/etc/hostname"))[:1]

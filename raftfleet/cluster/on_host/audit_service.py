@@ -8,6 +8,7 @@ import os
 import pwd
 import re
 import stat
+import sys
 import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
@@ -276,6 +277,15 @@ class Service:
             os.setgroups(groups)
             os.setgid(gid)
             os.setuid(uid)
+
+    def enter_root(self) -> None:
+        """Become the node's user in the root directory of its process, where the unit's mounts are in place."""
+        sys.meta_path.clear()  # no module may come from that directory
+        os.chroot(self.process.directory + "/root")
+        os.chdir("/")
+        self.become_user()
+        self._private = [path for path in self._private if path not in self._binds]
+        self._binds, self._restrictions = {}, {}
 
     def permits(self, path: str, mode: int) -> bool:
         """Return whether the node has permissions on a path. Call `become_user` first."""

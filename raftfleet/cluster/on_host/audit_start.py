@@ -25,7 +25,7 @@ from .audit_service import Process, Service
 from .audit_unit import check_unit, check_unit_as_user, read_only_paths, unit_access
 
 DATA_KINDS = ("writable", "content", "present", "absent", "subdirectories")
-PATHLESS_KINDS = ("listen", "memory", "locked_memory", "hostname", "token")
+PATHLESS_KINDS = ("listen", "memory", "locked_memory", "hostname")
 CREDENTIAL_KINDS = {"token": check_token, "keystore": check_keystore}
 
 
@@ -62,10 +62,7 @@ def _check_container(check: StartCheck, request: dict[str, Any]) -> None:
     """Check only names and data. The image does not change, and its entry script can correct permissions."""
     for need in _listen_names(request):
         check.attempt(need["source"], check.listen_address, dict(need, certain=False))
-    sys.meta_path.clear()  # no module may come from the container
-    os.chroot(check.process.directory + "/root")
-    os.chdir("/")
-    check.service.become_user()
+    check.service.enter_root()
     for need in request["requirements"]:
         if need["kind"] in DATA_KINDS:
             _check_requirement(check, dict(need, certain=False))
@@ -73,20 +70,50 @@ def _check_container(check: StartCheck, request: dict[str, Any]) -> None:
             check.unknown.append(f"cannot check {need['source']} in a container")
 
 
-def _check_without_files(check: StartCheck, request: dict[str, Any]) -> None:
-    check.unknown.append("the node's unit has its own root directory")
-    check.service.become_user()
-    for need in request["requirements"]:
-        if need["kind"] in PATHLESS_KINDS:
+def _check_own_root(check: StartCheck, request: dict[str, Any]) -> None:
+    """Check a unit with `RootDirectory=` or `RootImage=` in the root directory of the running process."""
+    service, needs = check.service, request["requirements"]
+    root = service.get("RootDirectory")
+    is_replaced = os.path.isdir(root) and not os.path.samefile(
+        root, check.process.directory + "/root"
+    )
+    if is_replaced or service.has_changed or check.process.precedes(*service.words("RootImage")):
+        check.unknown.append("the unit or its root directory has changed since the node started")
+    if not service.starts_directly or os.path.basename(check.process.binary) == "java":
+        check.unknown.append("cannot check start scripts or a JVM in the unit's root directory")
+    for need in needs:
+        if need["kind"] in PATHLESS_KINDS:  # these read the host's /proc
             _check_requirement(check, need)
+    for module in (
+        "encodings.idna",
+        "encodings.utf_16_be",
+        "hashlib",
+        "http.client",
+        "locale",
+        "subprocess",
+    ):
+        __import__(module)  # the checks cannot import anything afterwards
+    service.enter_root()
+    for command in service.commands[-1:]:
+        check.access(command[0], os.X_OK, "ExecStart= of the unit")
+    check.attempt("the node's files", _check_files, check, request)
+    for need in needs:
+        if need["kind"] not in PATHLESS_KINDS:
+            _check_requirement(check, need)
+    _check_certificates(check, request)
+    _print("access", {})  # the commands of facts run in the same directory
+
+
+def _check_boot(check: StartCheck, request: dict[str, Any]) -> None:
+    check.attempt("the unit", check_unit, check)
+    check.attempt("the next boot", check_reboot, check, {*request["peer_ports"]})
 
 
 def _check_host(check: StartCheck, request: dict[str, Any]) -> None:
     service, needs, directories = check.service, request["requirements"], request["directories"]
-    runtime_paths, files = request["runtime_paths"], [*map(service.on_host, request["files"])]
+    runtime_paths = request["runtime_paths"]
     read_only = read_only_paths(check, [*runtime_paths])
-    check.attempt("the unit", check_unit, check)
-    check.attempt("the next boot", check_reboot, check, {*request["peer_ports"]})
+    _check_boot(check, request)
     service.become_user()
     check.attempt("the unit", check_unit_as_user, check)
     check.attempt("the start commands", check_programs, check)
@@ -97,10 +124,15 @@ def _check_host(check: StartCheck, request: dict[str, Any]) -> None:
         _check_requirement(check, need)
     patterns = [need["value"] for need in needs if need["kind"] == "writable"]
     check.attempt("the open files", check_held_resources, check, directories, patterns)
+    _check_certificates(check, request)
+    _print("access", unit_access(check, runtime_paths, read_only))
+
+
+def _check_certificates(check: StartCheck, request: dict[str, Any]) -> None:
+    files = [*map(check.service.on_host, request["files"])]
     check.attempt("the certificates", check_pem_files, check, files)
     if request["has_all_files"]:
         check.attempt("the private keys", check_key_pairs, check, files)
-    _print("access", unit_access(check, runtime_paths, read_only))
 
 
 def _check_files(check: StartCheck, request: dict[str, Any]) -> None:
@@ -131,6 +163,8 @@ def main() -> None:
         return
     service = Service(process, "" if request["container"] else properties, request["command"])
     check, needs = StartCheck(service), request["requirements"]
+    if service.has_own_root:  # its resolver will hide the host's /etc
+        _check_boot(check, request)
     try:
         network = _network(pid, service, request)
         pairs = zip(request["targets"], network["probes"])
@@ -146,7 +180,7 @@ def main() -> None:
             need["certain"] &= need["kind"] != "listen"
     _print("network", network)
     request["requirements"] = [need for need in needs if need not in skipped]
-    on_host = _check_without_files if service.has_own_root else _check_host
+    on_host = _check_own_root if service.has_own_root else _check_host
     check.attempt(
         "the next start", _check_container if request["container"] else on_host, check, request
     )

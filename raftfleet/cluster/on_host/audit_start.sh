@@ -11,7 +11,9 @@ start_unit=${node_unit:-$wrapper_unit}
   printf '%s\n' "$request"
   [ -z "$start_unit" ] || systemctl show -- "$start_unit" 2>/dev/null
 } | {
-  loader='import json, sys; exec(json.loads(sys.stdin.buffer.readline().decode()))'
+  # Compiling one module at a time takes about half the memory.
+  loader='import json, sys
+for part in json.loads(sys.stdin.buffer.readline().decode()).split("\f"): exec(part)'
   run='exec timeout 9 python3 -I -S -B -c "$@"'
   if [ "$login_uid" != 0 ] && can_be_node; then as_node "$run" "$loader" "$life_pid"; else sh -c "$run" sh "$loader" "$life_pid"; fi
 }

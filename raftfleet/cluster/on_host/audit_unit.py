@@ -63,7 +63,8 @@ def _unit_accounts(check: StartCheck) -> None:
 
 def _unit_paths(check: StartCheck) -> None:
     service = check.service
-    for setting in ("ReadWritePaths", "ReadOnlyPaths", "BindPaths", "BindReadOnlyPaths"):
+    mounted = ("BindPaths", "BindReadOnlyPaths", "RootDirectory", "RootImage")
+    for setting in ("ReadWritePaths", "ReadOnlyPaths", *mounted):
         for entry in service.words(setting):
             if entry.startswith("/"):
                 _unit_path(check, entry.partition(":")[0], setting)
@@ -98,6 +99,8 @@ def _conditions(check: StartCheck) -> None:
 
 
 def _unit_path(check: StartCheck, path: str, setting: str) -> None:
+    if check.service.has_own_root and setting in {"WorkingDirectory", "ExecStartPost"}:
+        return
     resolved = os.path.realpath(path)
     if is_missing(path) and not is_below(resolved, *check.service.managed):
         certain = not check.service.may_prepare(resolved, creates=True)

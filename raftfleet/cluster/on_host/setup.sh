@@ -9,6 +9,7 @@ if [ $# -gt 0 ]; then
   for pattern; do
     case ${container:+in}${manifest:+in}:$pattern in
       in*:*[*?[]*) glob_in_container "$pattern" 2>/dev/null ;;
+      :/*[*?[]*) (IFS=; locate "${pattern%/*}"; for file in $located/${pattern##*/}; do printf '%s\n' "${file#"$node_view"}"; done) ;;
       *) (IFS=; printf '%s\n' $pattern) ;; # globs are expanded, but not split into words
     esac
   done | while IFS= read -r file; do

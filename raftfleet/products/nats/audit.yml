@@ -20,7 +20,8 @@ facts:
   start_conflicts:
     applies: running and not deployed
     function: nats.start_conflicts
-    if_unknown: {stream_details: [], changed_variables: []}
+    if_unknown: {stream_details: [], changed_variables: [], edited_with_includes: []}
+  edited_with_includes: {applies: files | length > 1, value: changed_files}
   changed_variables: {applies: running and supervisor == 'systemd', function: nats.start_variables}
   stored_membership: {applies: running, function: nats.stored_membership}
 

@@ -8,6 +8,7 @@ import re
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import unquote
 
+from raftfleet.systems.described.config_formats import dotted_keys
 from raftfleet.systems.facts.peers import at
 from raftfleet.systems.facts.start import (
     MEBIBYTE,
@@ -20,6 +21,7 @@ from raftfleet.systems.facts.start import (
     setting_paths,
 )
 from raftfleet.systems.facts.tls import not_compared, peer_files
+from raftfleet.systems.facts.unknown import UnknownFactError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -32,6 +34,32 @@ _KEY_SETTINGS: Final = ("key", "ek", "encryption_key")
 _DEFAULT_MAX_PENDING: Final = 64 * MEBIBYTE
 _SET_BY_SUPERVISOR: Final = re.compile(r"HOME|USER|LOGNAME|\w+_DIRECTORY")
 _OFF: Final = ("false", "off", "no", "disabled", "disable")
+_REQUIRED_SETTINGS: Final = (
+    r"(log|pid)_?file|operator|resolver[.]dir|https?|(\w+[.])?(listen|host|net|(\w+_)?port)"
+)
+_COMPARED_SETTINGS: Final = r"server_name|cluster[.]name|max_(payload|pending)|(jetstream[.])?(domain|store\w*|max_(file|mem)\w*)"
+
+
+def _expanded(block: Json, variables: Json) -> Json:
+    """Replace each `$NAME` with its value in an enclosing block, or else in ``variables``."""
+    expanded: dict[str, Any] = {}
+    for key, value in block.items():
+        if isinstance(value, dict):
+            expanded[key] = _expanded(value, {**variables, **expanded})
+        elif str(value).startswith("$"):
+            expanded[key] = {**variables, **expanded}.get(value[1:], value)
+        else:
+            expanded[key] = value
+    return expanded
+
+
+def _unresolved(config: Json, names: str) -> list[str]:
+    """Describe the settings that match a pattern, and have a variable whose value is not known."""
+    return [
+        f"{name}, which is {value}"
+        for name, value in dotted_keys(config).items()
+        if re.fullmatch(names, name) and str(value).startswith("$")
+    ]
 
 
 def _lowercase(block: Json) -> Json:
@@ -54,10 +82,15 @@ def _bytes(value: object) -> int | None:
 
 
 def start_requirements(
-    config: Json, next_options: Json, data_directories: Sequence[str], varz: Json
+    config: Json,
+    next_options: Json,
+    data_directories: Sequence[str],
+    varz: Json,
+    next_environment: Json,
 ) -> list[Json]:
     """Return the files of the streams, the log and PID files, the JWTs and the listeners."""
-    config, certain = _lowercase(config), next_options.keys() <= _FILE_OPTIONS
+    config = _lowercase(_expanded(config, next_environment))
+    certain = next_options.keys() <= _FILE_OPTIONS
     jetstream = section(varz, "jetstream")
     store = section(jetstream, "config").get("store_dir")
     stores = [store] if store and section(jetstream, "meta").get("cluster_size") else []
@@ -73,6 +106,7 @@ def start_requirements(
         *setting_paths("readable", config, "operator"),
         *setting_paths("writable", section(config, "resolver"), "dir", certain=False),
         *_listeners(config, certain=certain),
+        *(need("unknown", "", setting) for setting in _unresolved(config, _REQUIRED_SETTINGS)),
     ]
 
 
@@ -109,20 +143,30 @@ def start_conflicts(
     options: Json | None = None,
     stream_details: Sequence[Json] = (),
     changed_variables: Sequence[str] | None = None,
+    next_environment: Json | None = None,
+    edited_with_includes: Sequence[str] | None = None,
 ) -> list[str]:
     """Compare the configuration with the server's stored identity and streams.
 
     `nats-server -t` reports none of these conflicts, because it only parses the configuration.
     """
-    config, flags = _lowercase(config), {*next_options, *(options or ())}
-    conflicts = [*_identity(config, flags, varz), *_limits(config, varz, disks)]
-    return [
-        *conflicts,
+    config = _lowercase(_expanded(config, next_environment or {}))
+    flags = {*next_options, *(options or ())}
+    conflicts = [
+        *_identity(config, flags, varz),
+        *_limits(config, varz, disks),
         *_accounts(config, stream_details),
         *_routes(config),
         *_route_security(section(config, "cluster"), section(varz, "cluster")),
         *(changed_variables or ()),
     ]
+    skipped = _unresolved(config, _COMPARED_SETTINGS)
+    # The running server proves unedited files, except for a limit that depends on the free space.
+    if edited_with_includes or "include" in section(config, "jetstream"):
+        skipped.append("the blocks that have an `include`")
+    if skipped:
+        raise UnknownFactError(f"cannot check {'; '.join(skipped)}", partial=conflicts)
+    return conflicts
 
 
 def _identity(config: Json, flags: set[str], varz: Json) -> Iterator[str]:

@@ -74,11 +74,10 @@ def _release(info: Json) -> tuple[int, ...]:
 
 
 def start_manifest(named_files: Json, info: Json) -> str:
-    """Return the path of the AOF manifest, or "" if the server has none or is writing it."""
+    """Return the path of the AOF manifest, or "" if the server has none."""
     get = named_files.get
-    is_rewriting = "1" in map(info.get, ("aof_rewrite_in_progress", "aof_rewrite_scheduled"))
     appends = get("appendonly") == "yes" and info.get("aof_enabled") == "1"
-    if is_rewriting or not appends or _release(info) < (7,) or not get("dir", "").startswith("/"):
+    if not appends or _release(info) < (7,) or not get("dir", "").startswith("/"):
         return ""
     return f"{get('dir')}/{get('appenddirname', 'appendonlydir')}/{get('appendfilename', 'appendonly.aof')}.manifest"
 
@@ -103,7 +102,9 @@ def start_requirements(
     data = [get("dir", "")] if get("dir", "").startswith("/") else []
     needs = common_requirements(named_files, data, 6379)
     if aof_manifest:
-        needs += present(data, glob.escape(aof_manifest.removeprefix(f"{data[0]}/")))
+        # The first rewrite creates the manifest. Later ones replace it atomically.
+        if "1" not in map(info.get, ("aof_rewrite_in_progress", "aof_rewrite_scheduled")):
+            needs += present(data, glob.escape(aof_manifest.removeprefix(f"{data[0]}/")))
         needs.append(
             need("readable", aof_manifest, "the AOF manifest", optional=True, certain=False)
         )

@@ -33,6 +33,7 @@ def start_requirements(
     return [
         *own_data([data_dir, log_dir], "version-2"),
         *own_data([data_dir], "version-2/*Epoch.tmp"),
+        need("computed", "", "jute.maxbuffer and -Xmx"),
         *_epochs(data_dir, expected_epoch),
         *_database(f"{data_dir}/version-2", f"{log_dir or data_dir}/version-2", listing),
         *_listeners(properties, server_id),

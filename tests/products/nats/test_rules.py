@@ -271,8 +271,6 @@ cluster {name: shop, authorization {user: a, password: "b@"}, routes: ["nats://a
     [
         ("/data", "/data/", ""),
         ("store_dir", "StoreDir", ""),
-        ("store_dir: /data", "include store.conf", ""),
-        ("/data", "$STORE", ""),
         ("{jetstream: enabled}", "$SHOP", ""),
         ("store_dir: /data", "", "store_dir is not set"),
         ("server_name: n1", "", "server_name is not set"),
@@ -324,3 +322,22 @@ def test_peer_certificates_count_only_if_the_peers_verify_them() -> None:
 def test_streams_are_not_health_checked_where_that_would_recreate_them() -> None:
     releases = ["2.9.16", "2.9.17", "2.10.3", "2.10.24", "2.10.25"]
     assert [r for r in releases if "js-server-only" in health_options(r)] == releases[1:4]
+
+
+def test_a_variable_is_resolved_or_reported_as_unchecked() -> None:
+    config = {"FILE": "/gone/log", "log_file": "$FILE", "listen": "$AT", "http": "$UNSET"}
+    needs = nats.start_requirements(config, {}, [], {}, {"AT": "own:4222"})
+    values = {need["kind"]: need["value"] or need["source"] for need in needs}
+    assert values == {"output": "/gone/log", "listen": "own", "unknown": "http, which is $UNSET"}
+
+
+@pytest.mark.covers("edited_with_includes")
+@pytest.mark.parametrize(
+    ("config", "edited"),
+    [({"max_payload": "$SIZE"}, []), ({}, ["a.conf"]), ({"jetstream": {"include": "a"}}, [])],
+)
+def test_a_skipped_comparison_is_unknown_and_keeps_the_other_conflicts(config, edited) -> None:
+    renamed, varz = config | {"server_name": "b"}, {"server_name": "a"}
+    with pytest.raises(UnknownFactError, match="cannot check") as raised:
+        nats.start_conflicts(renamed, {}, varz, [], edited_with_includes=edited)
+    assert "server_name is b" in raised.value.partial[0]

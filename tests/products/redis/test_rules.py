@@ -558,3 +558,10 @@ def test_a_copied_announced_address_is_a_duplicate_unless_the_port_differs() -> 
     text = CONFIG + "replica-announce-ip 10.0.0.1\n"
     servers = server(1, text), server(2, text), server(3, text + "port 6380")
     assert finding_on("duplicate-identity", *servers).nodes == ("n1", "n2")
+
+
+def test_an_existing_manifest_is_checked_during_a_rewrite() -> None:
+    files = {"dir": "/data", "appendonly": "yes"}
+    info = {"redis_version": "7.0.15", "aof_enabled": "1", "aof_rewrite_in_progress": "1"}
+    needs = redis.start_requirements(files, info, "", {}, redis.start_manifest(files, info))
+    assert {need["kind"] for need in needs} & {"content", "present"} == {"content"}
