@@ -15,6 +15,7 @@ facts:
   start_requirements:
     about: The node's cookie, data, definitions, listeners and host name.
     function: rabbitmq.start_requirements
+    if_unknown: {unreadable_login_files: [], reachable_node: null}
   stored_membership:
     applies: running and not deployed
     needs: permission to run commands as `rabbitmq_system_user`
@@ -49,17 +50,19 @@ facts:
   reachable_node: {applies: not unreadable_login_files, value: "dict(name=boot_context.node, directories=data_directories)"}
 
   compared:
-    about: The settings that are compared between nodes and with the files, each with its Erlang application and key.
+    about: The settings that are also compared between nodes, each with its Erlang application and key.
     function: rabbitmq.compared
   read_settings:
-    about: An Erlang expression for those settings as text.
+    about: An Erlang expression for those settings as text, and for all other settings in `others`.
     function: rabbitmq.read_settings
   # A fact is inserted into a query as a quoted string, which `from_json` turns back into code.
-  application_settings:
+  running_environment:
     about: Those settings in the environment of the running Erlang applications.
     needs: &system_user permission to run commands as `rabbitmq_system_user`
+    secret: true
     ask: {erlang: "rabbit_json:encode({{ read_settings | from_json }})."}
     value: json
+  application_settings: running_environment.settings
 
   broker:
     about: The node's resource limits, alarms, feature flags, plugins, TLS listeners and cookie file.
@@ -83,7 +86,8 @@ facts:
     ask: {erlang: {file: scripts/transient_messages.erl}}
     value: json | rejectattr('name', 'match', 'raftfleet') | list
 
-  next_start:
+  translation:
+    secret: true
     about: The result of checking `rabbitmq.conf`, `conf.d` and `advanced.config` against the schemas of RabbitMQ and its plugins.
     applies: "'$(' not in text"     # it would need the environment of the next start
     as_node: true
@@ -92,11 +96,13 @@ facts:
       file: scripts/check_configuration.sh
       with:
         erl: rabbitmq_erl
+        applications: broker.applications
         libraries: broker.libraries
         advanced_file: broker.advanced_file
         conf_files: files | reject('search', 'env[^/]*$') | list
         read_settings: read_settings
     value: Rabbitmq.check_result(json)
+  next_start: {applies: translation, value: "dict(error=translation.error, settings=translation.settings)"}
   config_error: next_start.error if next_start else none
 
   # RabbitMQ itself sets some keys while it starts, such as the poll interval.
@@ -104,9 +110,11 @@ facts:
   next_settings:
     applies: next_start and next_start.settings
     function: rabbitmq.next_settings
+    value: answer | combine(other_changes.next)
+  other_changes: {applies: next_start and next_start.settings, function: rabbitmq.other_changes}
   running_settings:
     applies: next_settings is not none
-    value: dict(broker.settings | dictsort | selectattr(0, 'in', next_settings))
+    value: dict(broker.settings | dictsort | selectattr(0, 'in', next_settings)) | combine(other_changes.running)
   settings_source: "'rabbitmq.conf'"
   shared_settings: "broker.settings | combine({'enabled_plugins': broker.plugins | join(', ') or 'empty'})"
   required_files: config | dictsort | selectattr(0, 'search', 'ssl.*[.](cacert|cert|key)file$') | map('last') | unique | list

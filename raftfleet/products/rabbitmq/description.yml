@@ -88,6 +88,7 @@ discovery:
 # The broker can run any code in a connected Erlang node, so the client always runs as the broker's user. The broker also keeps
 # each client's name as an atom forever. Clients therefore reuse their names, which they reserve with an abstract Unix socket.
 # `-setcookie` keeps Erlang from creating a cookie file, and `no_dot_erlang` keeps it from running ~/.erlang.
+# The settings of malloc and `ERL_AFLAGS` more than halve the client's memory.
 ways:
   erlang:
     user: "{{ rabbitmq_system_user }}"
@@ -100,6 +101,9 @@ ways:
     program:
       - env
       - ERL_CRASH_DUMP_SECONDS=0
+      - MALLOC_ARENA_MAX=1
+      - MALLOC_MMAP_THRESHOLD_=16384
+      - ERL_AFLAGS=+P 1024 +Q 1024 +SDio 1 +Mea min
       - ERL_FLAGS={{ rabbitmq_erl_args }}
       - "{{ rabbitmq_erl }}"
       - -noshell

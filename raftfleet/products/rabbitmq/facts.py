@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
@@ -15,6 +16,18 @@ if TYPE_CHECKING:
 _Broker = Mapping[str, Any]
 
 _AMPLE_DISK_LIMIT: Final = 2_000_000_000
+_SET_BY_START: Final = re.compile(
+    r".*_dir|rabbitmq_(prelaunch|priority_queue)[.].*|rabbitmq_auth_backend_oauth2[.].*"
+    r"|rabbit[.](.*_file|backing_queue_module|collect_statistics.*|tcp_listeners|default_(user|pass|vhost)"
+    r"|log|cluster_formation|initial_SSL_options|rabbit_autoheal.*)"
+)
+"""The keys that RabbitMQ, a plugin or an environment variable sets, whatever the files contain."""
+_OTHER_SETTINGS: Final = """maps:from_list([{list_to_binary(lists:concat([App, ".", Key])),
+  if is_number(Value); is_atom(Value) -> list_to_binary(io_lib:format("~w", [Value]));
+    true -> binary:match(term_to_binary(Value), <<"encrypted">>) == nomatch andalso erlang:phash2(Value) end}
+  || App <- [ra, aten, osiris] ++ [Loaded || {Loaded, _, _} <- application:loaded_applications(), lists:prefix("rabbit", atom_to_list(Loaded))],
+    {Key, Value} <- application:get_all_env(App)])"""
+"""Maps APPLICATION.KEY to a number or atom as text, to false if it is encrypted, or else to a checksum."""
 
 
 # --- settings ----------------------------------------------------------------------------------
@@ -37,12 +50,13 @@ def compared() -> dict[str, str]:
 
 
 def read_settings(compared: Mapping[str, str]) -> str:
-    """Return an Erlang expression that maps the compared settings to their values as text."""
+    """Return an Erlang expression for the compared `settings` as text, and for the `others`."""
     settings = ", ".join(f'{{"{name}", {key}}}' for name, key in sorted(compared.items()))
     return (
-        'maps:from_list([{list_to_binary(Name), iolist_to_binary(io_lib:format("~0tp", [Value]))}'
+        '#{settings => maps:from_list([{list_to_binary(Name), iolist_to_binary(io_lib:format("~0tp", [Value]))}'
         f" || {{Name, App, Key}} <- [{settings}],"
-        " {ok, Value} <- [application:get_env(App, Key)]])"
+        " {ok, Value} <- [application:get_env(App, Key)]]),"
+        f" others => {_OTHER_SETTINGS}}}"
     )
 
 
@@ -50,7 +64,7 @@ def check_result(output: object) -> dict[str, Any]:
     """Return the `error` and the `settings` that `check_configuration.sh` printed."""
     if not isinstance(output, Mapping):
         raise UnknownFactError("the configuration check itself failed")
-    return {"error": output["error"], "settings": output.get("settings")}
+    return {"settings": None, **output}
 
 
 def next_settings(
@@ -60,6 +74,40 @@ def next_settings(
     overridden = {name for name, key in compared.items() if key.split()[-1] in broker["overridden"]}
     settings = sorted(next_start["settings"].items())
     return {name: value for name, value in settings if name not in overridden}
+
+
+def other_changes(
+    running_environment: Mapping[str, Any],
+    translation: Mapping[str, Any],
+    compared: Mapping[str, str],
+    broker: _Broker,
+) -> dict[str, dict[str, str]]:
+    """Return the `running` and the `next` values of the further settings that a restart would change."""
+    running, planned = dict(running_environment["others"]), translation["others"]
+    for level in broker["unsaved_log_level"]:
+        running["rabbit.log_level"] = level
+    skipped = {key.replace(", ", ".") for key in compared.values()}
+    if "rabbit.initial_SSL_options" in running:  # the trust store plugin has edited them
+        skipped.add("rabbit.ssl_options")
+    changed = [
+        name
+        for name in sorted({*running, *planned} - skipped)
+        # The start chooses the defaults of libraries such as Ra.
+        if (name in planned or name.partition(".")[0] in broker["applications"])
+        and planned.get(name) not in {False, running.get(name)}
+        and not (_SET_BY_START.fullmatch(name) or name.partition(".")[2] in broker["overridden"])
+    ]
+
+    def shown(values: Mapping[str, Any], placeholder: str) -> dict[str, str]:
+        return {
+            name: values[name]
+            if isinstance(values[name], str) and not re.search("pass|secret", name)
+            else placeholder
+            for name in changed
+            if name in values
+        }
+
+    return {"running": shown(running, "another value"), "next": shown(planned, "one value")}
 
 
 # --- queues ------------------------------------------------------------------------------------

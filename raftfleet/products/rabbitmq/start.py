@@ -70,19 +70,19 @@ def start_requirements(
     unreadable_login_files: Sequence[str],
 ) -> list[Json]:
     """Return the node's data, the definitions that it imports, its listeners and its host name."""
-    if not reachable_node:
-        cookies = [
-            need("readable", path, "Erlang's cookie", certain=False)
-            for path in unreadable_login_files
-        ]
-        return [*cookies, need("unknown", "", "the node's data without its cookie")]
-    node, data_directories = reachable_node["name"], reachable_node["directories"]
+    node, data_directories = (
+        (reachable_node or {}).get(key, "") for key in ("name", "directories")
+    )
     listeners = [
         value for name, value in config.items() if re.match(r"listeners[.](tcp|ssl)[.]", name)
     ]
     patterns = ("quorum/*", "quorum/*/*", "coordination/*/*", "msg_stores/vhosts/*", "*.DAT")
     own = [*data_directories, *(f"{directory}/{node}" for directory in data_directories)]
     needs = [
+        *(
+            need("readable", path, "Erlang's cookie", certain=False)
+            for path in unreadable_login_files
+        ),
         *own_data(own, "", *patterns, certain=False),
         *setting_paths(
             "readable",
@@ -114,12 +114,14 @@ def start_requirements(
             for name, (source, pattern) in _FORMATS.items()
         ),
     ]
+    if not node:
+        needs.append(need("unknown", "", "the node's data without its cookie"))
     if "definitions.https.url" in config:
         needs.append(need("unknown", "", "the download of definitions.https.url"))
     names = [
         str(v) for name, v in {**config, **next_environment}.items() if name.endswith("NODENAME")
     ]
-    if not any("@" in name for name in names):
+    if node and not any("@" in name for name in names):
         host = node.partition("@")[2].partition(".")[0]
         needs.append(need("hostname", host, "the node's name, which selects its data,"))
     return needs

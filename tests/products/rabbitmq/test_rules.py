@@ -122,6 +122,26 @@ def test_a_configuration_check_that_crashes_is_unknown() -> None:
         rabbitmq.check_result("the configuration check itself failed")
 
 
+@pytest.mark.parametrize(
+    ("name", "running", "planned", "shown"),
+    [
+        ("rabbit.frame_max", "1", "2", "1"),
+        ("rabbit.ssl_options", 11, 12, "another value"),
+        ("rabbit.ssl_options", 11, False, None),
+        ("rabbit.collect_statistics", "fine", "none", None),
+    ],
+)
+def test_any_setting_is_compared_with_the_files(name, running, planned, shown) -> None:
+    broker = {"overridden": [], "applications": ["rabbit"], "unsaved_log_level": []}
+    sides = ({"others": {name: value}} for value in (running, planned))
+    assert rabbitmq.other_changes(*sides, {}, broker)["running"].get(name) == shown
+
+
+def test_the_listeners_are_checked_without_a_query() -> None:
+    needs = rabbitmq.start_requirements({"listeners.tcp.1": "5673"}, {}, None, [])
+    assert [need["kind"] for need in needs] == ["listen", "unknown"]
+
+
 def test_a_setting_from_the_command_line_is_not_compared_with_the_files() -> None:
     next_start = {"settings": {"heartbeat": "7", "quorum_queue.initial_cluster_size": "3"}}
     broker = {"overridden": ["quorum_cluster_size"]}

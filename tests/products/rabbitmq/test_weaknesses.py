@@ -9,6 +9,7 @@ from tests.products.no_mark import assert_audits_leave_no_mark
 from tests.products.rabbitmq.cluster import COOKIE, ONE_NODE, Cluster
 from tests.products.start_faults import assert_named, edit
 
+UNSAVED = "application:{}, rabbit_prelaunch_logging:set_log_level({})"
 # Makes the broker create a directory through the next client of raftfleet.
 CALL_BACK = """
 spawn(fun() ->
@@ -57,6 +58,7 @@ def test_weak_queues_limits_and_files(cluster: Cluster) -> None:
     cluster.configure("n2", "no_such_setting = 1")
     cluster.set_limits("n2", disk=50_000_000, memory=0.9)
     cluster.evaluate("n2", "application:set_env(rabbit, quorum_cluster_size, 1)")
+    cluster.evaluate("n1", UNSAVED.format("set_env(rabbit, connection_max, 900)", "notice"))
     cluster.hosts.on("n3", f"chmod 644 {COOKIE}")
 
     findings = findings_of(cluster.audit("weak-queues-and-settings"))
@@ -72,13 +74,18 @@ def test_weak_queues_limits_and_files(cluster: Cluster) -> None:
         "erlang-cookie": (n3,),
         "settings-differ": (n1, n2, n3),
     }
-    assert findings["pending-changes"].items == ("heartbeat",)
+    assert findings["pending-changes"].items == (
+        "heartbeat",
+        "rabbit.connection_max",
+        "rabbit.log_level",
+    )
     assert "no_such_setting" in findings["invalid-configuration"].evidence[0].text
     assert "tasks does not persist 2 " in findings["messages-lost-at-restart"].evidence[0].text
 
     cluster.delete(*ONE_NODE)
     cluster.on_each(cluster.configure)
     cluster.set_limits("n2")
+    cluster.evaluate("n1", UNSAVED.format("unset_env(rabbit, connection_max)", "info"))
     cluster.evaluate("n2", "application:set_env(rabbit, quorum_cluster_size, 3)")
     cluster.hosts.on("n3", f"chmod 400 {COOKIE}")
 

@@ -15,10 +15,23 @@ CookieProblem = case {init:get_argument(setcookie), file:read_file(CookieFile), 
     case filelib:is_file(filename:join(filename:basedir(user_config, "erlang"), ".erlang.cookie")) of
       true -> ""; false -> ["cannot be read: ", file:format_error(Reason)] end;
   _ -> "" end,
+Bytes = fun Parse({absolute, Size}) -> Parse(Size);
+  Parse(Size) when is_list(Size); is_binary(Size) -> element(2, rabbit_resource_monitor_misc:parse_information_unit(unicode:characters_to_list(Size)));
+  Parse(Size) -> Size end,
+Applications = [App || {App, _, _} <- application:loaded_applications(), App == rabbit orelse lists:prefix("rabbitmq_", atom_to_list(App))],
+% A start chooses one of the configured levels, or else `info`.
+Levels = fun Find({level, Level}) -> [Level];
+  Find({_, Nested}) -> Find(Nested);
+  Find(List) when is_list(List) -> lists:flatmap(Find, [Entry || Entry = {_, _} <- List]);
+  Find(_) -> [] end,
+#{level := LogLevel} = logger:get_primary_config(),
+StartLevels = [info | Levels(application:get_env(rabbit, log, []))] ++ [Given || #{log_levels := Named = #{}} <- [Context], Given <- maps:values(Named)],
+% A main file in the classic format takes the place of advanced.config.
+[AdvancedFile | _] = [File || #{main_config_file := File} <- [Context], lists:suffix(".config", File)] ++ [maps:get(advanced_config_file, Context)],
 InEffect = [{atom_to_binary(Setting), Text(io_lib:format("~0tp", [Limit]))} || {Setting, Limit} <- [
     {disk_free_limit, rabbit_disk_monitor:get_disk_free_limit()},
     {vm_memory_high_watermark, vm_memory_monitor:get_vm_memory_high_watermark()}],
-  is_number(application:get_env(rabbit, Setting, none))],
+  Configured <- [Bytes(application:get_env(rabbit, Setting, none))], is_number(Configured), Configured /= Bytes(Limit)],
 rabbit_json:encode(#{
   node => node(),
   alarms => [Resource || {{resource_limit, Resource, Node}, _} <- rabbit_alarm:get_local_alarms(), Node == node()],
@@ -32,7 +45,8 @@ rabbit_json:encode(#{
   plugins => lists:sort(rabbit_plugins:read_enabled(rabbit_plugins:enabled_plugins_file())),
   tls_ports => lists:usort([element(6, L) || L <- rabbit_networking:node_listeners(node()),
     re:run(atom_to_list(element(3, L)), "ssl|https") /= nomatch]),
-  libraries => Text(maps:get(plugins_path, Context)), advanced_file => Text(maps:get(advanced_config_file, Context)),
+  libraries => Text(maps:get(plugins_path, Context)), advanced_file => Text(AdvancedFile),
+  applications => lists:sort(Applications), unsaved_log_level => [LogLevel] -- StartLevels,
   cookie_path => Text(CookieFile), start_problem => Text(CookieProblem),
-  overridden => [Text(Key) || App <- [rabbit, kernel, aten], {ok, Given} <- [init:get_argument(App)], [Key | _] <- Given],
+  overridden => [Text(Key) || App <- [kernel, aten, ra, osiris | Applications], {ok, Given} <- [init:get_argument(App)], [Key | _] <- Given],
   settings => maps:from_list(InEffect)}).

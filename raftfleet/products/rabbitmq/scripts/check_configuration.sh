@@ -1,6 +1,7 @@
 # Translates RabbitMQ's configuration as a starting node does, in an Erlang VM that connects to no node.
-# In: $erl; $libraries, the plugins path; $advanced_file; $conf_files, one per line; $read_settings, an Erlang expression.
-# Prints a JSON object with `error` and `settings`. An exception is not printed, because it can quote passwords.
+# In: $erl; $libraries, the plugins path; $advanced_file; $conf_files and $applications, one per line; $read_settings, an Erlang
+# expression.
+# Prints a JSON object with `error` and the result of that expression. An exception is not printed, because it can quote passwords.
 # RabbitMQ's validator `dir_writable` creates and deletes a file in the directory, so `ReadOnly` replaces it.
 check='
 IsWritable = fun(Directory) -> case file:read_file_info(Directory) of
@@ -24,14 +25,15 @@ Result = try
     {{error, _, {errorlist, [Error | _]}}, _} -> #{error => unicode:characters_to_binary(cuttlefish_error:xlate(Error))};
     {_, {error, {Line, _, _}}} -> #{error => iolist_to_binary(io_lib:format("Syntax error in ~s on line ~w", [Advanced, Line]))};
     {_, Terms} ->
-      application:load(rabbit),
+      [application:load(list_to_atom(App)) || App <- string:lexemes(os:getenv("applications"), "\n")],
       [application:set_env(App, Key, Value)
         || {App, Values} <- Translated ++ [Term || {ok, [Given]} <- [Terms], Term <- Given], {Key, Value} <- Values],
-      #{error => <<>>, settings => '$read_settings'} end
+      maps:put(error, <<>>, '$read_settings') end
 catch _:_ -> <<"the configuration check itself failed">> end,
 io:format("~s~n", [rabbit_json:encode(Result)]), halt().'
 
-export advanced_file conf_files ERL_CRASH_DUMP_SECONDS=0 ERL_LIBS="$libraries"
+export applications advanced_file conf_files ERL_CRASH_DUMP_SECONDS=0 ERL_LIBS="$libraries"
 # With its default allocators and its tables of processes and ports, the VM takes over twice the memory.
+export MALLOC_ARENA_MAX=1 MALLOC_MMAP_THRESHOLD_=16384
 exec "$erl" -noshell +S 1:1 +sbwt none +P 1024 +Q 1024 +SDio 1 +Mea min \
   -boot no_dot_erlang -kernel logger_level none -eval "$check"
