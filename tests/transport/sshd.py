@@ -37,17 +37,20 @@ def free_port() -> int:
 
 
 def new_key(path: Path, kind: str = "ed25519") -> Path:
+    size = ["-b", "2048"] if kind == "rsa" else []  # the default size takes a second
     subprocess.run(
-        ["ssh-keygen", "-q", "-t", kind, "-N", "", "-C", "test", "-f", str(path)], check=True
+        ["ssh-keygen", "-q", "-t", kind, *size, "-N", "", "-C", "test", "-f", str(path)], check=True
     )
     return path
 
 
 def processes() -> Iterator[tuple[int, int, str]]:
     """Yield (pid, parent's pid, name) of every process."""
-    for stat in Path("/proc").glob("[0-9]*/stat"):
+    # Every test with a server scans /proc several times, and pathlib would triple that cost.
+    for entry in filter(str.isdigit, os.listdir("/proc")):  # noqa: PTH208
         with contextlib.suppress(OSError):
-            head, _, tail = stat.read_text().rpartition(")")
+            with open(f"/proc/{entry}/stat", "rb", buffering=0) as stat:  # noqa: PTH123
+                head, _, tail = stat.read(4096).decode(errors="replace").rpartition(")")
             pid, _, name = head.partition(" (")
             yield int(pid), int(tail.split()[1]), name
 
@@ -78,6 +81,7 @@ class Sshd:
             f"AuthorizedKeysFile {folder}/authorized_keys\n"
             "PidFile none\n"
             "UsePAM no\n"
+            "KexAlgorithms -sntrup*\n"  # OpenSSH's client prefers it, and it is slow
             "StrictModes no\n"
             "PasswordAuthentication no\n"
             "PermitRootLogin prohibit-password\n"

@@ -55,7 +55,7 @@ def let_in(transport: Transport) -> bool:
 
 
 def lock(key: Path) -> Path:
-    subprocess.run(["ssh-keygen", "-q", "-p", "-N", "secret", "-f", key], check=True)
+    subprocess.run(["ssh-keygen", "-q", "-p", "-a", "1", "-N", "secret", "-f", key], check=True)
     return key
 
 

@@ -138,7 +138,7 @@ def test_a_file_that_is_no_key_is_named(
 
 def test_a_key_with_a_passphrase_asks_for_an_agent(ssh: MakeTransport, tmp_path: Path) -> None:
     key = new_key(tmp_path / "locked")
-    subprocess.run(["ssh-keygen", "-q", "-p", "-N", "secret", "-f", key], check=True)
+    subprocess.run(["ssh-keygen", "-q", "-p", "-a", "1", "-N", "secret", "-f", key], check=True)
     with pytest.raises(AuthenticationError, match="needs a passphrase") as info:
         ssh(key_file=key).run(TRUE, timeout=TIMEOUT)
     assert "ssh-add" in str(info.value)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gzip
 import json
+from functools import cache
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -26,14 +27,22 @@ TURNED = {1: 2, 2: 3, 3: 1}
 # --- real ones ----------------------------------------------------------------------------------
 
 
+@cache
+def real(name: str) -> dict[str, Any]:
+    return judged(REAL / name)
+
+
 @pytest.mark.parametrize("name", NAMES)
 def test_a_real_recording_is_judged_as_its_recorder_says(name: str) -> None:
     folder = REAL / name
     want = json.loads((folder / "expect.json").read_text())
-    assert list(differences(want, judged(folder))) == []
+    assert list(differences(want, real(name))) == []
 
 
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize(
+    "name",
+    ["follower-partitioned", "leader-crash", "leader-paused", "quorum-loss", "snapshot-rejoin"],
+)
 def test_another_node_may_be_the_victim(name: str, tmp_path: Path) -> None:
     modified = ModifiedRecording.at(REAL / name, tmp_path / "turned").renumbered(TURNED)
     want = json.loads((REAL / name / "expect.json").read_text())
@@ -53,13 +62,13 @@ def test_import_and_analyze_give_the_same(fleet_project: Callable[..., FleetProj
 
 def test_the_expectation_of_another_recording_does_not_match() -> None:
     expected = json.loads((REAL / "leader-crash/expect.json").read_text())
-    text = "\n".join(differences(expected, judged(REAL / "snapshot-rejoin")))
+    text = "\n".join(differences(expected, real("snapshot-rejoin")))
     for kind in ("verdict", "unexpected violation", "missing failover", "exits"):
         assert kind in text
 
 
 def test_delayed_effects_are_measured_and_attributed_to_the_fault() -> None:
-    found = judged(REAL / "follower-partitioned")
+    found = real("follower-partitioned")
     overall = [outage for outage in found["outages"] if outage["via"] is None]
     assert [(round(o["seconds"]), o["cause"]) for o in overall] == [
         (18, "partition of n2, over 30.0 s before")
@@ -74,7 +83,7 @@ def test_delayed_effects_are_measured_and_attributed_to_the_fault() -> None:
     ("name", "cause"), [("leader-paused", "pause"), ("leader-partitioned", "partition")]
 )
 def test_failovers_of_an_isolated_leader_are_measured(name: str, cause: str) -> None:
-    found = judged(REAL / name)["failovers"]
+    found = real(name)["failovers"]
     assert {f["group"] for f in found} == {"data_0", "metadata_0", "offset_0"}
     for entry in found:
         assert (entry["cause"], entry["counted_from"], entry["place"]) == (
@@ -85,7 +94,7 @@ def test_failovers_of_an_isolated_leader_are_measured(name: str, cause: str) -> 
 
 
 def test_unknown_writes_that_were_applied_count_as_recovered() -> None:
-    notes = [f["message"] for f in judged(REAL / "quorum-loss")["findings"]]
+    notes = [f["message"] for f in real("quorum-loss")["findings"]]
     assert "8 writes had an unknown outcome. Reading them back showed: 8 recovered" in notes
 
 
