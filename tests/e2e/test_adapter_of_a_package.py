@@ -89,6 +89,7 @@ def write_all(folder: Path, files: dict[str, str]) -> None:
         path.write_text(text)
 
 
+@pytest.mark.release_check
 def test_a_plugin_system_is_deployed_observed_and_drilled(fleet: Fleet) -> None:
     output = run(fleet, "up")
     assert output.code == 0, output.text

@@ -38,6 +38,7 @@ def test_a_drill_restarts_a_node_with_variables_that_only_up_was_given(cluster: 
     assert "COLOUR" not in output.text
 
 
+@pytest.mark.release_check
 def test_start_warns_if_the_inventory_differs_from_the_deployment(cluster: Fleet) -> None:
     assert cluster.run("down", "-i", cluster.inventory).code == 0
     output = cluster.run("play", REPOSITORY / "playbooks/start.yml", "-i", cluster.inventory, *BLUE)

@@ -264,6 +264,7 @@ def test_init_refuses_an_incomplete_list_of_members(attached: Fleet) -> None:
     assert not (attached.folder / "part.yml").exists()
 
 
+@pytest.mark.release_check
 def test_an_unreadable_configuration_file_is_reported_with_its_path(attached: Fleet) -> None:
     on(attached, "n2", "chmod 600 /etc/default/etcd")
     plan = ("drill", "a-remove", "--plan", "-i", attached.inventory)

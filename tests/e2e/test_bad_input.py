@@ -141,6 +141,7 @@ def test_an_address_that_does_not_answer_is_unreachable(cluster: Fleet) -> None:
     assert dead in output.text, output.text
 
 
+@pytest.mark.release_check
 def test_a_full_disk_is_named_and_a_second_run_repairs(fleet: Fleet) -> None:
     fleet.run("down", "-i", fleet.inventory)
     fill = (

@@ -176,6 +176,7 @@ def test_no_partition_blocks_the_controller(
 @pytest.mark.parametrize(
     "drill", ["freeze-leader", pytest.param("isolate-leader", marks=only_in_soak)]
 )
+@pytest.mark.release_check
 def test_a_fault_without_effect_makes_the_drill_inconclusive(cluster: Fleet, drill: str) -> None:
     code, out = changed(
         cluster, "harmless_controller", "drill", drill, "-i", str(cluster.inventory)

@@ -41,6 +41,7 @@ if os.environ.get("RAFTFLEET_SOAK"):
 
 
 @pytest.mark.parametrize(("seconds", "hosts"), CUTS)
+@pytest.mark.release_check
 def test_a_lost_link_is_never_blamed_on_the_cluster(
     cluster: Fleet, seconds: int, hosts: tuple[str, ...]
 ) -> None:

@@ -176,6 +176,7 @@ def test_cpu_load_without_effect_is_inconclusive(cluster: Fleet) -> None:
 DISK = ("-e", "victim=n2", "-e", "seconds=1")
 
 
+@pytest.mark.release_check
 def test_writes_go_on_while_a_disk_hangs(cluster: Fleet) -> None:
     need("strace")
     output = cluster.run("drill", "hanging-disk", "-i", cluster.inventory)

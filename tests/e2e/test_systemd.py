@@ -191,6 +191,7 @@ def test_heal_starts_the_unit_that_a_killed_drill_had_stopped(running: Fleet) ->
     assert running.run("heal", "-i", running.inventory).text == "nothing to heal\n"
 
 
+@pytest.mark.release_check
 def test_the_host_starts_the_unit_that_a_killed_drill_had_stopped(running: Fleet) -> None:
     run = killed_drill(running, deadman=True)
     victim = next(e["node"] for e in events(run) if e["event"] == "node.exited")
@@ -232,6 +233,7 @@ def test_a_manual_stop_and_start_are_detected(running: Fleet) -> None:
     assert changed(output.text) == UNCHANGED
 
 
+@pytest.mark.release_check
 def test_a_node_that_came_up_with_its_host_is_found(running: Fleet) -> None:
     """A reboot removes all our records, and the unit may have been enabled."""
     on(running, "n2", "systemctl stop robustmq-n2; rm -r /run/raftfleet/clusters/raft/n2")

@@ -50,6 +50,7 @@ def test_a_node_is_killed_while_it_receives_a_snapshot(cluster: Fleet) -> None:
     assert "was first receiving a snapshot" in text
 
 
+@pytest.mark.release_check
 def test_a_node_is_killed_while_another_task_stops_it(cluster: Fleet) -> None:
     """The shutdown takes 0.1 s. On a busy machine the kill may be late, which must be reported."""
     drill = cluster.write("in-shutdown.yml", IN_SHUTDOWN)

@@ -190,6 +190,7 @@ def test_a_dependent_that_does_not_start_prevents_a_pass_until_heal(fleet: Fleet
 
 
 @pytest.mark.parametrize("by", [*soak_only("heal"), "host"])
+@pytest.mark.release_check
 def test_dependents_are_restarted_after_the_controller_was_killed(fleet: Fleet, by: str) -> None:
     run = killed_drill(fleet, deadman=by == "host")
     target = next(event["node"] for event in events(run) if event["event"] == "node.exited")

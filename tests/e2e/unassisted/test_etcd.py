@@ -68,6 +68,7 @@ def test_a_unit_without_a_restart_policy_fails_the_drill_but_not_a_validation(ho
     assert "is not set to restart after a crash (Restart=no)" in listed.unwrapped
 
 
+@pytest.mark.release_check
 def test_a_rebooted_leader_returns(hosts: Hosts) -> None:
     summary = passes(hosts.fleet, "reboot")
     assert summary["evidence"]["reboots"] == 1

@@ -341,7 +341,6 @@ def test_an_audit_without_the_password_says_so_first(cluster) -> None:
     assert "replication-down (" not in output.text
 
 
-@pytest.mark.in_ci
 def test_strict_fails_an_audit_only_for_unchecked_rules(cluster) -> None:
     audit = ("audit", "-i", cluster.fleet.inventory, "--cluster", "redis")
     assert cluster.fleet.run(*audit, "--strict").code == 0

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import os
 
-import pytest
-
 from tests.audit.helpers import findings_of
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.e2e.conftest import sandbox_fleet
@@ -28,7 +26,6 @@ def test_brokers_without_a_supervisor(tmp_path) -> None:
     assert "unknown-setting" not in findings_of(result)
 
 
-@pytest.mark.in_ci
 def test_the_bundled_role_has_no_findings(tmp_path) -> None:
     with sandbox_fleet(tmp_path, f"robustmq-role-{os.getpid()}") as fleet:
         fleet.up()
