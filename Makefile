@@ -102,7 +102,7 @@ portability: packages-all $(VENV)/.dev
 
 # Runs the test files that have soak-only tests or more repetitions in a soak, then the soak itself.
 soak: packages-soak $(VENV)/.dev
-	@RAFTFLEET_SOAK=1 $(BIN)/python -m pytest --release default $(shell grep -rlE "only_in_soak|SOAK" tests --include="test_*.py")
+	@RAFTFLEET_SOAK=1 $(BIN)/python -m pytest --release default $(shell grep -rlE "only_in_soak|SOAK|@given" tests --include="test_*.py")
 	@$(BIN)/python -m tests.soak --minutes $(or $(MINUTES),60)
 
 # Takes an hour. RECORD=1 stores the runs with correct verdicts as test data and updates docs/products/robustmq.md.

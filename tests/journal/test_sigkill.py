@@ -11,6 +11,7 @@ from pathlib import Path
 
 from raftfleet.journal import events as ev
 from raftfleet.journal import read_journal
+from tests.cluster.bench import until
 
 REPOSITORY = Path(__file__).parents[2]
 WRITER = """
@@ -52,6 +53,7 @@ def killed_after(folder: Path, seconds: float) -> tuple[ev.Event, ...]:
     ) as writer:
         assert writer.stdout is not None
         assert writer.stdout.readline() == b"writing\n"
+        until(lambda: b"\n" in (folder / "journal.jsonl").read_bytes(), "the first event")
         time.sleep(seconds)  # the kill has to come at a moment nobody chose
         writer.send_signal(signal.SIGKILL)
         writer.wait()
