@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from raftfleet.cluster import missing_privileges
 from raftfleet.cluster.selection import SELECTORS
 from raftfleet.errors import RaftfleetError, TaskError
+from raftfleet.products import product_sections
 from raftfleet.project.clusters import DEFAULT_GROUP
 from raftfleet.record import Record
 from raftfleet.session.session import Session
@@ -144,7 +145,10 @@ def attach(
         proposed, proxies = with_endpoints(
             hosts, [cluster for cluster, _ in pairs], keeps_hosts=not typed
         )
-        pairs = [(cluster, used) for cluster, (_, used) in zip(proposed, pairs, strict=True)]
+        pairs = [
+            (_with_standard_client(cluster), used)
+            for cluster, (_, used) in zip(proposed, pairs, strict=True)
+        ]
         taken = {*session.inventory.hosts, *session.inventory.groups, *SELECTORS, group, STORE}
 
         renamed = partial(with_member_names, taken=taken) if member_names else lambda found: found
@@ -193,6 +197,15 @@ def attach(
     return ClusterInitResult(
         cluster, "" if complete else text, words, missing, store, checked, (*left_out,), (*proxies,)
     )
+
+
+def _with_standard_client(cluster: FoundCluster) -> FoundCluster:
+    """Enable the product's standard client, unless the user's inventory already has the cluster."""
+    known = {"raft_system", "raft_standard_client"}
+    is_new = not any(known & member.host.variables.keys() for member in cluster.nodes)
+    if is_new and cluster.system.name in product_sections("standard_client"):
+        return with_added(cluster, raft_standard_client=True)
+    return cluster
 
 
 def _with_coordinator(

@@ -184,7 +184,7 @@ def _is_same(one: FoundCluster, other: FoundCluster) -> bool:
     return one.system.name == other.system.name and members(one) == members(other)
 
 
-def with_added(cluster: FoundCluster, **variables: str) -> FoundCluster:
+def with_added(cluster: FoundCluster, **variables: object) -> FoundCluster:
     """Return a cluster whose nodes all have these variables in their inventory entries."""
     return replace(cluster, nodes=tuple(with_variables(node, variables) for node in cluster.nodes))
 

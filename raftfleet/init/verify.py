@@ -76,6 +76,7 @@ def verify(options: RunOptions, *, writes: bool) -> str:
         summary = f"checked {checked} on {', '.join(control.cluster.names)}"
         if writes:
             warnings = [*(warnings or missing_for_validation(session)), *_missing_logs(control)]
+            warnings += [f"note: {text}" for f in session.features for text in f.omissions(control)]
         return "\n".join([summary, *warnings])
 
 

@@ -35,7 +35,9 @@ def register_secret_variables(options: RunOptions, inventory: Inventory) -> None
     keep_readable([*inventory.hosts, *inventory.groups])
     for variables in (options.extra_vars, *(host.variables for host in inventory.hosts.values())):
         register_secrets(variables)
-        for name in variables.keys() & {"raft_endpoints", "raft_messaging"}:
+        for name in variables.keys() & {"raft_endpoints", "raft_messaging", "raft_standard_client"}:
+            if isinstance(variables[name], bool):
+                continue
             from raftfleet.workload.credentials import conceal_passwords  # noqa: PLC0415 - rarely needed
 
             conceal_passwords(variables[name])

@@ -281,7 +281,7 @@ def _outage(drill: DrillSummary) -> tuple[str, Verdict]:
     if bounds is None:
         text = (
             f"none longer than {drill.shortest_outage:.2g} s" if drill.shortest_outage else "none"
-        )
+        ) + " on the nodes"
         if drill.is_unknown("progress"):
             text, verdict = f"{text} while writes were observed", Verdict.INCONCLUSIVE
     elif not bounds.lo:
@@ -289,7 +289,7 @@ def _outage(drill: DrillSummary) -> tuple[str, Verdict]:
         if math.isfinite(bounds.hi):
             text += f", {duration_range(bounds)}"
     else:
-        text = f"{duration_range(bounds)} without an acknowledged write"
+        text = f"{duration_range(bounds)} without an acknowledged write on the nodes"
     if bounds and (gap := drill.unobserved_outage) and bounds.width:
         text += (
             f" ({gap.unobserved:.1f} s of a {gap.seconds:.1f} s gap in writes were not observed)"

@@ -72,6 +72,11 @@ class FeatureRun:
         del control
         return False
 
+    def omissions(self, control: Control) -> Iterable[str]:
+        """Return what drills will not measure and what the user has to add, for `raftfleet init`."""
+        del control
+        return ()
+
     def describe(self, say: Callable[[str], None], *, rehearse: bool) -> Iterable[ExitCode]:
         """Print the feature's settings for `--plan`, and return an exit code for each obstacle."""
         del say, rehearse

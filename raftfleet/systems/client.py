@@ -11,15 +11,31 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    import ssl
     from collections.abc import Callable, Mapping, Sequence
 
     from .protocol import WriteOutcome
 
-__all__ = ["BaseClient", "Client", "Target"]
+__all__ = ["BaseClient", "Client", "StandardSettings", "Target"]
 
 
 def _direct(host: str, port: int) -> tuple[str, int]:
     return host, port
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StandardSettings:
+    """The settings that a product's standard client gets from the nodes.
+
+    Attributes:
+        first: The host and port to connect to first.
+        tls: The TLS context of the nodes' API. The client's TLS options take precedence.
+        server_names: The name in each host's certificate.
+    """
+
+    first: tuple[str, int] | None = None
+    tls: ssl.SSLContext | None = None
+    server_names: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -34,6 +50,7 @@ class Target:
         timeout: The maximum duration of one operation or connection attempt, in seconds.
         route: Maps a server's host and port to the host and port to connect to. They differ if the
             client reaches its servers through an SSH tunnel.
+        standard: Set if a built-in driver runs as the standard client. It then reconnects by itself.
     """
 
     name: str
@@ -42,6 +59,7 @@ class Target:
     prefix: str = ""
     timeout: float = 5.0
     route: Callable[[str, int], tuple[str, int]] = _direct
+    standard: StandardSettings | None = None
 
 
 class BaseClient(ABC):  # noqa: B024 - its subclasses have the abstract methods

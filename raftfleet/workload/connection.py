@@ -204,15 +204,16 @@ class BaseConnection:
         if (thread := self._thread) is not None and not thread.abandoned.done():
             thread.abandoned.set_result(None)
 
-    def _failed(self, outcome: Refused | Unknown) -> Refused | Unknown:
+    def _failed(self, outcome: Refused | Unknown, *, reconnects: bool = False) -> Refused | Unknown:
         """Return a copy of a failed operation's outcome, with credentials removed from its reason.
 
-        If the outcome is `Unknown`, the connection is also closed.
+        If the outcome is `Unknown`, the connection is also closed, unless the client ``reconnects``.
         """
         reason = _cleaned(str(outcome.reason), self.target) or "the client gave no reason"
         if isinstance(outcome, Refused):
             return Refused(reason)
-        self.close()
+        if not reconnects:
+            self.close()
         return Unknown(reason)
 
     def _call(self, method: str, *arguments: object, extra_seconds: float = 0.0) -> Any:

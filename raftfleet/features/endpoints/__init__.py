@@ -10,5 +10,9 @@ FEATURE = Feature(
             "",
             "Load balancers, poolers and virtual addresses through which every drill also writes and reads, by name. See docs/guides/endpoints.md.",
         ),
+        "raft_standard_client": (
+            "`false`",
+            "Whether every drill also writes with the product's standard client. `init` sets it. A mapping holds settings such as `options` and `timeout`. See docs/guides/standard-client.md.",
+        ),
     },
 )

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import math
+import re
+from collections import Counter
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from msgspec.structs import asdict
@@ -31,6 +33,7 @@ __all__ = [
     "EndpointResult",
     "FailedRecovery",
     "endpoint_results",
+    "lags_behind",
     "via_host_down",
     "works_since",
 ]
@@ -46,6 +49,8 @@ _STILL_FAILING: Final = 50
 """This many failed writes in a row show that an endpoint is down, despite earlier observation gaps."""
 _SHORTEST: Final = 0.3
 """A shorter gap between acknowledged writes counts as an outage only if a write failed in it."""
+_LAG: Final = 2.5
+"""The seconds by which an outage can exceed that on the nodes because of a single timeout."""
 _LATE: Final = 0.1
 """A write that begins this many seconds behind schedule shows that the controller was stalled."""
 
@@ -101,6 +106,10 @@ class EndpointResult(Record, frozen=True):
         read_back_error: Why the keys could not be read back, or "".
         bug: A description of a bug in the client class, which invalidates all measurements.
         via_down: Whether the drill reset, powered off or partitioned the endpoint's `via` host.
+        standard: Whether it is the product's standard client.
+        usual_error: The most frequent error of the standard client's longest outage.
+        advice: What the standard client was waiting for in that outage, and how to shorten it.
+        stalled_on: The partitioned or paused nodes that the standard client did not leave in time.
     """
 
     name: str
@@ -122,6 +131,10 @@ class EndpointResult(Record, frozen=True):
     read_back_error: str = ""
     bug: str = ""
     via_down: bool = False
+    standard: bool = False
+    usual_error: str = ""
+    advice: str = ""
+    stalled_on: tuple[str, ...] = ()
 
     @property
     def outage(self) -> Interval | None:
@@ -148,6 +161,12 @@ class EndpointResult(Record, frozen=True):
         if self.lost is None and not self.read_back_error:
             return None
         return Interval(self.lost_seconds, self.lost_seconds if self.lost == 0 else math.inf)
+
+
+def lags_behind(endpoint: EndpointResult, on_nodes: Interval | None) -> bool:
+    """Return whether an endpoint's outage was much longer than the outage on the nodes."""
+    nodes = on_nodes.hi if on_nodes else 0.0
+    return endpoint.outage is not None and endpoint.outage.lo > max(1.5 * nodes, nodes + _LAG)
 
 
 def works_since(reads: Iterable[ev.EndpointRead], since: float) -> bool:
@@ -179,8 +198,10 @@ def via_host_down(window: Window, endpoint: str) -> list[TimeSpan]:
 
 def endpoint_results(drill: DrillFacts) -> Iterator[EndpointResult]:
     """Yield the measurements of each client endpoint that a drill used."""
+    skipped = {event.endpoint for event in drill.of(ev.EndpointSkipped)}
     for described in drill.of(ev.EndpointDescribed):
-        yield _Endpoint(drill, described).result(drill.allowed_losses)
+        if described.endpoint not in skipped:
+            yield _Endpoint(drill, described).result(drill.allowed_losses)
 
 
 class _Endpoint:
@@ -237,6 +258,10 @@ class _Endpoint:
         read_back = next(reversed(self._of(ev.EndpointReadBack)), None)
         lost, excused, seconds = self._losses(read_back.missing if read_back else (), allowed)
         acknowledged = sum(write.outcome == "ok" for write in self._writes)
+        worst = max(every_gap, key=lambda gap: gap.end - gap.start, default=None)
+        errors = Counter(worst.errors if worst and described.standard else ())
+        error = max(errors, key=errors.__getitem__, default="")
+        advice = (text for pattern, text in described.advice if error and re.search(pattern, error))
         return EndpointResult(
             name=described.endpoint,
             address=described.address,
@@ -260,6 +285,10 @@ class _Endpoint:
             lost_seconds=seconds,
             read_back_error=read_back.reason if read_back else "",
             via_down=bool(self._via_down),
+            standard=described.standard,
+            usual_error=error,
+            advice=next(advice, ""),
+            stalled_on=tuple(event.without for event in self._of(ev.EndpointStalled)),
         )
 
     def _gaps(self, connection: str) -> Iterator[EndpointOutage]:
@@ -282,15 +311,7 @@ class _Endpoint:
         failing = tuple(
             connection
             for connection in self._connections
-            if connection in hanging
-            or not works_since(
-                (
-                    read
-                    for read in self._reads
-                    if read.connection == connection and read.t <= wait.t
-                ),
-                wait.since,
-            )
+            if connection in hanging or not self._works(connection, wait)
         )
         if not failing:
             return None
@@ -312,6 +333,12 @@ class _Endpoint:
             hanging=len(hanging),
             observed=(unobserved < wait.timeout / 2 or still_failing) and not self._window.holes,
         )
+
+    def _works(self, connection: str, wait: ev.EndpointAwaited) -> bool:
+        if self._described.standard:  # no load balancer makes a single success accidental
+            return any(w.outcome == "ok" and wait.since <= w.t <= wait.t for w in self._writes)
+        reads = (r for r in self._reads if r.connection == connection and r.t <= wait.t)
+        return works_since(reads, wait.since)
 
     def _still_failing(self, connection: str, wait: ev.EndpointAwaited) -> bool:
         """Return whether a writer's last observed writes in the second half of a wait all failed."""

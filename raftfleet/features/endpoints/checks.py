@@ -14,6 +14,7 @@ from raftfleet.checks.data_loss_limit import exceeded_loss_limit, has_loss_limit
 from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.checks.selection import enforced_checks, required_checks
 
+from .analysis import lags_behind
 from .events import EndpointKeysRemoved
 from .result import Endpoints
 
@@ -95,10 +96,21 @@ def _recovery(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]
                 f"({failure.failed} of {failure.sent} operations{which} failed)"
             )
             hint = _HINT_POOL if failure.connections == ("pooled",) else _HINT_PROXY
-            yield _finding(endpoint, Severity.VIOLATION, text, hint)
+            yield _finding(endpoint, Severity.VIOLATION, text, _advice(endpoint, hint))
+    for node in dict.fromkeys(endpoint.stalled_on):
+        text = f"kept failing after the cluster had recovered from the fault on {node}, so its outage can last as long as such a fault"
+        yield _finding(endpoint, Severity.WARNING, text, _advice(endpoint))
     if endpoint.recovered is None and not (endpoint.failed_recoveries or _is_cut_off(window)):
         text = "was not tested after the faults, because the cluster did not accept writes"
-        yield _finding(endpoint, Severity.GAP, text, "run `raftfleet status` to check the cluster")
+        hint = "run `raftfleet status` to check the cluster"
+        yield _finding(endpoint, Severity.NOTE if endpoint.standard else Severity.GAP, text, hint)
+
+
+def _advice(endpoint: EndpointResult, for_proxy: str = "") -> str:
+    """Return the hint for a long outage. The standard client connects without a proxy."""
+    if not endpoint.standard:
+        return for_proxy
+    return endpoint.advice or "check the cluster's failover time, and the client's timeouts"
 
 
 def _hint_via(endpoint: EndpointResult) -> str:
@@ -131,6 +143,7 @@ def _outage(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
     limit, counted = window.drill.budget.get("outage"), endpoint.counted
     if counted is None or endpoint.outage is None:
         return
+    direct = longest_bounds(outage for outage in window.outages if not outage.via)
     if limit is not None and not (is_met := meets(counted, limit)):
         source = window.drill.limit_source("outage", limit)
         worst = max(endpoint.outages, key=lambda outage: outage.counted.lo, default=None)
@@ -141,6 +154,10 @@ def _outage(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
             )
             text += f"; last error: {worst.error}" if worst.error else ""
             hint = "shorten the proxy's health check interval, or the driver's retry delay"
+            if endpoint.standard and not lags_behind(endpoint, direct):
+                hint = "shorten the cluster's failover, or the timeout of the application and of `raft_standard_client`"
+            else:
+                hint = _advice(endpoint, hint)
             yield _finding(endpoint, Severity.VIOLATION, text, hint)
         elif not window.cut:
             text = (
@@ -149,7 +166,8 @@ def _outage(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
             )
             hint = _hint_via(endpoint) or "run the drill again"
             yield _finding(endpoint, Severity.GAP, text, hint)
-    direct = longest_bounds(outage for outage in window.outages if not outage.via)
+    if endpoint.standard:  # a deposed leader can keep acknowledging its writes
+        return
     if direct and direct.lo >= _CLEAR_OUTAGE and endpoint.outage.hi < direct.lo / 2:
         text = f"kept acknowledging writes while the nodes acknowledged none for {direct.lo:.1f} s"
         hint = "check that `address` leads to this cluster, and that the client waits for the reply"
@@ -160,6 +178,7 @@ def _losses(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
     drill, of = window.drill, f"of {endpoint.acknowledged} acknowledged writes"
     enforced = has_loss_limit(drill) or "writes-survive" in enforced_checks(window)
     required = has_loss_limit(drill) or "writes-survive" in required_checks(window)
+    required &= not endpoint.standard or has_loss_limit(drill)  # the nodes' data is the evidence
     if endpoint.lost is None and not _is_cut_off(window):
         text = (
             f"could not be checked for lost writes: {endpoint.read_back_error or 'not read back'}"

@@ -17,6 +17,8 @@ __all__ = [
     "EndpointKeysRemoved",
     "EndpointRead",
     "EndpointReadBack",
+    "EndpointSkipped",
+    "EndpointStalled",
     "EndpointTunnelFailed",
     "EndpointWrite",
     "EndpointWriterStarted",
@@ -33,6 +35,9 @@ class EndpointDescribed(Event, frozen=True, kw_only=True, tag="endpoint.describe
         client: The name of the Python class that sends the operations.
         prefix: The prefix of every key that the drill writes through this endpoint.
         via: The inventory host through which the client connects, or "" for the controller.
+        standard: Whether it is the product's standard client. That has only a ``pooled`` writer,
+            which sends one write at a time and does not read.
+        advice: Pairs of an error pattern and the explanation of a long outage with that error.
     """
 
     endpoint: str
@@ -40,6 +45,22 @@ class EndpointDescribed(Event, frozen=True, kw_only=True, tag="endpoint.describe
     client: str
     prefix: str
     via: str = ""
+    standard: bool = False
+    advice: tuple[tuple[str, str], ...] = ()
+
+
+class EndpointSkipped(Event, frozen=True, kw_only=True, tag="endpoint.not_used"):
+    """The standard client did not work before the first fault, so the drill ran without it."""
+
+    endpoint: str
+    reason: str
+
+
+class EndpointStalled(Event, frozen=True, kw_only=True, tag="endpoint.stalled"):
+    """The standard client had not left the unreachable node ``without`` when the drill continued."""
+
+    endpoint: str
+    without: str
 
 
 class EndpointWriterStarted(Event, frozen=True, kw_only=True, tag="endpoint.writer_started"):

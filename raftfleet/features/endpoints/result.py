@@ -18,7 +18,7 @@ from raftfleet.analysis.write_paths import (
     skipped_samples,
     unobserved_periods,
 )
-from raftfleet.claims import Evidence
+from raftfleet.claims import Evidence, Unknown
 
 from . import events as ev
 from .analysis import EndpointResult, endpoint_results, via_host_down
@@ -36,11 +36,28 @@ class Endpoints(WorkloadResult, frozen=True):
     """The outage, the recovery and the lost writes of each client endpoint."""
 
     endpoints: tuple[EndpointResult, ...] = ()
+    skipped: tuple[str, ...] = ()
+    """The reasons why the standard client did not run."""
 
     @classmethod
     def of(cls, drill: DrillFacts) -> Self:
         """Measure the endpoints of one drill."""
-        return cls(tuple(endpoint_results(drill)))
+        skipped = tuple(event.reason for event in drill.of(ev.EndpointSkipped))
+        return cls(tuple(endpoint_results(drill)), skipped)
+
+    @property
+    def standard(self) -> EndpointResult | None:
+        """The measurements of the product's standard client, if it ran."""
+        return next((endpoint for endpoint in self.endpoints if endpoint.standard), None)
+
+    @property
+    def claims(self) -> list[Unknown]:
+        """The parts of the standard client's behaviour that were not measured."""
+        claims = [Unknown("the standard client", reason) for reason in self.skipped]
+        if self.standard and self.standard.stalled_on:
+            reason = "it was still failing when the drill stopped waiting"
+            claims.append(Unknown("the standard client's recovery during a lasting fault", reason))
+        return claims
 
     def measurements(self, drill: DrillFacts) -> Iterator[Measurement]:
         """Yield the outage and the data loss of each endpoint."""
@@ -59,7 +76,8 @@ class Endpoints(WorkloadResult, frozen=True):
         for endpoint in (endpoint for result in results for endpoint in result.endpoints):
             earlier = combined.get(endpoint.name)
             combined[endpoint.name] = _combined(earlier, endpoint) if earlier else endpoint
-        return cls(tuple(combined.values()))
+        skipped = dict.fromkeys(reason for result in results for reason in result.skipped)
+        return cls(tuple(combined.values()), tuple(skipped))
 
     @property
     def clients(self) -> tuple[EndpointResult, ...]:
@@ -74,8 +92,11 @@ class Endpoints(WorkloadResult, frozen=True):
     def paths(self, drill: DrillFacts) -> Iterator[WritePath]:
         """Yield the writes through each endpoint, for long-lived and for new connections."""
         writers = defaultdict(list)
+        # The standard client waits for each response, so its latencies would not be comparable.
+        standard = {event.endpoint for event in drill.of(ev.EndpointDescribed) if event.standard}
         for write in drill.of(ev.EndpointWrite):
-            writers[write.endpoint, write.connection].append(write)
+            if write.endpoint not in standard:
+                writers[write.endpoint, write.connection].append(write)
         if not writers:
             return
         gaps, results = drill.observation_gaps, {each.name: each for each in self.endpoints}
@@ -108,8 +129,12 @@ def _writing(window: DrillFacts, endpoint: str, connection: str) -> list[TimeSpa
 
 def _combined(first: EndpointResult, second: EndpointResult) -> EndpointResult:
     lost, recovered = (first.lost, second.lost), (first.recovered, second.recovered)
+    worse = max(first, second, key=lambda result: result.outage.hi if result.outage else 0.0)
     return replace(
         second,
+        usual_error=worse.usual_error,
+        advice=worse.advice,
+        stalled_on=first.stalled_on + second.stalled_on,
         acknowledged=first.acknowledged + second.acknowledged,
         outages=first.outages + second.outages,
         longest={

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import ExitCode, UsageError
 from raftfleet.messages import say
-from raftfleet.project.cluster_variables import cluster_variable
+from raftfleet.products import product_sections
+from raftfleet.project.cluster_variables import cluster_switch, cluster_variable
 from raftfleet.session.feature_run import FeatureRun
+from raftfleet.workload.participants import Participants
 
 from .plan import PlannedEndpoints
 
@@ -23,10 +26,12 @@ if TYPE_CHECKING:
     from raftfleet.workload.participants import Participant
 
     from .settings import Endpoint
+    from .standard_client import StandardClient
 
 __all__ = ["EndpointsRun", "endpoints_of"]
 
 _VARIABLE = "raft_endpoints"
+_STANDARD = "raft_standard_client"
 
 
 class EndpointsRun(FeatureRun):
@@ -36,9 +41,36 @@ class EndpointsRun(FeatureRun):
     def _endpoints(self) -> tuple[Endpoint, ...]:
         return endpoints_of(self.run.fleet, self.run.connections)
 
+    def _standard_client(self, drill: Declaration | None = None) -> StandardClient | None:
+        """Return the product's standard client, if it is enabled and can take part in ``drill``."""
+        fleet = self.run.fleet
+        value, mark = cluster_variable(fleet, _STANDARD)
+        if not (isinstance(value, dict) or cluster_switch(fleet, _STANDARD, default=False)):
+            return None
+        section = product_sections("standard_client").get(fleet.system.name)
+        # The client could neither verify nor delete its keys on a cluster that stays down.
+        ends_down = drill and (drill.leaves == "down" or "restores" in drill.expects)
+        if ends_down or not (section and fleet.system.driver):
+            return None
+        from .settings import EndpointSettings  # noqa: PLC0415 - only for endpoints
+        from .standard_client import Declared, StandardClient  # noqa: PLC0415
+
+        name, taken = "client", {endpoint.name for endpoint in self._endpoints}
+        while name in taken:
+            name = f"standard-{name}"
+        settings = EndpointSettings(name, value if isinstance(value, dict) else {}, mark)
+        with_transport = partial(_with_transport, fleet=fleet, connections=self.run.connections)
+        return StandardClient(Declared(**section), settings, fleet, with_transport)
+
     def check(self) -> None:
-        """Raise `UsageError` if `raft_endpoints` is invalid."""
+        """Raise `UsageError` if `raft_endpoints` or `raft_standard_client` is invalid."""
         endpoints_of(self.run.fleet, self.run.connections)
+        self._standard_client()
+
+    def omissions(self, control: Control) -> Iterator[str]:
+        """Yield what the standard client is missing, such as its library or a password."""
+        if (client := self._standard_client()) and (obstacle := client.obstacle(control.nodes)):
+            yield f"drills will not measure the standard client's outage, because {obstacle}"
 
     def describe(self, say: Callable[[str], None], *, rehearse: bool) -> Iterable[ExitCode]:
         """Print each client endpoint that drills would write to."""
@@ -51,15 +83,25 @@ class EndpointsRun(FeatureRun):
 
     def join(self, control: Control, drill: Declaration) -> Participant | None:
         """Return the writers of the endpoints, if there are any and the drill requests writes."""
-        if not (drill.writes and (endpoints := self._endpoints)):
+        endpoints, client = self._endpoints, self._standard_client(drill)
+        if not (drill.writes and (endpoints or client)):
             return None
         from .participant import DrillEndpoints  # noqa: PLC0415 - only for endpoints
+        from .standard_participant import StandardParticipant  # noqa: PLC0415
 
-        return DrillEndpoints(endpoints, control, self.run.signals.stop, keep_data=drill.keep_data)
+        stop = self.run.signals.stop
+        standard = StandardParticipant(client, control, drill, stop) if client else None
+        if not endpoints:
+            return standard
+        return Participants(
+            [standard, DrillEndpoints(endpoints, control, stop, keep_data=drill.keep_data)]
+        )
 
     def plan(self, cluster: DryRunCluster, drill: Declaration) -> Participant | None:
         """Return the planned steps of the endpoints, if the drill would write through any."""
         names = [endpoint.name for endpoint in self._endpoints]
+        if (client := self._standard_client(drill)) and not client.obstacle(self.run.fleet.nodes):
+            names.insert(0, client.name)
         if not (names and drill.writes and cluster.system.writes):
             return None
         return PlannedEndpoints(cluster, names, keep_data=drill.keep_data)
@@ -73,6 +115,9 @@ class EndpointsRun(FeatureRun):
 
         try:
             endpoints = self._endpoints
+            if client := self._standard_client():
+                nodes = self.run.related.control(self.run.fleet.group).nodes
+                endpoints += () if client.obstacle(nodes) else (client.endpoint(nodes),)
         except (
             UsageError
         ) as error:  # an invalid endpoint must not keep the cluster from being healed
@@ -100,14 +145,13 @@ def endpoints_of(fleet: Fleet, connections: Connections) -> tuple[Endpoint, ...]
     endpoints = parse_endpoints(
         value, fleet.system, fleet.inventory.hosts, fleet.system_folders[0], mark
     )
-    return tuple(
-        _with_transport(endpoint, fleet, connections) if endpoint.via else endpoint
-        for endpoint in endpoints
-    )
+    return tuple(_with_transport(endpoint, fleet, connections) for endpoint in endpoints)
 
 
 def _with_transport(endpoint: Endpoint, fleet: Fleet, connections: Connections) -> Endpoint:
     """Return the endpoint with the SSH connection to its `via` host, without opening it."""
+    if not endpoint.via:
+        return endpoint
     host = fleet.hosts.get(endpoint.via) or fleet.inventory.hosts[endpoint.via]
     evaluated = replace(host, variables=fleet.variables(host))
     return replace(endpoint, transport=connections.for_tunnels(evaluated))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
 
@@ -18,14 +18,14 @@ from raftfleet.workload.connection import describe_error
 from raftfleet.workload.credentials import conceal_passwords, secret_setting_error, without_login
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Collection, Mapping
 
     from raftfleet.errors import Mark
     from raftfleet.systems.client import Client
     from raftfleet.systems.protocol import System
     from raftfleet.transport.protocol import Transport
 
-__all__ = ["VARIABLE", "Endpoint", "parse_endpoints"]
+__all__ = ["VARIABLE", "Endpoint", "EndpointSettings", "parse_endpoints"]
 
 VARIABLE: Final = "raft_endpoints"
 _KEYS: Final = ("address", "options", "client", "via", "timeout", "recovery_timeout", "write_rate")
@@ -47,6 +47,7 @@ class Endpoint:
             the cluster's default timeout for waits.
         write_rate: The writes per second of each writer. It sets the resolution of an outage.
         transport: The SSH connection to the host ``via``, which is opened on first use.
+        advice: For the standard client, the explanation of a long outage by error pattern.
     """
 
     target: Target
@@ -55,6 +56,7 @@ class Endpoint:
     recovery_timeout: float | None = None
     write_rate: float = _WRITE_RATE
     transport: Transport | None = None
+    advice: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def name(self) -> str:
@@ -84,7 +86,9 @@ def parse_endpoints(
     if not isinstance(value, dict):
         _reject(f"`{VARIABLE}` must map each endpoint's name to its settings", mark, _EXAMPLE)
     return tuple(
-        _endpoint(_Settings(name, settings, mark_at(value, name) or mark), system, hosts, base)
+        _endpoint(
+            EndpointSettings(name, settings, mark_at(value, name) or mark), system, hosts, base
+        )
         for name, settings in value.items()
     )
 
@@ -93,7 +97,7 @@ def _reject(message: str, mark: Mark | None, hint: str | None) -> NoReturn:
     raise secret_setting_error(message, mark, hint) from None
 
 
-class _Settings(SettingsReader):
+class EndpointSettings(SettingsReader):
     """The settings of one endpoint. An invalid value is rejected with its position in the file."""
 
     def __init__(self, name: object, values: object, mark: Mark | None) -> None:
@@ -107,31 +111,52 @@ class _Settings(SettingsReader):
         self.allow(_KEYS, "; a client's own settings go under `options`")
 
     def reject(self, key: str, problem: str, hint: str | None) -> NoReturn:
+        """Raise `UsageError` for the value of a key."""
         _reject(f"endpoint {self.name}: {problem}", self.at(key), hint)
 
-    def write_rate(self) -> float:
+    def via(self, hosts: Collection[str]) -> str:
+        """Return the inventory host through which the clients connect, or ""."""
+        if (via := self.string("via").strip()) and via not in hosts:
+            hint = nearest_hint(via, hosts, "add that host to the inventory, or remove `via`")
+            self.reject("via", f"`via` names {via}, which is not a host of the inventory", hint)
+        return via
+
+    def target(self, address: str) -> Target:
+        """Return the target for a client that connects to ``address``."""
+        return Target(
+            name=self.name,
+            address=address,
+            options=plain(self.mapping("options", "{user: app}")),
+            prefix="raftfleet-",
+            timeout=self.duration("timeout", None) or _TIMEOUT,
+        )
+
+    def try_out(self, client: type[Client], target: Target) -> None:
+        """Let a client's constructor validate the target."""
+        try:
+            client(target)
+        except Exception as error:  # noqa: BLE001 - a user's class can raise anything
+            hint = error.hint if isinstance(error, UsageError) else None
+            hint = hint or "check the endpoint's `address`, `options` and `client`"
+            self.reject("address", describe_error(error, client, target), hint)
+
+    def write_rate(self, default: float = _WRITE_RATE) -> float:
+        """Return the writes per second of each writer."""
         bounds = f"from {_LOWEST_RATE} to {_HIGHEST_RATE}"
         hint = f"give the writes per second of each writer, {bounds}"
         rate = self.number("write_rate", hint)
         if rate is not None and not _LOWEST_RATE <= rate <= _HIGHEST_RATE:
             raise self.error("write_rate", f"must be {bounds}, not {rate:g}", hint)
-        return rate or _WRITE_RATE
+        return rate or default
 
 
-def _endpoint(settings: _Settings, system: System, hosts: Collection[str], base: Path) -> Endpoint:
+def _endpoint(
+    settings: EndpointSettings, system: System, hosts: Collection[str], base: Path
+) -> Endpoint:
     if not (address := settings.string("address").strip()):
         hint = "set it to HOST:PORT or a connection string"
         settings.reject("address", "`address` is missing", hint)
-    if (via := settings.string("via").strip()) and via not in hosts:
-        hint = nearest_hint(via, hosts, "add that host to the inventory, or remove `via`")
-        settings.reject("via", f"`via` names {via}, which is not a host of the inventory", hint)
-    target = Target(
-        name=settings.name,
-        address=address,
-        options=plain(settings.mapping("options", "{user: app}")),
-        prefix="raftfleet-",
-        timeout=settings.duration("timeout", None) or _TIMEOUT,
-    )
+    via, target = settings.via(hosts), settings.target(address)
     return Endpoint(
         target=target,
         client=_client(settings, target, system, base),
@@ -141,7 +166,7 @@ def _endpoint(settings: _Settings, system: System, hosts: Collection[str], base:
     )
 
 
-def _client(settings: _Settings, target: Target, system: System, base: Path) -> type[Client]:
+def _client(settings: EndpointSettings, target: Target, system: System, base: Path) -> type[Client]:
     """Load an endpoint's client class, and let its constructor validate the target."""
     name, source = settings.string("client").strip(), settings.at("client")
     directory = Path(source.file).parent if source and Path(source.file).is_file() else base
@@ -149,10 +174,5 @@ def _client(settings: _Settings, target: Target, system: System, base: Path) -> 
         client = client_class(name or None, system, directory)
     except UsageError as error:
         settings.reject("client", error.message, error.hint)
-    try:
-        client(target)
-    except Exception as error:  # noqa: BLE001 - a user's class can raise anything
-        hint = error.hint if isinstance(error, UsageError) else None
-        hint = hint or "check the endpoint's `address`, `options` and `client`"
-        settings.reject("address", describe_error(error, client, target), hint)
+    settings.try_out(client, target)
     return client

@@ -1,4 +1,10 @@
 driver: {name: etcd, class_name: EtcdClient}
+standard_client:
+  port: client
+  options: {user: etcd_user, password: etcd_password}
+  uses_any_node: true
+  advice:
+    timed out: It waited for its request timeout on members that had no leader. A shorter request timeout shortens the outage
 compared_settings:
   timeouts: [election-timeout, heartbeat-interval, pre-vote]
   durability: [unsafe-no-fsync]

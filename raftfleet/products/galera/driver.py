@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 import pymysql
 
 from raftfleet.systems.drivers.library import LibraryClient, in_background
-from raftfleet.systems.drivers.settings import Settings, container_name
+from raftfleet.systems.drivers.settings import Settings, container_name, describe
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown
 
 if TYPE_CHECKING:
@@ -81,7 +81,24 @@ class MysqlClient(LibraryClient[_Connection]):
             in_background(lambda: _complete_handshake(connection, sock))
             raise
         connection.connect(sock)
+        if self.target.standard:  # the next connection goes to another server
+            self._servers = sorted(self._servers, key=server.__eq__)
         return connection
+
+    def write(self, key: str, value: str) -> WriteOutcome:
+        """Store a value. After an error, the standard client moves to the next server.
+
+        PyMySQL has no failover, so an application with a list of hosts has to do the same.
+        """
+        if not self.target.standard:
+            return super().write(key, value)
+        try:
+            outcome = super().write(key, value)
+        except pymysql.Error as error:
+            outcome = Unknown(describe(error))
+        if not isinstance(outcome, Ack):
+            self.close()
+        return outcome
 
     def disconnect(self, connection: _Connection) -> None:
         """Close the PyMySQL connection."""

@@ -1,5 +1,11 @@
 driver: {name: mysql, class_name: MysqlClient, library: pymysql}
 standalone: {mariadbd: MariaDB without Galera, mysqld: MySQL without Galera}
+standard_client:
+  port: client
+  login: "{user: USER, password: PASSWORD, database: DATABASE}"
+  uses_any_node: true
+  advice:
+    timed out: It waited for a node that did not respond. Shorter connect and read timeouts shorten the outage
 compared_settings:
   sources:
     evs.keepalive_period: galera_keepalive_period

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import random
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
@@ -135,7 +134,7 @@ class NatsClient(LibraryClient[NatsConnection]):
 
     def __init__(self, target: Target) -> None:
         self._settings = settings = Settings(target, {"nats": False, "tls": True}, 4222, _OPTIONS)
-        super().__init__(target, random.sample(settings.servers, len(settings.servers)))
+        super().__init__(target, settings.shuffled_servers())
         self._owns_bucket = not settings.text("bucket")
         self._name = settings.text("bucket", container_name(target))
         self._replicas = settings.number("replicas", 3)

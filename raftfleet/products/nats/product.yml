@@ -1,5 +1,12 @@
 driver: {name: nats, class_name: NatsClient, library: nats}
 messaging_driver: {name: jetstream, class_name: JetstreamClient, library: nats, extra: nats}
+standard_client:
+  class_name: NatsPublisher
+  port: client
+  options: {user: nats_user, password: nats_password, token: nats_token}
+  advice:
+    cannot reconnect: It waited to reconnect to an advertised address. Check `client_advertise` on the servers, and the client's `reconnect_time_wait`
+    "": It stayed on a server that could not serve the stream. Lower the client's `ping_interval`, and reconnect after repeated errors
 compared_settings:
   sources:
     lame_duck_grace_period: nats_lame_duck_grace_period

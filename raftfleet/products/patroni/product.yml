@@ -1,5 +1,12 @@
 driver: {name: postgresql, class_name: PostgresqlClient, library: psycopg}
 standalone: {postgres: PostgreSQL without Patroni}
+standard_client:
+  port: postgresql
+  address: postgresql://{servers}/?target_session_attrs=read-write
+  login: "{user: USER, password: PASSWORD, dbname: DATABASE}"
+  advice:
+    no response: It waited for a host that did not respond. Lower `connect_timeout` and `tcp_user_timeout` in the connection string
+    read-only: It waited for a host that accepts writes. Close pooled connections after a read-only error
 compared_settings:
   sources:
     ttl: patroni_ttl

@@ -1,4 +1,19 @@
 driver: {name: redis, class_name: RedisClient, library: redis}
+standard_client:
+  port: sentinel
+  hosts: redis_sentinels
+  address: redis+sentinel://{servers}/mymaster
+  options:
+    master: redis_sentinel_name
+    user: redis_user
+    password: redis_password
+    sentinel_user: redis_sentinel_user
+    sentinel_password: redis_sentinel_password
+  advice:
+    NOREPLICAS|good replicas: >-
+      It waited for the Sentinels to demote the old master. No server setting shortens that: make the application
+      reconnect after NOREPLICAS or `+switch-master`
+    (?i)time: It waited for a server that did not respond. A lower `socket_timeout` shortens the outage
 compared_settings:
   sources:
     failover-timeout: redis_failover_timeout

@@ -1,4 +1,11 @@
 driver: {name: vault, class_name: VaultClient}
+standard_client:
+  port: api
+  address: "{servers}/{vault_test_path}"
+  options: {token: vault_token}
+  advice:
+    redirect: It was redirected to a node that did not serve it. Check `api_addr` on each node
+    timed out: It waited for requests to the former active node. A lower `VAULT_CLIENT_TIMEOUT` shortens the outage
 compared_settings:
   timeouts: [performance_multiplier, seal]
   identifiers: [cluster_name]

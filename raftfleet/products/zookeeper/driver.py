@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import random
 import threading
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
@@ -36,7 +35,7 @@ class ZookeeperClient(LibraryClient[Any]):
 
     def __init__(self, target: Target) -> None:
         self._settings = settings = Settings(target, {"zookeeper": False, "zk": False}, 2181)
-        super().__init__(target, random.sample(settings.servers, len(settings.servers)))
+        super().__init__(target, settings.shuffled_servers())
         self._parent = "/" + f"{settings.path}/{container_name(target)}".lstrip("/")
 
     def connect(self, server: Server, timeout: float) -> Any:

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import http.client
 import json
-import random
 import select
 import time
 from abc import abstractmethod
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.systems.client import Client
-from raftfleet.systems.protocol import AccessError, Refused, UnsentError
+from raftfleet.systems.protocol import AccessError, Refused, Unknown, UnsentError
 from raftfleet.transport.deadline_socket import left
 
 from .settings import Settings, connect_timeout, describe
@@ -37,7 +36,7 @@ class HttpClient(Client):
     def __init__(self, target: Target, port: int, options: Collection[str] = ()) -> None:
         super().__init__(target)
         self.settings = Settings(target, {"http": False, "https": True}, port, options)
-        self._servers = random.sample(self.settings.servers, len(self.settings.servers))
+        self._servers = self.settings.shuffled_servers()
         self._connection: http.client.HTTPConnection | None = None
         self._used = False
 
@@ -57,6 +56,10 @@ class HttpClient(Client):
             return self.put(key, value)
         except UnsentError as error:
             return Refused(str(error))
+        except AccessError as error:
+            if not self.target.standard:
+                raise
+            return Unknown(str(error))  # a new client would return to the server that failed
 
     @abstractmethod
     def put(self, key: str, value: str) -> WriteOutcome:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import random
 import re
 import socket
 import ssl
@@ -56,7 +57,9 @@ def invalid(target: Target, problem: str, hint: str) -> UsageError:
 
 def container_name(target: Target) -> str:
     """Return the name of the table, bucket or znode that a driver creates for an endpoint's keys."""
-    return "raftfleet_endpoint_" + re.sub(r"[^A-Za-z0-9_-]", "_", target.name)
+    # Observations take no lock, so several standard clients can run concurrently.
+    name = target.prefix.removeprefix("raftfleet-").rstrip("-") if target.standard else target.name
+    return "raftfleet_endpoint_" + re.sub(r"[^A-Za-z0-9_-]", "_", name)
 
 
 def connect_timeout(target: Target, servers: int) -> float:
@@ -144,6 +147,14 @@ class Settings:
         conceal(self.text(name) for name in known if is_secret_name(name))
         implied = schemes[self.scheme] or any(map(self.text, _TLS_FILES))
         self.tls = self._tls_context() if self.flag("tls", default=implied) else None
+        if standard := target.standard:
+            self.servers.sort(key=lambda server: server != standard.first)
+            self.tls = self.tls or (standard.tls if self.flag("tls", default=True) else None)
+
+    def shuffled_servers(self) -> list[Server]:
+        """Return the servers in random order. The standard client's order is reproducible."""
+        servers = self.servers
+        return [*servers] if self._target.standard else random.sample(servers, len(servers))
 
     def text(self, name: str, default: str = "") -> str:
         """Return an option's value as text, or ``default`` if the option is not set."""
@@ -174,7 +185,8 @@ class Settings:
 
     def server_name(self, host: str) -> str:
         """Return the name that the TLS certificate of the server at ``host`` must contain."""
-        return self.text("server_name", host)
+        names = self._target.standard.server_names if self._target.standard else {}
+        return self.text("server_name", names.get(host, host))
 
     def connect(self, server: Server, timeout: float, *, tls: bool = True) -> socket.socket:
         """Open a connection to a server, through the endpoint's SSH tunnel if it has one.

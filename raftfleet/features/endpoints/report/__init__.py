@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.checks import Verdict
+from raftfleet.features.endpoints.analysis import lags_behind
 from raftfleet.features.endpoints.events import EndpointDescribed
 from raftfleet.features.endpoints.result import Endpoints
 from raftfleet.report.feature_report import FeatureReport
@@ -15,7 +16,7 @@ from raftfleet.report.text import duration_range
 
 from .lanes import EndpointLanes
 from .summary_json import EndpointKeys, endpoint_json
-from .text import endpoint_text
+from .text import endpoint_text, standard_outage
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -47,12 +48,37 @@ class EndpointsReport(FeatureReport):
         limit = drill.outage_limit.seconds if drill.outage_limit else None
         lines = [
             ResultRow(
-                "endpoint", endpoint_text(each, limit), Verdict.of_client(each, drill.look_at)
+                "endpoint",
+                endpoint_text(each, limit),
+                Verdict.of_client(each, drill.look_at),
+                routine=each.standard and each.lost == each.total_lost == 0,
             )
             for each in drill.features[Endpoints].clients
         ]
         lines.sort(key=lambda row: list(Verdict).index(row.verdict), reverse=True)
         rows.add(lines)
+        if (client := drill.features[Endpoints].standard) and client.outage:
+            nodes = next(row for row in rows if row.about == "outage")
+            rows.replace(
+                "outage",
+                f"{standard_outage(client)} for the standard client; {nodes.text}",
+                nodes.verdict,
+            )
+            is_explained = any(finding.hint == client.advice for finding in drill.look_at[:1])
+            if client.usual_error and lags_behind(client, drill.outage_bounds) and not is_explained:
+                text = ". ".join(filter(None, (client.advice, f"Its error: {client.usual_error}")))
+                rows.add([ResultRow("client", text, minor=True)], before="lost")
+
+    def cells(self, drill: DrillSummary) -> dict[str, str]:
+        """Show the standard client's outage in the table of drills, if it is the longer outage."""
+        client, nodes = drill.features[Endpoints].standard, drill.outage_bounds
+        if (
+            client
+            and client.outage
+            and client.outage.lo > (nodes.hi if nodes else drill.shortest_outage or 0)
+        ):
+            return {"outage": standard_outage(client)}
+        return {}
 
     def details(self, drill: DrillJudgement) -> list[str]:
         """Return a line for each client endpoint."""

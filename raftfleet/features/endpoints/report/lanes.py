@@ -32,13 +32,13 @@ class EndpointLanes:
     def __init__(self) -> None:
         self._writes = WriteRuns()
         self._reads: dict[str, list[Attempt]] = defaultdict(list)
-        self._endpoints: dict[str, None] = {}
+        self._writers: set[tuple[str, str]] = set()
 
     def add(self, event: Event) -> None:
         """Record an event if it is a write or a read through a client endpoint."""
         if not isinstance(event, EndpointWrite | EndpointWritesSkipped | EndpointRead):
             return
-        self._endpoints[event.endpoint] = None
+        self._writers.add((event.endpoint, event.connection))
         lane = _lane_name(event.endpoint, event.connection)
         if isinstance(event, EndpointWrite):
             self._writes.add(lane, event)
@@ -55,12 +55,11 @@ class EndpointLanes:
                 for outage in endpoint.outages:
                     lane = _lane_name(endpoint.name, outage.connection)
                     outages[lane].append(_outage(lane, outage))
-        for name in sorted(self._endpoints):
-            for connection in _CONNECTIONS:
-                lane = _lane_name(name, connection)
-                reads = outcome_bars(self._reads[lane], "read", f"through {lane}", _READS)
-                marks = [*self._writes.through(lane), *reads, *outages[lane]]
-                yield Lane("Endpoints", lane, marks)
+        for name, connection in sorted(self._writers, key=lambda w: (w[0], w[1] != "pooled")):
+            lane = _lane_name(name, connection)
+            reads = outcome_bars(self._reads[lane], "read", f"through {lane}", _READS)
+            marks = [*self._writes.through(lane), *reads, *outages[lane]]
+            yield Lane("Endpoints", lane, marks)
 
 
 def _lane_name(endpoint: str, connection: str) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, TypedDict
+from typing import TYPE_CHECKING, Annotated, NotRequired, TypedDict
 
 from raftfleet.checks import Verdict
 from raftfleet.report.json_values import From, OptionalText, Seconds, to_json
@@ -20,12 +20,14 @@ class Endpoint(TypedDict):
     ``outage`` is the longest time without an acknowledged write, and ``outages`` has it separately
     for ``pooled`` and for ``new`` connections. ``counted_outage`` excludes the time in which the
     drill left no quorum, and is compared with limits. ``lost`` excludes ``lost_as_configured``.
-    ``recovered`` and ``lost`` are null if they are unknown.
+    ``recovered`` and ``lost`` are null if they are unknown. ``standard`` is true for the product's
+    standard client.
     """
 
     name: str
     address: str
     via: OptionalText
+    standard: NotRequired[bool]
     verdict: Verdict
     recovered: bool | None
     outage: Seconds | None

@@ -12,7 +12,7 @@ from raftfleet.report.text import duration_range, one_line
 if TYPE_CHECKING:
     from raftfleet.features.endpoints.analysis import EndpointResult
 
-__all__ = ["endpoint_text"]
+__all__ = ["endpoint_text", "standard_outage"]
 
 _SIMILAR: Final = 0.5
 """The outages of an endpoint's two writers are shown separately if they differ by more seconds."""
@@ -31,6 +31,11 @@ def endpoint_text(endpoint: EndpointResult, limit: float | None = None) -> str:
     if endpoint.recovered is False and endpoint.last_error:
         parts.append(f"last error: {one_line(endpoint.last_error)}")
     return f"{endpoint.name}: {'; '.join(parts)}"
+
+
+def standard_outage(client: EndpointResult) -> str:
+    """Return the length of the standard client's outage, such as "2.0-2.2 s"."""
+    return _outage(client).removeprefix("outage ").replace("no outage", "none")
 
 
 def _outage(endpoint: EndpointResult) -> str:

@@ -41,7 +41,7 @@ class Connection(BaseConnection, Client):
                 raise self._wrong_result("write", outcome, "Ack(), Refused(...) or Unknown(...)")
         except ClientError as error:
             return Unknown(str(error))
-        return self._failed(outcome)
+        return self._failed(outcome, reconnects=self.target.standard is not None)
 
     def read(self, keys: Sequence[str]) -> Mapping[str, str]:
         """Return the value of each of these keys that exists."""

@@ -48,6 +48,9 @@ def find_endpoint_residue(runs: Path, endpoints: Sequence[Endpoint]) -> Iterator
         unremoved(runs, [ev.EndpointDescribed], ev.EndpointKeysRemoved) if endpoints else ()
     ):
         written = [write.key for write in journal.of(ev.EndpointWrite)]
+        skipped = any(skip.endpoint == event.endpoint for skip in journal.of(ev.EndpointSkipped))
+        if skipped:  # a client that was denied its writes cannot delete either
+            written = [w.key for w in journal.of(ev.EndpointWrite) if w.outcome == "ok"]
         endpoint = known.get((event.endpoint, event.address))
         if endpoint and any(key.startswith(event.prefix) for key in written):
             keys = [k for c in CONNECTIONS for k in possible_keys(event.prefix, c, written)]

@@ -98,8 +98,7 @@ class EndpointTraffic:
         self._running = False
         self._lock = threading.Lock()
 
-    def begin(self) -> str | None:
-        """Start the writers and wait until the endpoint works. Return the problem if it does not."""
+    def _describe(self) -> None:
         endpoint = self._endpoint
         self._recorder.record(
             ev.EndpointDescribed(
@@ -108,8 +107,15 @@ class EndpointTraffic:
                 client=endpoint.client.__name__,
                 prefix=self._target.prefix,
                 via=endpoint.via,
+                standard=self._target.standard is not None,
+                advice=tuple(endpoint.advice.items()),
             )
         )
+
+    def begin(self) -> str | None:
+        """Start the writers and wait until the endpoint works. Return the problem if it does not."""
+        endpoint = self._endpoint
+        self._describe()
         deadline = Deadline.after(_START_TIMEOUT, self._clock)
         with self._recorder.waiting(f"endpoint {endpoint.name} to work", deadline.seconds) as wait:
             problem = self._until(self._set_up, deadline, is_final=is_rejection)
@@ -204,6 +210,7 @@ class EndpointTraffic:
         problem_now: Callable[[], str | bool | None],
         deadline: Deadline,
         is_final: Callable[[str], bool] = lambda _: False,
+        interval: float = 0.0,
     ) -> str | None:
         """Poll the function ``problem_now`` until it returns a false value, and then return None.
 
@@ -216,7 +223,7 @@ class EndpointTraffic:
             if stopped or deadline.passed or is_final(str(problem)):
                 return str(problem)
             with wakeup:
-                self._clock.wait(wakeup, min(_CHECK_INTERVAL, deadline.left))
+                self._clock.wait(wakeup, min(interval or _CHECK_INTERVAL, deadline.left))
         return None
 
     def read_back(self) -> None:

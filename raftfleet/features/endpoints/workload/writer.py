@@ -53,7 +53,10 @@ class EndpointWriter(Writer[Connection]):
         clock: Clock,
     ) -> None:
         keys = Creates(f"{target.prefix}{connection}-")
-        super().__init__(f"{connection} via {target.name}", keys, clock, most=_MOST_IN_FLIGHT)
+        # Further connections would find a new leader sooner than the standard client's library.
+        most = 1 if target.standard else _MOST_IN_FLIGHT
+        super().__init__(f"{connection} via {target.name}", keys, clock, most=most)
+        self.last_acknowledged = 0.0
         self.acknowledged: list[str] = []
         self.uncertain: list[str] = []
         self.reads: list[ev.EndpointRead] = []
@@ -68,6 +71,8 @@ class EndpointWriter(Writer[Connection]):
         """Close the writer's pooled connections. Stopping the writer does not close them."""
         for client in self._clients:
             client.close()
+            if self._target.standard and self.last_error:  # its library can have queued writes
+                client.await_closed(self._target.timeout)
 
     def _new_client(self) -> Connection:
         return Connection(self._target, self._connector)
@@ -92,7 +97,7 @@ class EndpointWriter(Writer[Connection]):
         )
 
     def _ended(self, client: Connection, write: Write, outcome: WriteOutcome) -> None:
-        self._recorder.record(
+        event = self._recorder.record(
             ev.EndpointWrite(
                 t=self._clock.monotonic(),
                 endpoint=self._target.name,
@@ -106,7 +111,9 @@ class EndpointWriter(Writer[Connection]):
         )
         if isinstance(outcome, Ack):
             self.acknowledged.append(write.key)
-            self._read(client, write)
+            self.last_acknowledged = event.t
+            if not self._target.standard:
+                self._read(client, write)
         else:
             self.last_error = outcome.reason
             if not isinstance(outcome, Refused):

@@ -1,0 +1,172 @@
+"""Derives the endpoint of a product's standard client from the nodes and `raft_standard_client`."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from raftfleet.cluster.api.settings import api_settings_of, certified_name, tls_context
+from raftfleet.products import product_module
+from raftfleet.record import Record
+from raftfleet.systems.client import StandardSettings
+from raftfleet.systems.drivers import MissingLibraryError, load_client
+from raftfleet.workload.credentials import conceal_passwords
+
+from .settings import Endpoint, EndpointSettings
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+
+    from raftfleet.cluster.api.settings import ApiSettings
+    from raftfleet.project.fleet import Fleet
+    from raftfleet.systems.client import Client
+    from raftfleet.systems.protocol import Node
+
+__all__ = ["Declared", "StandardClient"]
+
+_VARIABLE: Final = "raft_standard_client"
+_WRITE_RATE: Final = 5.0
+_WRITES_PER_LIMIT: Final = 5
+_LOOPBACK: Final = re.compile(r"localhost|127\..*|::1")
+
+
+class Declared(Record, frozen=True):
+    """The section `standard_client` of a product's `product.yml`.
+
+    Attributes:
+        port: The name of the port to which the client connects.
+        hosts: The variable that lists the hosts of that port, if they are not the nodes.
+        address: A format string with ``servers`` and the nodes' variables.
+        options: The variable that holds each option of the driver.
+        login: An example of the options that the user has to set, if raftfleet itself does not use
+            the port. Such a port does not have the TLS settings of the API either.
+        class_name: The class in the product's `standard_client.py`, if it is not the driver.
+        uses_any_node: Whether each node in the client's list serves it. The return of a stopped node
+            then hides nothing, and a drill does not delay it.
+        advice: The explanation of a long outage, by a pattern of the client's usual error.
+    """
+
+    port: str
+    hosts: str = ""
+    address: str = "{servers}"
+    options: Mapping[str, str] = {}
+    login: str = ""
+    class_name: str = ""
+    uses_any_node: bool = False
+    advice: Mapping[str, str] = {}
+
+
+class StandardClient:
+    """The standard client of one cluster. The constructor raises `UsageError` for invalid settings.
+
+    ``with_transport`` adds the SSH connection to an endpoint that has `via`.
+    """
+
+    def __init__(
+        self,
+        declared: Declared,
+        settings: EndpointSettings,
+        fleet: Fleet,
+        with_transport: Callable[[Endpoint], Endpoint],
+    ) -> None:
+        conceal_passwords(settings.given)
+        if settings.string("client"):
+            hint = "define an endpoint with that client in `raft_endpoints`"
+            settings.reject("client", f"`{_VARIABLE}` cannot have another `client`", hint)
+        self.name, self.declared = settings.name, declared
+        self._fleet, self._with_transport = fleet, with_transport
+        self._via = settings.via(fleet.inventory.hosts)
+        self._given = settings.target(settings.string("address").strip())
+        self._recovery_timeout = settings.duration("recovery_timeout", None)
+        self._write_rate = settings.write_rate(0.0)
+        if settings.given and not self._missing_library():
+            settings.try_out(self._class(), self.endpoint(fleet.nodes).target)
+
+    def obstacle(self, nodes: Sequence[Node]) -> str:
+        """Return what the user has to add before the client can run, or "". No host is contacted."""
+        return "; ".join(filter(None, [self._missing_library(), *self._missing_settings(nodes)]))
+
+    def _missing_library(self) -> str:
+        try:
+            self._class()
+        except MissingLibraryError as error:
+            return f"its library is missing: {error.hint}"
+        return ""
+
+    def _missing_settings(self, nodes: Sequence[Node]) -> Iterator[str]:
+        given, apis = self._given, [self._api(node) for node in nodes]
+        if given.address:
+            return
+        if self.declared.login and "user" not in given.options:
+            yield f"it needs a login: set `{_VARIABLE}: {{options: {self.declared.login}}}`"
+        needs_certificate = any(api.asks_on_host and self._uses_tls(api) for api in apis)
+        if needs_certificate and "cert_file" not in given.options:
+            yield "it needs a client certificate: set `api_cert_file` and `api_key_file`"
+        # On the controller, such an address could lead to an unrelated server.
+        is_local = any(_LOOPBACK.fullmatch(self._server(node)[0]) for node in nodes)
+        if not self._via and (is_local or any(api.via == "ssh" for api in apis)):
+            yield f"it needs a host that reaches all nodes: set `{_VARIABLE}: {{via: HOST}}`"
+
+    def endpoint(
+        self, nodes: Sequence[Node], leader: str = "", max_outage: float | None = None
+    ) -> Endpoint:
+        """Return the client's endpoint. It starts on the ``leader``, which most faults target."""
+        declared, first = self.declared, min(nodes, key=lambda node: node.name != leader)
+        variables, servers = first.variables, [self._server(node) for node in nodes]
+        if isinstance(hosts := variables.get(declared.hosts), list | tuple) and hosts:
+            servers = [(str(host), self._server(first)[1]) for host in hosts]
+        listed = ",".join(f"{f'[{h}]' if ':' in h else h}:{port}" for h, port in servers)
+        address = declared.address.format_map(defaultdict(str, variables, servers=listed))
+        options = {key: variables[v] for key, v in declared.options.items() if variables.get(v)}
+        target = replace(
+            self._given,
+            address=self._given.address or address,
+            options={**options, **self._given.options},
+            standard=self._from_nodes(nodes, first),
+        )
+        rate = max(_WRITE_RATE, _WRITES_PER_LIMIT / max_outage if max_outage else 0)
+        endpoint = Endpoint(
+            target=target,
+            client=self._class(),
+            via=self._via,
+            recovery_timeout=self._recovery_timeout,
+            write_rate=self._write_rate or rate,
+            advice=declared.advice,
+        )
+        return self._with_transport(endpoint)
+
+    def _from_nodes(self, nodes: Sequence[Node], first: Node) -> StandardSettings:
+        if not self._uses_tls(api := self._api(first)):
+            return StandardSettings(first=self._server(first))
+        trusted = "".join(self._api(node).ca for node in nodes)
+        return StandardSettings(
+            first=self._server(first),
+            tls=tls_context(first, msgspec.structs.replace(api, ca=trusted)),
+            server_names={self._server(n)[0]: certified_name(n, self._api(n)) for n in nodes},
+        )
+
+    def _class(self) -> type[Client]:
+        system = self._fleet.system
+        client = load_client(system.driver, self._fleet.system_folders[0])
+        if self.declared.class_name:
+            module = product_module(system.name, "standard_client")
+            client = getattr(module, self.declared.class_name)
+        return client
+
+    def _ports(self, node: Node) -> dict[str, int]:
+        return {port.name: port.number for port in self._fleet.system.ports(node)}
+
+    def _api(self, node: Node) -> ApiSettings:
+        return api_settings_of(node, self._ports(node))
+
+    def _uses_tls(self, api: ApiSettings) -> bool:
+        return not self.declared.login and bool(api.tls_ports([self.declared.port]))
+
+    def _server(self, node: Node) -> tuple[str, int]:
+        api, port = self._api(node), self.declared.port
+        host = (api.via == "direct" and api.address) or node.identity.address
+        return host, api.ports.get(port) or self._ports(node)[port]

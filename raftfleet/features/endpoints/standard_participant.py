@@ -1,0 +1,107 @@
+"""Runs the product's standard client during a drill, or records why it cannot run."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING
+
+from raftfleet.journal.cluster_state import ProcessState
+from raftfleet.systems.drivers.library import in_background
+from raftfleet.workload.participants import Participant
+
+from .events import EndpointSkipped
+from .workload.standard_traffic import StandardTraffic
+
+if TYPE_CHECKING:
+    import threading
+    from concurrent.futures import Future
+
+    from raftfleet.cluster import Control
+    from raftfleet.drills.declaration import Declaration
+    from raftfleet.workload.traffic import Traffic
+
+    from .standard_client import StandardClient
+
+__all__ = ["StandardParticipant"]
+
+
+class StandardParticipant(Participant):
+    """Writes with the standard client for as long as the drill writes directly to the nodes."""
+
+    def __init__(
+        self, client: StandardClient, control: Control, drill: Declaration, stop: threading.Event
+    ) -> None:
+        self._client, self._control, self._drill, self._stop = client, control, drill, stop
+        self._starting: Future[str | None] | None = None
+        self._through: StandardTraffic | None = None
+
+    @property
+    def keys(self) -> list[str]:
+        """The keys that the client may have created."""
+        return self._through.keys if self._through else []
+
+    def prepare(self, traffic: Traffic) -> None:
+        """Start the client in the background, while the drill waits for its first direct writes."""
+        del traffic
+        self._starting = in_background(self._start)
+
+    def _start(self) -> str | None:
+        cluster = self._control.cluster
+        nodes = [cluster.access(name).node for name in cluster.names]
+        if obstacle := self._client.obstacle(nodes):
+            return obstacle
+        state = cluster.recorder.cluster_state
+        leader = next(iter([*state.leaders().values(), *state.live()]), "")
+        self._through = StandardTraffic(
+            self._client.endpoint(nodes, leader, self._drill.budget.get("outage")),
+            cluster.recorder,
+            cluster.clock,
+            prefix=f"raftfleet-{os.urandom(3).hex()}-c-",
+            wait_timeout=cluster.settings.wait_timeout,
+            stop=self._stop,
+        )
+        return self._through.begin()
+
+    def begin(self) -> str:
+        """Wait for the client's first write. If that fails, the drill continues without the client."""
+        control = self._control
+        if self._starting and (reason := self._starting.result()):
+            control.recorder.record(EndpointSkipped(endpoint=self._client.name, reason=reason))
+            self.close()
+        elif self._through and control.writes.traffic:
+            control.writes.traffic.on_pause.append(self._through.set_paused)
+        control.waits.raise_if_interrupted()
+        return ""
+
+    def await_recovery(self, without: str = "") -> str:
+        """Wait until the client writes again, if the cluster can accept writes.
+
+        Libraries stay on a partitioned or paused node whatever the cluster's configuration. The
+        client is therefore required to work without a node only if that node's process has ended.
+        """
+        writes, state = self._control.writes, self._control.recorder.cluster_state
+        is_serving = writes.writing_without(without) if without else writes.has_quorum()
+        if not (self._through and is_serving and (traffic := writes.traffic)):
+            return ""
+        is_down = without in state.nodes_in_state(ProcessState.DOWN) and not state.faults
+        if not (is_down and self._client.declared.uses_any_node):
+            self._through.await_write(
+                without,
+                lambda: sum(traffic.acknowledged().values()),
+                required=is_down or not without,
+            )
+            self._control.waits.raise_if_interrupted()
+        return ""
+
+    def read_back(self) -> None:
+        """Read the client's acknowledged writes back."""
+        if self._through:
+            self._through.read_back()
+
+    def close(self) -> None:
+        """Disconnect, and delete the keys unless `keep_data` is set."""
+        if self._starting:
+            self._starting.exception()  # waits for the start
+        through, self._through = self._through, None
+        if through:
+            through.close(keep_data=self._drill.keep_data)

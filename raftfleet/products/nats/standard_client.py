@@ -1,0 +1,174 @@
+"""The standard client for NATS: nats-py with one seed and the addresses that the cluster advertises."""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, Final
+
+from nats.aio.client import Client as Nats
+from nats.errors import Error as NatsError
+from nats.js.errors import NoStreamResponseError, NotFoundError
+
+from raftfleet.systems.client import Client
+from raftfleet.systems.drivers.settings import Settings, describe, silence
+from raftfleet.systems.protocol import Ack, Refused, Unknown, UnsentError
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from raftfleet.systems.client import Target
+    from raftfleet.systems.drivers.settings import Server
+    from raftfleet.systems.protocol import WriteOutcome
+
+__all__ = ["NatsPublisher"]
+
+silence("nats")
+silence("asyncio")
+
+_STREAM: Final = "raftfleet"
+
+
+class _Loop(asyncio.SelectorEventLoop):
+    """An event loop that applies the tunnel and the certificate names to nats-py's connections."""
+
+    def __init__(self, target: Target, settings: Settings) -> None:
+        super().__init__()
+        self._target, self._settings = target, settings
+        self.server: Server = settings.servers[0]
+        self.transport: asyncio.Transport | None = None
+        self.set_exception_handler(lambda _loop, _context: None)
+
+    async def create_connection(self, protocol_factory: Any, *server: Any, **_: Any) -> Any:
+        self.server = server
+        host, port = self._target.route(*server)
+        self.transport, protocol = await super().create_connection(protocol_factory, host, port)
+        return self.transport, protocol
+
+    async def start_tls(self, *arguments: Any, **options: Any) -> Any:
+        options["server_hostname"] = self._settings.server_name(options["server_hostname"])
+        return await super().start_tls(*arguments, **options)
+
+
+class NatsPublisher(Client):
+    """Publishes to the drills' stream, whose leader is the target of faults."""
+
+    _loop: _Loop
+    _nats: Nats
+
+    def __init__(self, target: Target) -> None:
+        super().__init__(target)
+        self._settings = Settings(target, {"nats": False, "tls": True}, 4222, ("token",))
+        self._subject = f"{_STREAM}.{target.prefix}"
+        self._errors: dict[Server, str] = {}
+
+    def open(self) -> None:
+        """Connect to the first server that accepts the login, and use it as the seed."""
+        self._loop, servers = _Loop(self.target, self._settings), self._settings.servers
+        seed = next((server for server in servers if self._connect([server])), None)
+        if seed and not self._advertises_known_hosts():
+            # Other hosts can be private to the application's network.
+            self._disconnect()
+            self._connect(sorted(servers, key=seed.__ne__))
+        if not self._nats.is_connected:
+            raise UnsentError(f"cannot connect to {self._failures()}")
+
+    def _connect(self, servers: Sequence[Server]) -> bool:
+        async def note(error: Exception) -> None:
+            self._errors[self._loop.server] = describe(error)
+
+        settings, self._nats = self._settings, Nats()
+        connecting = self._nats.connect(
+            [f"nats://{f'[{host}]' if ':' in host else host}:{port}" for host, port in servers],
+            name="raftfleet",
+            user=settings.user or None,
+            password=settings.password or None,
+            token=settings.text("token") or None,
+            tls=settings.tls,
+            error_cb=note,
+            allow_reconnect=False,  # a rejected login must not be repeated
+            dont_randomize=True,
+        )
+        try:
+            self._loop.run_until_complete(asyncio.wait_for(connecting, self.target.timeout))
+        except (NatsError, OSError) as error:
+            self._errors.setdefault(servers[0], describe(error))
+            self._disconnect()
+            return False
+        self._nats.options.update(allow_reconnect=True, dont_randomize=False)
+        return True
+
+    def _advertises_known_hosts(self) -> bool:
+        """Return whether the seed advertises an address on the host of every other server."""
+        advertised = {url.hostname for url in self._nats.discovered_servers}
+        others = (server for server in self._settings.servers if server != self._loop.server)
+        try:
+            return all(
+                host in advertised or socket.gethostbyname(host) in advertised for host, _ in others
+            )
+        except OSError:
+            return False
+
+    def _failures(self) -> str:
+        return "; ".join(f"{host}:{port}: {error}" for (host, port), error in self._errors.items())
+
+    def _disconnect(self) -> None:
+        if self._loop.transport:
+            self._loop.transport.abort()  # buffered messages must not be sent after the clean-up
+        with suppress(Exception):
+            self._loop.run_until_complete(asyncio.wait_for(self._nats.close(), self.target.timeout))
+        if tasks := asyncio.all_tasks(self._loop):
+            for task in tasks:
+                task.cancel()
+            self._loop.run_until_complete(asyncio.wait(tasks, timeout=self.target.timeout))
+
+    def close(self) -> None:
+        """Close the connection and its event loop."""
+        self._disconnect()
+        self._loop.close()
+
+    def write(self, key: str, value: str) -> WriteOutcome:
+        """Publish a message. While nats-py reconnects, it buffers the message."""
+        # The loop runs only during calls, so it first has to notice a connection that has ended.
+        self._loop.run_until_complete(asyncio.sleep(0.001))
+        if self._nats.is_closed:
+            raise UnsentError("nats-py has given up reconnecting")
+        try:
+            publishing = self._jetstream.publish(f"{self._subject}.{key}", value.encode())
+            self._loop.run_until_complete(publishing)
+        except NoStreamResponseError as error:
+            return Refused(describe(error))
+        except (NatsError, OSError) as error:
+            if self._nats.is_connected:
+                return Unknown(describe(error))
+            tried = ", ".join(f"{host}:{port}" for host, port in sorted(self._errors))
+            return Unknown(f"cannot reconnect to {tried or 'any server'}")
+        self._errors.clear()
+        return Ack()
+
+    def read(self, keys: Sequence[str]) -> Mapping[str, str]:
+        """Get the messages of these keys from the stream's leader."""
+        values = {}
+
+        async def get(key: str) -> None:
+            with suppress(NotFoundError):
+                message = await self._jetstream.get_last_msg(_STREAM, f"{self._subject}.{key}")
+                values[key] = (message.data or b"").decode()
+
+        async def get_all() -> None:
+            await asyncio.gather(*map(get, keys))
+
+        self._loop.run_until_complete(get_all())
+        return values
+
+    def clean_up(self, keys: Sequence[str]) -> None:
+        """Purge all messages of this client."""
+        del keys
+        with suppress(NotFoundError):
+            purging = self._jetstream.purge_stream(_STREAM, subject=f"{self._subject}.>")
+            self._loop.run_until_complete(purging)
+
+    @property
+    def _jetstream(self) -> Any:
+        return self._nats.jetstream(timeout=self.target.timeout)

@@ -1,0 +1,125 @@
+"""Clients that use no code of raftfleet, with a timeout of 2 s and otherwise default settings.
+
+Each function takes a test cluster and its addresses, and yields a function that writes once.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from contextlib import closing, contextmanager, suppress
+from itertools import cycle
+
+import nats
+import psycopg
+import pymysql
+import requests
+from kazoo.client import KazooClient
+from redis import Sentinel
+
+from tests.products.galera.cluster import PORT as GALERA_PORT
+from tests.products.vault.cluster import PORT as VAULT_PORT
+
+TIMEOUT = 2
+
+
+def _reconnecting(addresses, connect, send):
+    """For a library that does not reconnect: after an error, connect to the next address."""
+    addresses, connections = cycle(addresses), []
+
+    def write():
+        if not connections:
+            connections.append(connect(next(addresses)))
+        try:
+            send(connections[0])
+        except Exception:
+            with suppress(Exception):
+                connections.pop().close()
+            raise
+
+    yield write
+
+
+def _post(cluster):
+    session = requests.Session()
+    session.trust_env, session.verify = False, str(cluster.fleet.folder / "tls/ca.crt")
+
+    def post(url, body, **headers):
+        response = session.post(f"https://{url}", json=body, headers=headers, timeout=TIMEOUT)
+        response.raise_for_status()
+        return response
+
+    return post
+
+
+def _etcd(cluster, addresses):
+    post, login = _post(cluster), {"name": "root", "password": "madeup"}
+    token = post(f"{addresses[0]}:2379/v3/auth/authenticate", login).json()["token"]
+    yield from _reconnecting(
+        addresses,
+        str,
+        lambda at: post(f"{at}:2379/v3/kv/put", {"key": "YQ=="}, Authorization=token),
+    )
+
+
+def _vault(cluster, addresses):
+    post, login = _post(cluster), {"X-Vault-Token": cluster.root_token}
+    yield from _reconnecting(
+        addresses, str, lambda at: post(f"{at}:{VAULT_PORT}/v1/cubbyhole/a", {"a": 1}, **login)
+    )
+
+
+def _galera(_, addresses):
+    timeouts = dict.fromkeys(("connect_timeout", "read_timeout", "write_timeout"), TIMEOUT)
+    login = {"user": "bench", "password": "madeup", "port": GALERA_PORT, "autocommit": True}
+    yield from _reconnecting(
+        addresses,
+        lambda host: pymysql.connect(host=host, **login, **timeouts),
+        lambda connection: connection.query("INSERT INTO shop.bench VALUES (NULL)"),
+    )
+
+
+def _patroni(_, addresses):
+    login = (
+        f"user=postgres password=madeup target_session_attrs=read-write connect_timeout={TIMEOUT}"
+    )
+    yield from _reconnecting(
+        [",".join(addresses)],
+        lambda hosts: psycopg.connect(login, host=hosts, autocommit=True),
+        lambda connection: connection.execute("UPDATE bench SET n = n + 1"),
+    )
+
+
+def _redis(_, addresses):
+    sentinel = Sentinel([(host, 26379) for host in addresses], socket_timeout=TIMEOUT)
+    with closing(sentinel.master_for("mymaster", password="madeup")) as master:
+        yield lambda: master.set("bench", 1)
+
+
+def _zookeeper(_, addresses):
+    client = KazooClient(addresses)
+    client.start()
+    client.ensure_path("/bench")
+    yield lambda: client.set_async("/bench", b"").get(timeout=TIMEOUT)
+    client.stop()
+
+
+def _nats(cluster, addresses):
+    loop = asyncio.new_event_loop()
+    threading.Thread(target=loop.run_forever, daemon=True).start()
+
+    def run(operation):
+        return asyncio.run_coroutine_threadsafe(operation, loop).result()
+
+    client = run(
+        nats.connect(f"{addresses[0]}:4333", user="app", password="made-up", tls=cluster.tls)
+    )
+    yield lambda: run(client.jetstream().publish("raftfleet.bench", b"1", timeout=TIMEOUT))
+    with suppress(Exception):
+        run(client.close())
+
+
+CLIENTS = {
+    client.__name__[1:]: contextmanager(client)
+    for client in (_etcd, _redis, _nats, _zookeeper, _vault, _patroni, _galera)
+}
