@@ -54,7 +54,9 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
     codes = [error.exit_code for error in failed.values()]
     nodes = [node.identity for node in session.fleet.nodes]
     residual_keys = list(find_residual_keys(session.options.runs, nodes))
-    client_codes = [code for feature in session.features for code in feature.remove_residue(report)]
+    client_codes = [
+        code for feature in session.features for code in feature.remove_residue(control, report)
+    ]
     codes += client_codes
     codes += [_remove_keys(control, keys, report) for keys in residual_keys]
     control.waits.disagreement()

@@ -106,9 +106,9 @@ class FeatureRun:
     def between_playbooks(self) -> None:
         """Act after a playbook with a drill, if another playbook follows."""
 
-    def remove_residue(self, report: Callable[[str], None]) -> Iterable[ExitCode]:
+    def remove_residue(self, control: Control, report: Callable[[str], None]) -> Iterable[ExitCode]:
         """Delete the data that interrupted runs left, and return an exit code for each attempt."""
-        del report
+        del control, report
         return ()
 
 

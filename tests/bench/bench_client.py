@@ -71,7 +71,7 @@ def compare(cluster, drill) -> bool:
     independent = max(after - before for before, after in pairwise(acknowledged))
     (result,) = cluster.fleet.summary()["drills"]
     (client,) = result["endpoints"]
-    lo, hi = client["outage"]["min"], client["outage"]["max"] or math.inf
+    lo, hi = client["outage"][0], client["outage"][1] or math.inf
     is_close = max(independent - lo, hi - independent) <= max(1, independent / 10)
     print(
         f"| {cluster.SYSTEM} | `{drill}` | {lo:.1f}-{hi:.1f} s | {independent:.1f} s "

@@ -106,7 +106,7 @@ class EndpointsRun(FeatureRun):
             return None
         return PlannedEndpoints(cluster, names, keep_data=drill.keep_data)
 
-    def remove_residue(self, report: Callable[[str], None]) -> Iterator[ExitCode]:
+    def remove_residue(self, control: Control, report: Callable[[str], None]) -> Iterator[ExitCode]:
         """Delete the test keys that earlier runs wrote through client endpoints, such as a proxy.
 
         Yields one exit code per attempted deletion, which shows whether it succeeded.
@@ -116,7 +116,7 @@ class EndpointsRun(FeatureRun):
         try:
             endpoints = self._endpoints
             if client := self._standard_client():
-                nodes = self.run.related.control(self.run.fleet.group).nodes
+                nodes = control.nodes
                 endpoints += () if client.obstacle(nodes) else (client.endpoint(nodes),)
         except (
             UsageError

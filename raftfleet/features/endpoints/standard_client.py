@@ -107,7 +107,7 @@ class StandardClient:
         if needs_certificate and "cert_file" not in given.options:
             yield "it needs a client certificate: set `api_cert_file` and `api_key_file`"
         # On the controller, such an address could lead to an unrelated server.
-        is_local = any(_LOOPBACK.fullmatch(self._server(node)[0]) for node in nodes)
+        is_local = any(_LOOPBACK.fullmatch(self.server(node)[0]) for node in nodes)
         if not self._via and (is_local or any(api.via == "ssh" for api in apis)):
             yield f"it needs a host that reaches all nodes: set `{_VARIABLE}: {{via: HOST}}`"
 
@@ -116,9 +116,9 @@ class StandardClient:
     ) -> Endpoint:
         """Return the client's endpoint. It starts on the ``leader``, which most faults target."""
         declared, first = self.declared, min(nodes, key=lambda node: node.name != leader)
-        variables, servers = first.variables, [self._server(node) for node in nodes]
+        variables, servers = first.variables, [self.server(node) for node in nodes]
         if isinstance(hosts := variables.get(declared.hosts), list | tuple) and hosts:
-            servers = [(str(host), self._server(first)[1]) for host in hosts]
+            servers = [(str(host), self.server(first)[1]) for host in hosts]
         listed = ",".join(f"{f'[{h}]' if ':' in h else h}:{port}" for h, port in servers)
         address = declared.address.format_map(defaultdict(str, variables, servers=listed))
         options = {key: variables[v] for key, v in declared.options.items() if variables.get(v)}
@@ -141,12 +141,12 @@ class StandardClient:
 
     def _from_nodes(self, nodes: Sequence[Node], first: Node) -> StandardSettings:
         if not self._uses_tls(api := self._api(first)):
-            return StandardSettings(first=self._server(first))
+            return StandardSettings(first=self.server(first))
         trusted = "".join(self._api(node).ca for node in nodes)
         return StandardSettings(
-            first=self._server(first),
+            first=self.server(first),
             tls=tls_context(first, msgspec.structs.replace(api, ca=trusted)),
-            server_names={self._server(n)[0]: certified_name(n, self._api(n)) for n in nodes},
+            server_names={self.server(n)[0]: certified_name(n, self._api(n)) for n in nodes},
         )
 
     def _class(self) -> type[Client]:
@@ -166,7 +166,8 @@ class StandardClient:
     def _uses_tls(self, api: ApiSettings) -> bool:
         return not self.declared.login and bool(api.tls_ports([self.declared.port]))
 
-    def _server(self, node: Node) -> tuple[str, int]:
+    def server(self, node: Node) -> tuple[str, int]:
+        """Return the host and the port at which the client reaches a node."""
         api, port = self._api(node), self.declared.port
         host = (api.via == "direct" and api.address) or node.identity.address
         return host, api.ports.get(port) or self._ports(node)[port]

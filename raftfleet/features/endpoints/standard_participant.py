@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import Control
     from raftfleet.drills.declaration import Declaration
+    from raftfleet.systems.protocol import Node
     from raftfleet.workload.traffic import Traffic
 
     from .standard_client import StandardClient
@@ -46,21 +47,24 @@ class StandardParticipant(Participant):
         self._starting = in_background(self._start)
 
     def _start(self) -> str | None:
-        cluster = self._control.cluster
-        nodes = [cluster.access(name).node for name in cluster.names]
+        cluster, nodes = self._control.cluster, self._control.nodes
         if obstacle := self._client.obstacle(nodes):
             return obstacle
-        state = cluster.recorder.cluster_state
-        leader = next(iter([*state.leaders().values(), *state.live()]), "")
         self._through = StandardTraffic(
-            self._client.endpoint(nodes, leader, self._drill.budget.get("outage")),
+            self._client.endpoint(nodes, self._leader().name, self._drill.budget.get("outage")),
             cluster.recorder,
             cluster.clock,
-            prefix=f"raftfleet-{os.urandom(3).hex()}-c-",
+            prefix=f"raftfleet-{os.urandom(3).hex()}-e0-",
             wait_timeout=cluster.settings.wait_timeout,
             stop=self._stop,
         )
         return self._through.begin()
+
+    def _leader(self) -> Node:
+        """Return the leader, or else a node that is live."""
+        control, state = self._control, self._control.recorder.cluster_state
+        names = (*state.leaders().values(), *state.live(), *control.cluster.names)
+        return control.node(next(name for name in names if name in control.cluster.names))
 
     def begin(self) -> str:
         """Wait for the client's first write. If that fails, the drill continues without the client."""
@@ -96,6 +100,7 @@ class StandardParticipant(Participant):
     def read_back(self) -> None:
         """Read the client's acknowledged writes back."""
         if self._through:
+            self._through.prefer(self._client.server(self._leader()))
             self._through.read_back()
 
     def close(self) -> None:
@@ -104,4 +109,5 @@ class StandardParticipant(Participant):
             self._starting.exception()  # waits for the start
         through, self._through = self._through, None
         if through:
+            through.prefer(self._client.server(self._leader()))
             through.close(keep_data=self._drill.keep_data)

@@ -131,12 +131,13 @@ class MessagingRun(FeatureRun):
                 say(f"messaging {', '.join(omitted.workloads)}: not run; {omitted.reason}")
         return ()
 
-    def remove_residue(self, report: Callable[[str], None]) -> Iterator[ExitCode]:
+    def remove_residue(self, control: Control, report: Callable[[str], None]) -> Iterator[ExitCode]:
         """Delete the topics and queues that earlier runs created and did not delete.
 
         Yields one exit code per run and messaging client, which shows whether the deletion
         succeeded.
         """
+        del control
         try:
             workloads = self._select((), None, everything=True).workloads
         except UsageError as error:  # invalid settings must not keep the cluster from being healed

@@ -10,7 +10,7 @@ from abc import abstractmethod
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.systems.client import Client
-from raftfleet.systems.protocol import AccessError, Refused, Unknown, UnsentError
+from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown, UnsentError
 from raftfleet.transport.deadline_socket import left
 
 from .settings import Settings, connect_timeout, describe
@@ -30,7 +30,7 @@ class HttpClient(Client):
     """A client with one keep-alive HTTP connection. It never repeats a request.
 
     If the address lists several servers, the client picks one at random, and moves to the next
-    after a connection failure or a server error.
+    after a connection failure or a server error. The standard client moves after any failed write.
     """
 
     def __init__(self, target: Target, port: int, options: Collection[str] = ()) -> None:
@@ -52,14 +52,18 @@ class HttpClient(Client):
 
     def write(self, key: str, value: str) -> WriteOutcome:
         """Store a value. The write is refused if no server accepts a connection."""
+        server = self._servers[0]
         try:
-            return self.put(key, value)
+            outcome = self.put(key, value)
         except UnsentError as error:
-            return Refused(str(error))
+            outcome = Refused(str(error))
         except AccessError as error:
             if not self.target.standard:
                 raise
-            return Unknown(str(error))  # a new client would return to the server that failed
+            outcome = Unknown(str(error))  # a new client would return to the server that failed
+        if self.target.standard and not isinstance(outcome, Ack) and server == self._servers[0]:
+            self._move_on()
+        return outcome
 
     @abstractmethod
     def put(self, key: str, value: str) -> WriteOutcome:

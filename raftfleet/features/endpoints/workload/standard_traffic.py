@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import closing
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.clock import Deadline
@@ -49,6 +50,11 @@ class StandardTraffic(EndpointTraffic):
             interval=_CHECK_INTERVAL,
         )
         return problem and self._with_hint(problem)
+
+    def prefer(self, server: tuple[str, int]) -> None:
+        """Read back and clean up through this server, because a fault can have damaged the first."""
+        if standard := self._target.standard:
+            self._target = replace(self._target, standard=replace(standard, first=server))
 
     def _with_hint(self, problem: str) -> str:
         hint = connection_hint(problem, self._target, self._connector, _SETTINGS)
