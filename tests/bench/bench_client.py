@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import logging
 import math
+import os
 import statistics
 import subprocess
 import sys
@@ -75,7 +76,7 @@ def compare(cluster, drill) -> bool:
     is_close = max(independent - lo, hi - independent) <= max(1, independent / 10)
     print(
         f"| {cluster.SYSTEM} | `{drill}` | {lo:.1f}-{hi:.1f} s | {independent:.1f} s "
-        f"| {'met' if is_close else 'missed'} | {result['verdict']} |",
+        f"| {'met' if is_close else 'missed'} | {result['verdict']} | load {os.getloadavg()[0]:.0f} |",
         flush=True,
     )
     return is_close

@@ -111,9 +111,9 @@ def _nats(cluster, addresses):
     def run(operation):
         return asyncio.run_coroutine_threadsafe(operation, loop).result()
 
-    client = run(
-        nats.connect(f"{addresses[0]}:4333", user="app", password="made-up", tls=cluster.tls)
-    )
+    # With one seed, nats-py rejects the other servers, whose certificates do not have the seed's name.
+    servers = [f"nats://app:made-up@{host}:4333" for host in addresses]
+    client = run(nats.connect(servers, tls=cluster.tls, dont_randomize=True))
     yield lambda: run(client.jetstream().publish("raftfleet.bench", b"1", timeout=TIMEOUT))
     with suppress(Exception):
         run(client.close())

@@ -89,7 +89,10 @@ def test_a_series_reports_the_warnings_of_every_endpoint(report: Callable[[Serie
 def test_a_total_does_not_hide_a_run_that_measured_nothing() -> None:
     idle = Story().running().drill().end().journal()
     text = screen(series_of(judge(with_rate(990)), judge(idle)))
-    assert "none longer than 0.25 s while writes were observed affects 1 of 2 runs" in text
+    assert (
+        "none longer than 0.25 s on the nodes while writes were observed affects 1 of 2 runs"
+        in text
+    )
 
 
 def test_a_validation_reports_a_missed_rate() -> None:

@@ -90,7 +90,7 @@ def test_the_verdict_of_a_drill_that_passed(show: Show) -> None:
         "3.75-6.75 s from the configuration: within range; your limit of 9 s is met"
     )
     assert answer(screen, "outage") == (
-        "5.3 s without an acknowledged write; your limit of 8 s is met; > 7.3 s for clients of n1"
+        "5.3 s without an acknowledged write on the nodes; your limit of 8 s is met; > 7.3 s for clients of n1"
     )
     assert answer(screen, "lost") == "none of 30 acknowledged writes"
     assert answer(screen, "report") == str(FOLDER)

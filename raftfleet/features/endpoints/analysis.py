@@ -53,6 +53,7 @@ _LAG: Final = 2.5
 """The seconds by which an outage can exceed that on the nodes because of a single timeout."""
 _LATE: Final = 0.1
 """A write that begins this many seconds behind schedule shows that the controller was stalled."""
+_LATE_IN_SEQUENCE: Final = 1.0
 
 
 class EndpointOutage(ClientOutage, frozen=True):
@@ -222,7 +223,9 @@ class _Endpoint:
             ],
             key=lambda event: event.t,
         )
-        late = [(w.intended, w.sent) for w in self._writes if w.sent - w.intended > _LATE]
+        # A client that sends one write at a time has no exact schedule.
+        delay = _LATE_IN_SEQUENCE if described.standard else _LATE
+        late = [(w.intended, w.sent) for w in self._writes if w.sent - w.intended > delay]
         no_tunnel = [
             (event.since - _SHORTEST, event.t + _SHORTEST)  # covers the time between operations
             for event in self._of(ev.EndpointTunnelFailed)

@@ -199,7 +199,8 @@ def _losses(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
             text += f": {endpoint.lost_seconds:.1f} s of data ({source})"
             yield _finding(endpoint, Severity.VIOLATION, text, hint)
         else:
-            severity = Severity.VIOLATION if "writes-survive" in drill.forbids else Severity.WARNING
+            allowed = Severity.NOTE if endpoint.standard else Severity.WARNING
+            severity = Severity.VIOLATION if "writes-survive" in drill.forbids else allowed
             yield _finding(endpoint, severity, f"{text}, as the configuration allows", hint)
 
 

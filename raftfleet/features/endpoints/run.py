@@ -41,7 +41,7 @@ class EndpointsRun(FeatureRun):
     def _endpoints(self) -> tuple[Endpoint, ...]:
         return endpoints_of(self.run.fleet, self.run.connections)
 
-    def _standard_client(self, drill: Declaration | None = None) -> StandardClient | None:
+    def standard_client(self, drill: Declaration | None = None) -> StandardClient | None:
         """Return the product's standard client, if it is enabled and can take part in ``drill``."""
         fleet = self.run.fleet
         value, mark = cluster_variable(fleet, _STANDARD)
@@ -65,11 +65,11 @@ class EndpointsRun(FeatureRun):
     def check(self) -> None:
         """Raise `UsageError` if `raft_endpoints` or `raft_standard_client` is invalid."""
         endpoints_of(self.run.fleet, self.run.connections)
-        self._standard_client()
+        self.standard_client()
 
     def omissions(self, control: Control) -> Iterator[str]:
         """Yield what the standard client is missing, such as its library or a password."""
-        if (client := self._standard_client()) and (obstacle := client.obstacle(control.nodes)):
+        if (client := self.standard_client()) and (obstacle := client.obstacle(control.nodes)):
             yield f"drills will not measure the standard client's outage, because {obstacle}"
 
     def describe(self, say: Callable[[str], None], *, rehearse: bool) -> Iterable[ExitCode]:
@@ -83,7 +83,7 @@ class EndpointsRun(FeatureRun):
 
     def join(self, control: Control, drill: Declaration) -> Participant | None:
         """Return the writers of the endpoints, if there are any and the drill requests writes."""
-        endpoints, client = self._endpoints, self._standard_client(drill)
+        endpoints, client = self._endpoints, self.standard_client(drill)
         if not (drill.writes and (endpoints or client)):
             return None
         from .participant import DrillEndpoints  # noqa: PLC0415 - only for endpoints
@@ -100,7 +100,7 @@ class EndpointsRun(FeatureRun):
     def plan(self, cluster: DryRunCluster, drill: Declaration) -> Participant | None:
         """Return the planned steps of the endpoints, if the drill would write through any."""
         names = [endpoint.name for endpoint in self._endpoints]
-        if (client := self._standard_client(drill)) and not client.obstacle(self.run.fleet.nodes):
+        if (client := self.standard_client(drill)) and not client.obstacle(self.run.fleet.nodes):
             names.insert(0, client.name)
         if not (names and drill.writes and cluster.system.writes):
             return None
@@ -115,7 +115,7 @@ class EndpointsRun(FeatureRun):
 
         try:
             endpoints = self._endpoints
-            if client := self._standard_client():
+            if client := self.standard_client():
                 nodes = control.nodes
                 endpoints += () if client.obstacle(nodes) else (client.endpoint(nodes),)
         except (

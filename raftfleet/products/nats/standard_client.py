@@ -37,17 +37,26 @@ class _Loop(asyncio.SelectorEventLoop):
         super().__init__()
         self._target, self._settings = target, settings
         self.server: Server = settings.servers[0]
+        self.hosts = {host: host for host, _ in settings.servers}
+        """The configured hosts, by their names and by their IP addresses."""
+        for host, _ in settings.servers:
+            with suppress(OSError):
+                self.hosts.setdefault(str(socket.getaddrinfo(host, None)[0][4][0]), host)
         self.transport: asyncio.Transport | None = None
         self.set_exception_handler(lambda _loop, _context: None)
 
     async def create_connection(self, protocol_factory: Any, *server: Any, **_: Any) -> Any:
+        # Servers advertise all their interfaces. Here, 172.17.0.1 could be an unrelated host.
+        if server[0] not in self.hosts:
+            raise ConnectionRefusedError(f"{server[0]} is not the address of a node")
         self.server = server
         host, port = self._target.route(*server)
         self.transport, protocol = await super().create_connection(protocol_factory, host, port)
         return self.transport, protocol
 
     async def start_tls(self, *arguments: Any, **options: Any) -> Any:
-        options["server_hostname"] = self._settings.server_name(options["server_hostname"])
+        # nats-py would expect the seed's name in the certificates of all servers.
+        options["server_hostname"] = self._settings.server_name(self.hosts[self.server[0]])
         return await super().start_tls(*arguments, **options)
 
 
@@ -101,14 +110,9 @@ class NatsPublisher(Client):
 
     def _advertises_known_hosts(self) -> bool:
         """Return whether the seed advertises an address on the host of every other server."""
-        advertised = {url.hostname for url in self._nats.discovered_servers}
-        others = (server for server in self._settings.servers if server != self._loop.server)
-        try:
-            return all(
-                host in advertised or socket.gethostbyname(host) in advertised for host, _ in others
-            )
-        except OSError:
-            return False
+        loop = self._loop
+        advertised = {loop.hosts.get(url.hostname or "") for url in self._nats.discovered_servers}
+        return all(each[0] in advertised for each in self._settings.servers if each != loop.server)
 
     def _failures(self) -> str:
         return "; ".join(f"{host}:{port}: {error}" for (host, port), error in self._errors.items())

@@ -11,8 +11,8 @@ standard_client:
     sentinel_password: redis_sentinel_password
   advice:
     NOREPLICAS|good replicas: >-
-      It waited for the Sentinels to demote the old master. No server setting shortens that: make the application
-      reconnect after NOREPLICAS or `+switch-master`
+      It waited for the Sentinels to demote the old master. To shorten that, reconnect after NOREPLICAS,
+      or run `CLIENT KILL TYPE normal` there after a failover
     (?i)time: It waited for a server that did not respond. A lower `socket_timeout` shortens the outage
 compared_settings:
   sources:

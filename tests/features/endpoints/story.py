@@ -17,11 +17,18 @@ ERROR = "read-only transaction"
 class EndpointStory:
     """Adds the endpoint "app" to a running drill. It first works for two seconds."""
 
-    def __init__(self, story: Story, via: str = "") -> None:
+    def __init__(self, story: Story, via: str = "", **described: object) -> None:
         self.story = story
         self.keys: list[str] = []
         self.number = 0
-        self.record(ev.EndpointDescribed, address="db:5000", client="Fake", prefix="p-", via=via)
+        self.record(
+            ev.EndpointDescribed,
+            address="db:5000",
+            client="Fake",
+            prefix="p-",
+            via=via,
+            **described,
+        )
         self.writers(ev.EndpointWriterStarted, period=0.1).run(2)
 
     def record(self, kind: Any, **fields: object) -> Self:

@@ -1,0 +1,175 @@
+"""The standard client is derived from the nodes, leads the verdict, and never prevents a drill."""
+
+from __future__ import annotations
+
+import sys
+import threading
+from contextlib import contextmanager
+from dataclasses import replace
+from itertools import count
+from types import SimpleNamespace
+
+import pytest
+import yaml
+
+from raftfleet import redaction
+from raftfleet.checks import Severity, judge
+from raftfleet.clock import SystemClock
+from raftfleet.errors import UsageError
+from raftfleet.features.endpoints import events as ev
+from raftfleet.features.endpoints.workload.standard_traffic import StandardTraffic
+from raftfleet.journal import Recorder
+from raftfleet.session import RunOptions, Session
+from raftfleet.systems.client import StandardSettings
+from raftfleet.testing.journal import Story
+from raftfleet.workload import Refused, Unknown
+from tests.features.endpoints.story import BOTH, ERROR, EndpointStory
+from tests.features.endpoints.test_checks import rows
+from tests.features.endpoints.test_run import endpoints_of
+from tests.features.endpoints.test_traffic import PATIENT, Fake, Server, endpoint_of
+
+ADVICE = "It waited for the old leader"
+
+
+@pytest.fixture
+def configured(tmp_path, monkeypatch):
+    """Return a function that returns the feature for an inventory, and its nodes. It contacts none."""
+    monkeypatch.setattr(redaction, "_concealed", set())
+    monkeypatch.chdir(tmp_path)
+
+    def load(system, **variables):
+        hosts = {f"n{n}": {"ansible_host": f"127.0.0.{n}"} for n in (1, 2)}
+        variables = {"raft_system": system, "raft_standard_client": True, **variables}
+        path = tmp_path / "hosts.yml"
+        path.write_text(yaml.safe_dump({"raft": {"hosts": hosts, "vars": variables}}))
+        with Session(RunOptions(name="test", inventories=[path], keep=False)) as session:
+            return endpoints_of(session), session.fleet.nodes
+
+    return load
+
+
+@pytest.mark.parametrize(
+    ("system", "variables", "address", "options"),
+    [
+        ("galera", {"galera_port": 1}, "A1:1,A2:1", {}),
+        ("nats", {}, "A1:4222,A2:4222", {}),
+        ("patroni", {}, "postgresql://A1:5432,A2:5432/?target_session_attrs=read-write", {}),
+        ("redis", {"redis_sentinels": ["::1"]}, "redis+sentinel://[::1]:26379/mymaster", {}),
+        ("vault", {"vault_token": "made-up", "vault_test_path": "kv"}, "A1:8200,A2:8200/kv", {"token": "made-up"}),
+        ("zookeeper", {}, "A1:2181,A2:2181", {}),
+    ],
+)  # fmt: skip
+def test_the_address_and_the_login_come_from_the_nodes(
+    configured, system, variables, address, options
+):
+    feature, nodes = configured(system, **variables)
+    endpoint = feature.standard_client().endpoint(nodes, "n2")
+    target = endpoint.client(endpoint.target).target
+    assert (target.address, target.options) == (address.replace("A", "127.0.0."), options)
+    assert target.standard.first[0] == "127.0.0.2"
+
+
+def test_init_names_everything_that_is_missing(configured, monkeypatch):
+    monkeypatch.setitem(sys.modules, "psycopg", None)
+    feature, nodes = configured("patroni")
+    feature.check()
+    (note,) = feature.omissions(SimpleNamespace(nodes=nodes))
+    assert "pip install 'raftfleet[postgresql]'" in note
+    assert "`raft_standard_client: {options: {user: USER, password: PASSWORD" in note
+    assert "{via: HOST}" in note
+
+
+@pytest.mark.parametrize("value", ["maybe", {"timeot": 1}, {"options": {"usr": "u"}}, {"via": "x"}])
+def test_invalid_settings_are_rejected(configured, value):
+    feature, _ = configured("redis", raft_standard_client=value)
+    with pytest.raises(UsageError):
+        feature.check()
+
+
+def test_an_inventory_without_the_variable_has_no_standard_client(configured):
+    assert configured("redis", raft_standard_client=None)[0].standard_client() is None
+
+
+@contextmanager
+def running(client, server, recovery_timeout=None):
+    recorder, endpoint = Recorder(None, SystemClock()), endpoint_of(client, server)
+    target = replace(endpoint.target, standard=StandardSettings())
+    endpoint = replace(endpoint, target=target, recovery_timeout=recovery_timeout)
+    through = StandardTraffic(
+        endpoint, recorder, SystemClock(), prefix="p-", wait_timeout=PATIENT, stop=threading.Event()
+    )
+    try:
+        yield through, recorder
+    finally:
+        through.close(keep_data=False)
+    assert not server.data
+
+
+def test_the_client_is_kept_after_an_error():
+    failures, server = [], Server()
+
+    class Reconnecting(Fake):
+        def write(self, key, value):
+            return failures.pop() if failures else super().write(key, value)
+
+    with running(Reconnecting, server) as (through, _):
+        assert through.begin() is None
+        through.set_paused(True)
+        opened, failures[:] = server.opened, [Unknown("timed out")]
+        through.set_paused(False)
+        through.await_write("", count().__next__, required=True)
+        assert (failures, server.opened) == ([], opened)
+
+
+def test_a_denied_write_ends_the_start():
+    class Denied(Fake):
+        def write(self, *_):
+            return Refused("denied")
+
+    with running(Denied, Server()) as (through, _):
+        assert through.begin() == "denied"
+
+
+@pytest.mark.parametrize(
+    ("progress", "required", "expected"), [(1, True, (1, 0)), (1, False, (0, 1)), (0, True, (0, 0))]
+)
+def test_the_client_is_blamed_only_while_the_nodes_accept_writes(progress, required, expected):
+    with running(Fake, server := Server(), recovery_timeout=0.02) as (through, recorder):
+        assert through.begin() is None
+        through.set_paused(True)
+        server.term += 1
+        through.set_paused(False)
+        through.await_write("n1", count(step=progress).__next__, required=required)
+    journal = recorder.journal()
+    assert (len(journal.of(ev.EndpointAwaited)), len(journal.of(ev.EndpointStalled))) == expected
+
+
+def started(**budget):
+    story = Story().running().drill("writes-survive", budget=budget)
+    return EndpointStory(story, standard=True, advice=(("timed out", "-"), ("read-only", ADVICE)))
+
+
+def test_the_verdict_leads_with_the_outage_of_the_client_and_explains_it():
+    lines = rows(started().run(5, *BOTH).wait().end())
+    assert lines["outage"].startswith("5.0-5.1 s for the standard client; ")
+    assert lines["client"] == f"{ADVICE}. Its error: {ERROR}"
+
+
+@pytest.mark.parametrize("failing", [(), BOTH])
+def test_a_long_outage_or_a_missing_recovery_fails(ask, failing):
+    story = started() if failing else started(outage=3)
+    (finding,) = ask("endpoints", story.run(5, *BOTH).wait(*failing).end())
+    assert (finding.severity, finding.hint) == (Severity.VIOLATION, ADVICE)
+
+
+def test_a_client_that_stays_on_a_partitioned_node_is_a_warning(ask):
+    journal = started().run(5, *BOTH).record(ev.EndpointStalled, without="n1").wait().end()
+    assert [finding.severity for finding in ask("endpoints", journal)] == [Severity.WARNING]
+    assert "recovery during a lasting fault" in rows(journal)["unknown"]
+
+
+def test_a_skipped_client_is_named_and_not_judged(ask):
+    journal = started(outage=1).run(2, *BOTH).record(ev.EndpointSkipped, reason="no login").end()
+    assert ask("endpoints", journal) == []
+    assert judge(journal).drills[0].endpoints == ()
+    assert "the standard client (no login)" in rows(journal)["unknown"]
