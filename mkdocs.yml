@@ -67,6 +67,7 @@ nav:
           - guides/repeat.md
           - guides/history.md
           - guides/history-page.md
+          - guides/standard-client.md
           - guides/endpoints.md
           - guides/messaging.md
           - guides/load.md

@@ -54,7 +54,7 @@ def compare(cluster, drill) -> bool:
     leader, acknowledged = cluster.leader(), []
     first = cluster.hosts.addresses[leader or "n1"]
     addresses = sorted(cluster.hosts.addresses.values(), key=first.__ne__)
-    target = () if leader else ("-e", f"victim={first}")
+    target = () if drill == "switchover" else ("-e", f"victim={'leader' if leader else first}")
 
     def step(_):
         try:

@@ -149,7 +149,7 @@ def test_init_finds_the_cluster_and_changes_nothing(members: Fleet) -> None:
     typed = {"ansible_port": 22, "ansible_user": "ops"}
     assert group["hosts"] == {"n1": typed, "n2": None, "n3": None}
     needed = {"raft_system": "etcd", "raft_service": "etcd.service", "ansible_become": True}
-    assert group["vars"] == needed | {"raft_cluster": "etcd"}
+    assert group["vars"] == needed | {"raft_cluster": "etcd", "raft_standard_client": True}
     again = members.run("init", *HOSTS, "-o", "found.yml")
     assert again.code == 5
     assert "found.yml already exists" in again.text

@@ -132,7 +132,9 @@ def test_a_careful_rolling_restart_passes_and_a_hasty_one_does_not(redis: Cluste
     assert careful.nodes("restarted") == [station.addresses[host] for host in ("n3", "n2", "n1")]
     assert careful.was_careful
     with writing(station.addresses.values(), write) as times:
-        hasty = station.observe_script(HASTY, "--max-outage 1s", code=3)
+        hasty = station.observe_script(
+            HASTY, "--max-outage 1s -e raft_standard_client=false", code=3
+        )
     assert hasty.checks() == {"progress"}
     assert hasty.margin["spare_nodes"] < 0
     check_outage(hasty.drill["longest_outage"], longest_gap(times))

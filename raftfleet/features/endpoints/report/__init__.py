@@ -59,9 +59,10 @@ class EndpointsReport(FeatureReport):
         rows.add(lines)
         if (client := drill.features[Endpoints].standard) and client.outage:
             nodes = next(row for row in rows if row.about == "outage")
+            on_nodes = nodes.text.replace(" without an acknowledged write", "")
             rows.replace(
                 "outage",
-                f"{standard_outage(client)} for the standard client; {nodes.text}",
+                f"{standard_outage(client)} for the standard client; {on_nodes}",
                 nodes.verdict,
             )
             is_explained = any(finding.hint == client.advice for finding in drill.look_at[:1])
