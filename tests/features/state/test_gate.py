@@ -17,7 +17,7 @@ from raftfleet.journal import fold
 from raftfleet.journal.audit import AuditFinding
 from raftfleet.journal.events import ClusterGeneration
 from raftfleet.journal.history_events import StateRecorded
-from raftfleet.journal.user_data import DataState
+from raftfleet.journal.user_data import DataObject, DataState
 from raftfleet.report.verdict_lines import result_rows, table_cells
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story
@@ -85,6 +85,22 @@ def drill(monkeypatch):
         made.gate.begin()
         made.gate.before_fault(["n1"])
         yield made
+
+
+@pytest.mark.parametrize(
+    ("data", "is_needed"),
+    [
+        (DataState(objects=(DataObject("key space", "k", count=0, unit="keys"),)), False),
+        (DataState(objects=(DataObject("key space", "k", count=1, unit="keys"),)), True),
+        (DataState(objects=(DataObject("table", "t", count=0, unit="rows"),)), True),
+        (DataState(unlisted={"n1": DENIED}), True),
+    ],
+)
+def test_only_an_empty_cluster_needs_no_time_before_the_first_fault(drill, data, is_needed) -> None:
+    drill.readings, traffic = [data], SimpleNamespace(needs_baseline=False)
+    with drill.gate.observing(list):
+        drill.gate.prepare(traffic)
+    assert traffic.needs_baseline is is_needed
 
 
 def test_the_next_step_waits_until_the_node_is_healthy(drill) -> None:
