@@ -62,6 +62,7 @@ _LONGEST_LINE = 80_000
 _LOGGED = ("act", "fault", "signal", "step")
 """The script variables that the debug log shows."""
 _INCLUDE = re.compile(r"^# include (\S+)$", re.MULTILINE)
+_COMMENT = re.compile(r"^ *# .*\n", re.MULTILINE)
 _CONTROL = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]|\x1b[ -/]*[0-~]|[\x00-\x08\x0b-\x1f\x7f-\x9f]")
 
 
@@ -78,6 +79,12 @@ def host_script(name: str) -> str:
 def with_includes(text: str) -> str:
     """Replace each line `# include FILE` of a shell script with that file of `on_host/`."""
     return _INCLUDE.sub(lambda line: host_script(line[1]), text)
+
+
+@cache
+def _without_comments(script: str) -> str:
+    """Remove comment lines. Decoding a script can cost its host more than running it."""
+    return _COMMENT.sub("", script)
 
 
 def plain(text: str) -> str:
@@ -266,7 +273,7 @@ class HostShell(Record, frozen=True):
         lines = self._preamble(variables)
         if "fence" in variables:
             lines.append(host_script("fence.sh"))
-        lines += [f"set -- {' '.join(map(quote, words))}", host_script(script)]
+        lines += [f"set -- {' '.join(map(quote, words))}", _without_comments(host_script(script))]
         # The other variables and the arguments can contain the node's secrets.
         details = [f"{name}={variables[name]}" for name in _LOGGED if name in variables]
         label = " ".join([script, *details, f"for node {self.node.name}"])
@@ -281,7 +288,7 @@ class HostShell(Record, frozen=True):
             given |= self.supervisor.variables
             functions = self.supervisor.functions
         assignments = [f"{name}={quote(str(value))}" for name, value in given.items()]
-        return [*assignments, host_script("state.sh"), functions]
+        return [*assignments, *map(_without_comments, (host_script("state.sh"), functions))]
 
     def _checked(self, script: str, outcome: Outcome) -> Outcome:
         if isinstance(outcome, Lost):
