@@ -33,6 +33,7 @@ __all__ = [
     "compare_data",
     "compare_with_claims",
     "matches",
+    "not_compared",
 ]
 
 HEALTH: Final = "health checks"
@@ -41,6 +42,8 @@ _COUNTS: Final = "item counts"
 _NAMED: Final = 5
 _FEW: Final = 10
 """An application can delete fewer items than this at any time."""
+_LIFETIME_ERROR: Final = 60
+"""The seconds that allow for an outdated estimate of a lifetime, and for the offset of a clock."""
 
 
 class Effect(enum.StrEnum):
@@ -194,7 +197,7 @@ class _Comparison:
                 text = (
                     f"{node} fails its health check, which it did not pass before either: {error}"
                 )
-                yield _gap(HEALTH, text, node=node)
+                yield not_compared(HEALTH, text, node=node)
             else:
                 yield DataChange(Effect.DEGRADED, f"{node} fails its health check: {error}", node)
 
@@ -203,18 +206,18 @@ class _Comparison:
         for node, reason in after.unchecked.items():
             if before.health.get(node) == "" and node not in self._given.absent:
                 text = f"the health of {node} can no longer be checked: {reason}"
-                yield _gap(HEALTH, text, node=node, effect=Effect.UNREADABLE)
+                yield not_compared(HEALTH, text, node=node, effect=Effect.UNREADABLE)
             elif node not in self._given.absent:
-                yield _gap(HEALTH, f"a health check could not be read: {reason}", reason)
+                yield not_compared(HEALTH, f"a health check could not be read: {reason}", reason)
         for reason in before.unlisted.values():
-            yield _gap(OBJECTS, f"objects could not be listed: {reason}", reason)
+            yield not_compared(OBJECTS, f"objects could not be listed: {reason}", reason)
         for node, reason in self._unlisted.items():
             if before.listed_by and (node in before.listed_by or node not in before.unlisted):
                 text = f"the objects on {node} can no longer be listed: {reason}"
-                yield _gap(OBJECTS, text, node=node, effect=Effect.UNREADABLE)
+                yield not_compared(OBJECTS, text, node=node, effect=Effect.UNREADABLE)
         for kind in sorted(self._totalled):
             text = f"there are too many objects of the kind `{kind}`, so only their totals were compared"
-            yield _gap(f"individual {plural(kind)}", text, "there are too many")
+            yield not_compared(f"individual {plural(kind)}", text, "there are too many")
 
     def objects(self) -> Iterator[DataChange]:
         old_names, new_names = ({name for _, name in keys} for keys in (self._old, self._new))
@@ -237,7 +240,7 @@ class _Comparison:
         for (kind, measure, reason), names in gaps.items():
             subject = f"{measure} of {len(names):,} {plural(kind) if names[1:] else kind}"
             listed = ", ".join(names[:_NAMED]) + (" and others" if names[_NAMED:] else "")
-            yield _gap(subject, f"{subject} ({listed}): {reason}", reason)
+            yield not_compared(subject, f"{subject} ({listed}): {reason}", reason)
 
     def _would_be_listed(self, old: DataObject) -> bool:
         if not self._after.listed_by:
@@ -248,7 +251,7 @@ class _Comparison:
     def _unless_expected(self, old: DataObject, change: DataChange) -> DataChange:
         if self._given.wiped and change.effect is Effect.LOST:
             reason = "the drill wiped every node"
-            return _gap(OBJECTS, f"{change.text}: {reason}", reason)
+            return not_compared(OBJECTS, f"{change.text}: {reason}", reason)
         names = [old.name]
         while (entry := self._by_name.get(names[-1])) and entry.parent not in {"", *names}:
             names.append(entry.parent)
@@ -261,10 +264,23 @@ class _Comparison:
 
     def _missing(self, old: DataObject) -> DataChange:
         text = f"{old.label} is gone" + (f", with {_items(old)}" if old.count else "")
+        if self._was_flushed(old, None):
+            return DataChange(Effect.LOST, f"{text} that had not expired")
         is_explained = (
             old.temporary or is_named_temporary(old.name) or level(old) <= self._explained[old.key]
         )
         return DataChange(Effect.CHANGED if is_explained else Effect.LOST, text)
+
+    def _was_flushed(self, old: DataObject, new: DataObject | None) -> bool:
+        """Return whether a procedure has emptied an object long before its items would have expired."""
+        given, had, has = self._given, old.count or 0, new.count if new else 0
+        if not given.strict or given.restored or has is None or is_named_temporary(old.name):
+            return False
+        if new and new.position is not None and has > new.position - (old.position or 0):
+            return False  # a log still has some of its earlier items
+        # A working application has already added a few new items.
+        is_emptied = had >= _FEW * (has + 1)
+        return is_emptied and (old.lifetime or 0) > 2 * given.elapsed + _LIFETIME_ERROR
 
     def _unless_retired(self, old: DataObject, change: DataChange) -> DataChange:
         """Excuse the loss of an object that the application empties or drops at the end of its life."""
@@ -277,7 +293,7 @@ class _Comparison:
         # A drill deletes nothing itself, but a procedure can have dropped the wrong object.
         if not self._given.strict and old.key in self._oldest:
             reason = "it was the oldest of a dated series, so retention can have deleted it"
-            return _gap(old.label, f"{change.text}: {reason}", reason)
+            return not_compared(old.label, f"{change.text}: {reason}", reason)
         return change
 
     @cached_property
@@ -315,6 +331,9 @@ class _Comparison:
             return DataChange(loss, f"{old.label} was deleted and created again")
         if counts and self._has_shrunk(old, counts):
             return DataChange(loss, _durable_resized(old, new, counts))
+        if self._was_flushed(old, new):
+            text = f"{old.label} had {_items(old)} that had not expired, and now has {new.count:,}"
+            return DataChange(Effect.LOST, text)
         # A restart can reset a size that comes from statistics, which other nodes then contradict.
         is_empty = new.size == 0 and not (new.other_epochs and counts and counts.after)
         if old.size and is_empty and (old.durable or new.position is None):
@@ -370,7 +389,7 @@ def _family(key: tuple[str, str]) -> tuple[str, str]:
     return key[0], name_pattern(key[1])
 
 
-def _gap(
+def not_compared(
     subject: str,
     text: str,
     reason: str = "",
@@ -378,6 +397,7 @@ def _gap(
     node: str = "",
     effect: Effect = Effect.NOT_COMPARED,
 ) -> DataChange:
+    """Return a change that leaves the claim about ``subject`` open."""
     return DataChange(effect, text, node, Unknown(subject, reason or text, comparison=True))
 
 

@@ -22,6 +22,11 @@ facts:
       connection that the peer closes in order to connect back. `bind` is the source address from which the node connects.
     placeholder_for: the peers
     value: "[]"
+  client_addresses:
+    about: >-
+      The addresses that the node gives to clients, each with `host`, `port`, and the responsible setting as `purpose`. `advertised` marks
+      the node's own address. `optional` marks addresses of which a client needs only one for each node.
+    value: none
   peer_tls:
     about: >-
       The PEM files `certificate` and `ca` with which the next start secures the addresses of one `purpose`. `mutual` means that the
@@ -88,6 +93,17 @@ facts:
     value: none
   objects:
     about: The user's objects on the node, or with `once` those of the whole cluster. It is none on a node that stores no data.
+    value: none
+  state_accounts:
+    about: The accounts on the node, or with `once` those of the whole cluster. Only drills and `observe` read them.
+    value: none
+  state_schema:
+    about: >-
+      The list `sequences`, and `tables`, which maps each database to the definitions of its tables by name. `incomplete` explains why
+      databases are missing. Only drills and `observe` read it, on one node.
+    value: none
+  state_omissions:
+    about: The subjects that the verdict lists as not compared, each mapped to the reason.
     value: none
   replica_data:
     about: The position, counts and digest of each scope that the node replicates. It is none if the product cannot report them cheaply.
@@ -182,6 +198,18 @@ rules:
       other nodes. Then remove it from the membership while all other nodes are running
     refuses:
       node-loss: stored_membership.needs_majority | default(true) and General.spare_voters(stored_membership) < 1
+
+  client-address-unreachable:
+    about: The cluster advertises an address to its clients at which nothing listens, or to which neither a client nor another node can connect.
+    kind: role
+    for_each: unreachable_client_addresses
+    nodes: items | map(attribute='nodes') | flatten
+    evidence: "{{ item.name }} is advertised to clients ({{ item.setting }}), but {{ item.problem }}"
+    consequence: a client that is sent to this address, for example after a failover, cannot connect although the cluster is healthy
+    fix: >-
+      test the address from a host of the application. If it works there, name that host as `via` in `raft_endpoints`. Otherwise correct the
+      firewall, the route or the name. If the address itself is wrong, correct the setting on the node that it stands for, and restart that node
+    fix_restarts: true
 
   peer-unreachable:
     about: A node cannot resolve or connect to an address that an election, a rejoin or a resynchronization would use. That is critical if no quorum can connect.

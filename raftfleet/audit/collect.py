@@ -10,16 +10,20 @@ import msgspec
 from raftfleet.checks.recommendations import from_configuration
 from raftfleet.cluster.inspection.tunable_settings import tunable_settings
 from raftfleet.journal.audit import ClusterFacts, Facts
+from raftfleet.journal.definitions import Definitions
 from raftfleet.journal.masking import masked_value
 from raftfleet.journal.values import Role
 from raftfleet.record import Record
 from raftfleet.systems.facts.unknown import UnknownFactError
 
 from . import keys
+from .client_facts import UNREACHABLE
+from .client_probes import ClientHosts, probe_client_addresses
+from .definitions import merged_definitions
 from .node_facts import NodeFacts
 from .node_settings import node_settings
 from .replica_sampling import sample_replicas
-from .user_data import read_data
+from .user_data import read_data, stored_size
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
@@ -28,6 +32,7 @@ if TYPE_CHECKING:
     from raftfleet.cluster.related.topology import Topology
     from raftfleet.journal.audit import AcceptedFinding
     from raftfleet.journal.replicas import ReplicaReadings
+    from raftfleet.journal.user_data import DataState
     from raftfleet.systems import Node
 
     from .rules import RuleSet
@@ -36,7 +41,8 @@ __all__ = ["Target", "collect"]
 
 _TIMEOUT: Final = 20.0
 _PARALLEL: Final = 64
-_ALWAYS_STORED: Final = keys.CLUSTER_FACTS.keys() - {"in_drill", "own_key_names"}
+_ALWAYS_STORED: Final = keys.CLUSTER_FACTS.keys() - {"in_drill", "in_procedure", "own_key_names"}
+_STATE_BYTES: Final = 970_000
 _MOST_OWN_KEYS: Final = 5000
 
 
@@ -49,6 +55,8 @@ class Target(Record, frozen=True, kw_only=True):
         missing: The reasons why the cluster can have further nodes, such as an unreachable host.
         timeout: The seconds after which no further request is sent to a slow node.
         own_keys: The keys that the running drill may have created, or None outside a drill.
+        in_procedure: Whether the state is read around a procedure of the user.
+        clients: The hosts that probe the addresses which the cluster advertises.
         replicas: How to sample the replicas even if no rule compares them.
     """
 
@@ -60,6 +68,8 @@ class Target(Record, frozen=True, kw_only=True):
     missing: tuple[str, ...] = ()
     timeout: float = _TIMEOUT
     own_keys: Sequence[str] | None = None
+    in_procedure: bool = False
+    clients: ClientHosts = ClientHosts()
     replicas: Literal["once", "until decided"] | None = None
 
 
@@ -73,6 +83,7 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
         "coordinators": [*target.topology.depends_on.get(target.name, ())],
         "objectives": dict(target.objectives),
         "in_drill": target.own_keys is not None,
+        "in_procedure": target.in_procedure,
         "own_key_names": [*(target.own_keys or ())[:_MOST_OWN_KEYS]],
     }
     nodes = _readers(target, rules, cluster.nodes, shared)
@@ -127,12 +138,42 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
         },
         denials=masked_value(_denials(nodes)),
     )
-    collected = msgspec.structs.replace(collected, replicas=_replicas(target, rules, nodes, shared))
+    probes_clients = any(UNREACHABLE in text for r in rules.rules.values() for text in r.texts)
+    collected = msgspec.structs.replace(
+        collected,
+        replicas=_replicas(target, rules, nodes, shared),
+        client_probes=probe_client_addresses(nodes, target.clients) if probes_clients else None,
+    )
     if not rules.reads_data:
         return collected
     # This comes last, because a failure here leaves no rule unchecked.
-    data = read_data(nodes_by_view, once=rules.facts["objects"].once)
+    data = _state(nodes_by_view, rules, in_drill=shared["in_drill"])
     return msgspec.structs.replace(collected, data=masked_value(data))
+
+
+def _state(nodes: Sequence[NodeFacts], rules: RuleSet, *, in_drill: bool) -> DataState:
+    """Read the health and the objects. A drill reads the definitions at the same time."""
+    first, is_shared = nodes[0], rules.facts["state_accounts"].once
+
+    def read_definitions(node: NodeFacts) -> None:
+        node.renew_deadline()
+        for name in keys.DEFINITIONS if node is first else ["state_accounts"]:
+            node.outcome(name)
+
+    listing = {"": first} if is_shared else {node.node.name: node for node in nodes}
+    with ThreadPoolExecutor(len(listing), "state") as pool:
+        pool.map(read_definitions, listing.values() if in_drill else ())
+        data = read_data(nodes, once=rules.facts["objects"].once)
+    if not in_drill:
+        return data
+    definitions = merged_definitions(
+        {name: node.outcome("state_accounts") for name, node in listing.items()},
+        first.outcome("state_schema"),
+        first.outcome("state_omissions"),
+        room=_STATE_BYTES - stored_size(data.objects),
+    )
+    is_empty = definitions == Definitions()
+    return msgspec.structs.replace(data, definitions=None if is_empty else definitions)
 
 
 def _readers(

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from raftfleet.journal.audit import Facts, Unknown
 
+from .client_facts import client_facts
 from .links import link_facts
 from .replica_facts import replica_facts
 
@@ -26,7 +27,7 @@ def with_derived(facts: ClusterFacts) -> Facts:
     if not values["drift"] and (why := _first_unknown(facts, "shared_settings")):
         unknown["drift"] = why
         del values["drift"]
-    for derived in (link_facts(facts), replica_facts(facts)):
+    for derived in (link_facts(facts), replica_facts(facts), client_facts(facts)):
         values |= derived.values
         unknown |= derived.unknown
     return Facts(values, unknown)

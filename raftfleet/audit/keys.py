@@ -46,6 +46,29 @@ SCRIPT: Final = {
 STATE: Final = ("health", "objects", "replica_data")
 """The facts that are read around a drill or procedure."""
 
+DEFINITIONS: Final = ("state_accounts", "state_schema", "state_omissions")
+"""The further facts of a cluster state, which an audit does not read."""
+
+ACCOUNT: Final = {
+    "name": "The account's name. Required.",
+    "kind": "The product's term, such as `role`. The default is `user`.",
+    "privileges": "Any value that changes with its privileges. Only a checksum is stored. It must contain no password and no hash of one.",
+    "temporary": "`true` if the account is about to expire.",
+}
+"""The keys of each entry of the fact `state_accounts`."""
+
+SEQUENCE: Final = {
+    "database": "Its database, which has to be a key of `tables`. Required.",
+    "name": "Its name in that database. Required.",
+    "table": "The table together with which it is dropped.",
+    "next": "The first value that is neither used nor cached, if it could be read.",
+    "increment": "The difference between two values.",
+    "cache": "The number of values that are reserved together.",
+    "repeats": "`true` if it returns to its start by design.",
+    "unused": "`true` if it has returned no value since it was created or restarted.",
+}
+"""The keys of each entry under `sequences` in the fact `state_schema`."""
+
 OBJECT: Final = {
     "kind": "The product's term in the singular, such as `table`. Required.",
     "name": "A name that is unique for that kind, such as `shop.orders`. Required.",
@@ -54,6 +77,7 @@ OBJECT: Final = {
     "count": "The number of its items.",
     "unit": "The term for those items in the plural, such as `rows`.",
     "durable": "How many of its items only an explicit deletion removes. Omit it if expiry, eviction, retention or consumers can remove any of them, or if the number is unknown.",
+    "lifetime": "The average seconds until its items expire. It is a loss if a procedure empties the object much earlier.",
     "epoch": "A short text that changes whenever the statistics behind `count` and `durable` are reset. They are compared only within one epoch, in which `count` stands for a `durable` that has become unknown.",
     "exact": "`true` if the counts are exact although they have an `epoch`. Otherwise they are reported as estimates.",
     "other_epochs": "Further values of `durable` by epoch, for counts that other events reset. Any epoch that two states share is sufficient.",
@@ -143,6 +167,7 @@ CLUSTER_FACTS: Final = {
     "coordinators": "The clusters of the inventory that elect this cluster's leader, such as its DCS.",
     "objectives": "The cluster's limits in seconds, by the names `failover`, `outage`, `latency` and `data_loss`. A limit that is not set is missing.",
     "in_drill": "Whether the facts are read for a drill or an observation, and not for an audit.",
+    "in_procedure": "Whether the facts are read for an observation.",
     "own_key_names": "Up to 5,000 keys that the running drill may have created, for a product that counts them together with the user's keys.",
     "recommendations": "The recommended changes that follow from the settings alone. Each becomes a warning, unless a rule has its name.",
 }
@@ -152,6 +177,7 @@ DERIVED_FACTS: Final = {
     "broken_links": "Each address in `peer_addresses` that a node cannot use, with `name`, `purpose`, `problem`, `unbound` (the target does not listen), and the nodes `source` and `target`. It is none if no address was tested.",
     "stranded_nodes": "Each node whose links for one purpose all fail, with `name` and `text`. It is none if no address was tested.",
     "diverged_replicas": "Each scope of `replica_data` whose replicas persistently differ at the same position, with `name`, `text`, `nodes` and `replaceable` (one node differs, and has no more items than the others). It is none if no node reports a scope.",
+    "unreachable_client_addresses": "Each entry of `client_addresses` that no client can use, with `name`, `setting`, `problem` and `nodes`. It is none if no address is advertised.",
     "drift": "Each entry of `shared_settings` that differs between nodes, with `name` and `values` (pairs of a value and its nodes).",
 }
 """The facts that are computed from other facts when the rules are evaluated."""

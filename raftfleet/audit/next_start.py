@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster.hosts.host_shell import HostShell, Reply
 
-__all__ = ["HOST_MODULES", "PROBE_TIMEOUT", "host_program", "read_next_start"]
+__all__ = ["HOST_MODULES", "PROBE_TIMEOUT", "host_program", "probe_from_host", "read_next_start"]
 
 HOST_MODULES: Final = (
     "audit_service.py",
@@ -39,6 +39,12 @@ HOST_MODULES: Final = (
     "audit_reboot.py",
     "audit_resets.py",
     "audit_start.py",
+)
+_PROBE_MODULES: Final = (
+    "audit_service.py",
+    "audit_names.py",
+    "audit_network.py",
+    "audit_clients.py",
 )
 PROBE_TIMEOUT: Final = 3.3
 """The seconds for all probes together. The kernel sends a SYN at least three times in that time."""
@@ -70,10 +76,23 @@ _LOCAL_IMPORT: Final = re.compile(r"^from [.]\w+ import (\([^)]*\)|.*)", re.MULT
 
 
 @cache
-def host_program() -> str:
-    """Return the `HOST_MODULES` as one script, with form feeds between them."""
-    modules = (_LOCAL_IMPORT.sub("", host_script(name)) for name in HOST_MODULES)
+def host_program(names: tuple[str, ...] = HOST_MODULES) -> str:
+    """Return modules of `cluster/on_host/` as one script, with form feeds between them."""
+    modules = (_LOCAL_IMPORT.sub("", host_script(name)) for name in names)
     return "\n\f\n".join(map(for_old_python, modules))
+
+
+def probe_from_host(shell: HostShell, targets: Sequence[tuple[str, int]], timeout: float) -> Any:
+    """Return the probe of each address from a node's host, outside of any container."""
+    with _CONVERTING:
+        program = host_program(_PROBE_MODULES)
+    lines = "\n".join(map(json.dumps, (program, {"targets": targets, "timeout": PROBE_TIMEOUT})))
+    reply = shell.ask("audit_start.sh", timeout=timeout, stdin=lines.encode())
+    if "fault" in reply:
+        raise UnknownFactError("a fault of raftfleet is active")
+    if "probes" not in reply:
+        raise _unknown(reply, "the host cannot probe addresses")
+    return json.loads(reply.last("probes"))
 
 
 def read_next_start(

@@ -31,7 +31,7 @@ from raftfleet.systems.reported_settings import unreadable_in
 from . import host, keys
 from .defects import version_number
 from .expressions import internal_error, value_of
-from .next_start import read_next_start
+from .next_start import probe_from_host, read_next_start
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -56,7 +56,7 @@ _SHOWN: Final = 160
 
 
 class NodeFacts:
-    """The facts of one node. It is used by one thread at a time.
+    """The facts of one node. Two threads that need the same fact can both read it.
 
     ``given`` holds the facts that are known without a request, and ``shared`` those of the whole
     cluster. No request starts after ``timeout`` seconds.
@@ -129,6 +129,13 @@ class NodeFacts:
                 values = self._attempt(names, read)
                 self._values |= {k: v for k, v in values.items() if k not in self._rules.facts}
         return self._values[name]
+
+    def probe(self, addresses: Sequence[tuple[str, int]]) -> Any:
+        """Return the probes of addresses from the node's host, or an `UnknownFactError`."""
+        self.renew_deadline()
+        return self._attempt(
+            ["probes"], lambda: {"probes": probe_from_host(self._shell, addresses, self._seconds())}
+        )["probes"]
 
     def _attempt(
         self, names: Iterable[str], read: Callable[[], Mapping[str, Any]], needs: str = ""

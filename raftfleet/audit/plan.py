@@ -33,6 +33,7 @@ __all__ = [
 ]
 
 NODE_USER: Final = "the user of the node's process"
+_CLIENT_PROBES: Final = "a TCP connection without data from the controller or from `via`. If it fails, a TCP SYN from each node, with audit_start.sh"
 HOST_SCRIPTS: Final = {
     "setup.sh": "Reads the node's command line and environment in /proc, and its configuration files and client certificates with `cat`. Runs `hostname -I` and `systemctl show` or, for a container, the engine's `container inspect` and `cp`. If the unit or container does not exist, it lists the existing ones.",
     "audit_host.sh": "Reads the node's executable, open files, limits and mounts in /proc. Runs `systemctl show`, `cat`, `is-enabled` and `get-default`, and `df`, `findmnt`, `stat` and `date`.",
@@ -73,7 +74,8 @@ def product_actions(
     ``script_user`` runs the scripts on the hosts, and ``user_of`` returns the user of a connection.
     """
     of_defects = (name for defect in rules.defects for name in names_in(defect.when))
-    used = rules.with_dependencies([*rules.needed, *of_defects, "data_directories", *keys.STATE])
+    others = ("data_directories", "client_addresses", *keys.STATE, *keys.DEFINITIONS)
+    used = rules.with_dependencies([*rules.needed, *of_defects, *others])
     facts = [fact for name, fact in rules.facts.items() if name in used]
     queries = dict(_built_in_queries(system.description)) if isinstance(system, Described) else {}
     of_facts = [fact.query for fact in facts if fact.query]
@@ -93,6 +95,9 @@ def product_actions(
             yield Action(f"fact {fact.name}", through(fact.query), fact.about, text)
         elif fact.name in {"peer_addresses", "start_requirements"} and not fact.request:
             yield Action(f"fact {fact.name}", "input of audit_start.sh", fact.about, fact.value)
+        elif fact.name == "client_addresses" and fact.source in {"", "function"}:
+            if fact.uses:
+                yield Action(f"fact {fact.name}", _CLIENT_PROBES, fact.about, fact.value)
         elif fact.source not in {"", "function"}:
             how, text = _request(fact, system, script_user)
             yield Action(f"fact {fact.name}", how, fact.about, text)

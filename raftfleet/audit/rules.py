@@ -39,6 +39,7 @@ _RULE_NAME: Final = re.compile(r"[a-z][a-z0-9]*(-[a-z0-9]+)*")
 _DERIVED_FROM: Final = {
     "single_points": ("machine", "declared_zone", "zone"),
     "drift": ("shared_settings",),
+    "unreachable_client_addresses": ("machine",),
     "diverged_replicas": (),
     **dict.fromkeys(
         ("broken_links", "stranded_nodes"), ("peer_probes", "machine", "ports", "running")

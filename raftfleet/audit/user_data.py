@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from .node_facts import NodeFacts
 
-__all__ = ["MAX_BYTES", "merged", "read_data"]
+__all__ = ["MAX_BYTES", "merged", "read_data", "reason_of", "stored_size"]
 
 MAX_BYTES: Final = 900_000
 """The space for the objects of one state. Beyond it, the most numerous kinds are totalled."""
@@ -53,14 +53,14 @@ def merged(outcomes: Mapping[str, tuple[Any, Any]], *, once: bool = False) -> Da
     health, unchecked, unlisted, lists = {}, {}, {}, {}
     for node, (error, listed) in outcomes.items():
         if isinstance(error, UnknownFactError):
-            unchecked[node] = _reason(error)
+            unchecked[node] = reason_of(error)
         elif isinstance(error, str):
             health[node] = _shortened(error)
         elif error is not None:
             unchecked[node] = "the fact `health` is not a string"
         entries = listed
         if isinstance(listed, UnknownFactError):
-            unlisted[node], entries = _reason(listed), listed.partial
+            unlisted[node], entries = reason_of(listed), listed.partial
         try:
             if entries is not None:
                 lists[node] = _parsed(entries)
@@ -119,10 +119,16 @@ def _limited(objects: tuple[DataObject, ...]) -> tuple[DataObject, ...]:
 
 
 def _fits(objects: tuple[DataObject, ...]) -> bool:
-    return len(compacted(msgspec.json.encode(objects))) <= MAX_BYTES
+    return stored_size(objects) <= MAX_BYTES
 
 
-def _reason(error: UnknownFactError) -> str:
+def stored_size(objects: tuple[DataObject, ...]) -> int:
+    """Return the bytes that objects take in a journal."""
+    return len(compacted(msgspec.json.encode(objects)))
+
+
+def reason_of(error: UnknownFactError) -> str:
+    """Return why a fact is unknown, in a form that can be stored."""
     needs = error.unknown.needs
     return _shortened(str(error)) + (f" (needs {needs})" if needs else "")
 

@@ -9,13 +9,12 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from raftfleet.audit import Target, collect, evaluate, load_rules
+from raftfleet.audit.client_probes import ClientHosts
 from raftfleet.audit.declared import declared_facts, finds_single_points
 from raftfleet.checks.recommendations import from_configuration
 from raftfleet.cluster.inspection.tunable_settings import tunable_settings
 from raftfleet.drills.declaration import Declaration, with_limits
-from raftfleet.project.audit_settings import (
-    accepted_findings,
-)
+from raftfleet.project.audit_settings import accepted_findings, application_hosts
 from raftfleet.project.fleet import offline_fleet
 from raftfleet.project.options import ExportOptions
 from raftfleet.project.secret_variables import system_folders
@@ -54,12 +53,14 @@ def audit(
     rules, accepted = read_rules(session)
     cluster = session.control().cluster
     variables = session.fleet.variables(next(iter(session.fleet.hosts.values())))
+    via = application_hosts(session.fleet)
     target = Target(
         name=session.related.selected_name,
         cluster=cluster,
         topology=session.related.topology(),
         objectives=with_limits(Declaration("", ()), variables, *session.limits).budget,
         accepted=accepted,
+        clients=ClientHosts({host.name: session.connections.for_tunnels(host) for host in via}),
         missing=tuple(missing),
     )
     rules = rules.only(only) if only else rules

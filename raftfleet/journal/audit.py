@@ -20,6 +20,8 @@ __all__ = [
     "AcceptedFinding",
     "Audit",
     "AuditFinding",
+    "ClientAddress",
+    "ClientProbes",
     "ClusterFacts",
     "Evidence",
     "Facts",
@@ -102,6 +104,34 @@ class NodeSettings(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True
     restart_delay: float | None = None
 
 
+class ClientAddress(msgspec.Struct, frozen=True):
+    """An address that ``nodes`` advertise to clients because of ``setting``, with its probes.
+
+    Attributes:
+        optional: Whether it is one of several addresses of a node, of which a client needs only one.
+        reached: Whether a client could connect. It is None for a loopback address that was not tried.
+        results: The result of each node's probe, if no client could connect.
+        local: The nodes among these whose host has the address.
+    """
+
+    host: str
+    port: int
+    setting: str
+    nodes: tuple[str, ...]
+    optional: bool
+    reached: bool | None
+    results: dict[str, str]
+    local: tuple[str, ...]
+
+
+class ClientProbes(msgspec.Struct, frozen=True):
+    """The addresses that ``source`` has probed as a client, and why further probes are missing."""
+
+    source: str
+    addresses: tuple[ClientAddress, ...] = ()
+    gaps: tuple[Unknown, ...] = ()
+
+
 class ClusterFacts(msgspec.Struct, frozen=True, kw_only=True):
     """Everything that an audit has read from one cluster. Findings are a pure function of it.
 
@@ -114,6 +144,7 @@ class ClusterFacts(msgspec.Struct, frozen=True, kw_only=True):
         denials: The logins that the product rejected, each with the variables to set.
         data: The nodes' health and the user's objects, or None if they were not read.
         replicas: The samples for the comparison of the replicas, or None if they were not read.
+        client_probes: The probes of the advertised addresses, or None if there were none.
         settings: Each node's settings, for comparisons. Only an audit with all rules records them.
     """
 
@@ -129,6 +160,7 @@ class ClusterFacts(msgspec.Struct, frozen=True, kw_only=True):
     data: DataState | None = None
     settings: dict[str, NodeSettings] = {}
     replicas: ReplicaReadings | None = None
+    client_probes: ClientProbes | None = None
 
 
 class Hazard(enum.StrEnum):

@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from .definitions import Definitions
+
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
@@ -16,7 +18,7 @@ __all__ = ["TOTAL", "Activity", "DataObject", "DataState", "compacted", "plural"
 TOTAL: Final = "total"
 """The kind of an entry that stands for all objects of the kind in its name."""
 _UNUSED_FIELDS: Final = re.compile(
-    rb'((,null){0,2},false,"",false,""|(?<=,"")),null,null,null,false\]'
+    rb'((,null){0,2},false,"",false,""|(?<=,"")),null,null,null,false,null\]'
 )
 
 
@@ -50,6 +52,7 @@ class DataObject(msgspec.Struct, frozen=True, array_like=True, omit_defaults=Tru
     item_size: int | None = None
     other_epochs: dict[str, int] | None = None
     exact: bool = False
+    lifetime: int | None = None
 
     @property
     def is_estimated(self) -> bool:
@@ -85,6 +88,7 @@ class DataState(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         listed_by: The nodes whose lists were merged into ``objects``.
         unchecked: Why the health check of a node could not be read.
         unlisted: Why the objects of a node could not be listed, or only in part.
+        definitions: The accounts and the SQL schema, or None if they were not read.
     """
 
     health: dict[str, str] = {}
@@ -92,6 +96,14 @@ class DataState(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     listed_by: tuple[str, ...] = ()
     unchecked: dict[str, str] = {}
     unlisted: dict[str, str] = {}
+    definitions: Definitions | None = None
+
+    @property
+    def failed_readings(self) -> int:
+        """The number of health checks and lists that could not be read."""
+        definitions = self.definitions or Definitions()
+        failed = (self.unchecked, self.unlisted, definitions.unlisted)
+        return sum(map(len, failed)) + bool(definitions.schema_error)
 
     @property
     def totalled(self) -> set[str]:

@@ -1,7 +1,8 @@
-"""Reads whether a cluster is audited, and which findings the user has accepted."""
+"""Reads whether a cluster is audited, from which hosts, and which findings the user has accepted."""
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -16,10 +17,11 @@ if TYPE_CHECKING:
 
     from raftfleet.audit import RuleSet
     from raftfleet.errors import Mark
+    from raftfleet.inventory import Host
 
     from .fleet import Fleet
 
-__all__ = ["accepted_findings", "is_audit_enabled", "parse_accepted_findings"]
+__all__ = ["accepted_findings", "application_hosts", "is_audit_enabled", "parse_accepted_findings"]
 
 _FINDINGS: Final = AcceptanceList("accepted_findings", "rule", ("nodes", "items"))
 
@@ -27,6 +29,15 @@ _FINDINGS: Final = AcceptanceList("accepted_findings", "rule", ("nodes", "items"
 def is_audit_enabled(fleet: Fleet) -> bool:
     """Return False if `--no-audit` or `raft_audit` switches off the audits of a cluster."""
     return cluster_switch(fleet, "raft_audit", default=True)
+
+
+def application_hosts(fleet: Fleet) -> list[Host]:
+    """Return the hosts that the cluster's endpoints name as `via`. Only drills validate endpoints."""
+    endpoints = fleet.variables(next(iter(fleet.hosts.values()))).get("raft_endpoints")
+    entries = endpoints.values() if isinstance(endpoints, dict) else ()
+    names = [entry.get("via") for entry in entries if isinstance(entry, dict)]
+    hosts = {**fleet.inventory.hosts, **fleet.hosts}.values()
+    return [replace(host, variables=fleet.variables(host)) for host in hosts if host.name in names]
 
 
 def accepted_findings(fleet: Fleet, rules: RuleSet) -> tuple[AcceptedFinding, ...]:

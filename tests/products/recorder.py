@@ -30,6 +30,7 @@ ERRORS = {
     kind.__name__: kind
     for kind in (UnsentError, AccessError, UnreachableError, TaskError, RaftfleetError)
 }
+CLIENT_PROBES = "client_probes"
 _COMMENT = re.compile(r"^\s*(#|-- |%+ ).*", re.MULTILINE)
 reading = threading.local()
 """`reading.fact` is the fact that the thread is reading."""
@@ -63,6 +64,7 @@ class RecordedCluster(msgspec.Struct):
     objectives: dict[str, float]
     nodes: list[RecordedNode]
     facts: dict[str, Any] = {}
+    has_client_probes: bool = False
 
 
 def load(path: Path) -> list[RecordedCluster]:
@@ -113,6 +115,15 @@ class Connection:
     def _call(self, request, kind, send):
         digest = hashlib.sha256(repr(_normalized(request)).encode()).hexdigest()[:16]
         return self.answer(digest, kind, send)
+
+    def client_hosts(self, real=None):
+        """Return a replacement for `ClientHosts`, whose probes are stored with this node's requests."""
+
+        def reach(addresses):
+            reading.fact = CLIENT_PROBES
+            return self._call((CLIENT_PROBES, addresses), list, lambda: real.reach(addresses))
+
+        return SimpleNamespace(name="the controller", reach=reach)
 
     def _run_script(self, script, *words, timeout, **variables):
         def send():
@@ -187,6 +198,10 @@ class TracedFacts(NodeFacts):
         super().__init__(cluster, *others)
         cluster.outcomes.append(self._values)
 
+    def probe(self, addresses):
+        reading.fact = CLIENT_PROBES
+        return super().probe(addresses)
+
     def outcome(self, name):
         outer, reading.fact = getattr(reading, "fact", ""), name
         try:
@@ -233,7 +248,8 @@ def install(path: Path, product: str) -> None:
         real, now = target.cluster, round(time.time())
         recorders = [_Recorder(real, node) for node in real.nodes]
         cluster = cluster_of(real.system, real.nodes, recorders, now)
-        facts = collect(msgspec.structs.replace(target, cluster=cluster), rules)
+        clients = recorders[0].client_hosts(target.clients)
+        facts = collect(msgspec.structs.replace(target, cluster=cluster, clients=clients), rules)
         if facts.system.startswith(product):
             nodes = [recorder.recorded for recorder in recorders]
             with lock:
@@ -245,6 +261,7 @@ def install(path: Path, product: str) -> None:
                         target.topology,
                         dict(target.objectives),
                         nodes,
+                        has_client_probes=True,
                     )
                 )
                 save(path, sorted(recorded, key=lambda entry: entry.system))

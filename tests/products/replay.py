@@ -36,8 +36,8 @@ if TYPE_CHECKING:
     from raftfleet.journal.audit import Audit, AuditFinding
 
 NOT_RECORDED = "its request is not in the recording"
-_UNUSED = re.compile(r", (stored|item_size|other_epochs|exact)=(None|False)")
-"""The measures that only some products report."""
+_UNUSED = re.compile(r", (stored|item_size|other_epochs|exact)=(None|False)|, lifetime=[-\w]+")
+"""The measures that only some products report, and one that depends on the time."""
 
 
 class _Player(recorder.Connection):
@@ -120,6 +120,9 @@ def recordings_of(product: str) -> list[Path]:
 
 def replay(recorded: recorder.RecordedCluster) -> Replay:
     rules = rules_of(recorded.system)
+    if not recorded.has_client_probes:  # the recording is older than the rule
+        others = rules.only(lambda rule: rule.name != "client-address-unreachable").rules
+        rules = msgspec.structs.replace(rules, rules=others)
     forget_secrets()
     nodes = [_node(node, node.variables) for node in recorded.nodes]
     players = [_Player(node) for node in recorded.nodes]
@@ -132,6 +135,7 @@ def replay(recorded: recorder.RecordedCluster) -> Replay:
         cluster=cluster,
         topology=recorded.topology,
         objectives=recorded.objectives,
+        clients=players[0].client_hosts(),
         timeout=3600,
     )
     with pytest.MonkeyPatch.context() as patch:

@@ -6,6 +6,7 @@ from functools import cache
 
 import pytest
 
+from raftfleet.audit.keys import DEFINITIONS
 from raftfleet.inventory import load_yaml
 from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.audit.test_harms import permitted_despite
@@ -73,6 +74,8 @@ def test_every_fact_and_rule_is_tested(system: str) -> None:
     passed = {rule for result in replays for rule in result.audit.passed}
     marks = marks_in(DIRECTORY / product / "test_rules.py", "covers")
     covered = {name for mark in marks for name in mark.args}
+    # An audit does not read these facts. The contract asserts that a drill compares them.
+    covered |= {*DEFINITIONS, "definitions_output"}
     if not is_general:
         covered |= {name for name, fact in defined["facts"].items() if fact in ("none", "[]")}
         covered.add("peer_tls")  # tests/audit/test_peer_tls.py tests it for all products

@@ -80,6 +80,12 @@ def audit_keys() -> Iterator[str]:
     yield "## An object"
     yield "Each entry of the fact `objects` describes one of the user's objects in the [cluster state](../concepts/cluster-state.md):"
     yield _meanings("key", keys.OBJECT)
+    yield "## An account"
+    yield "Each entry of the fact `state_accounts` has these keys:"
+    yield _meanings("key", keys.ACCOUNT)
+    yield "## A sequence"
+    yield "Each entry under `sequences` in the fact `state_schema` has these keys:"
+    yield _meanings("key", keys.SEQUENCE)
     yield "## A replica"
     yield "Each entry of the fact `replica_data` describes the node's copy of some data, for the [comparison of replicas](../concepts/replicas.md):"
     yield _meanings("key", keys.REPLICA)

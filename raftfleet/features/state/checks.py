@@ -125,6 +125,7 @@ USER_DATA_SURVIVES = Check(
 )
 """`user-data-survives`: no table, topic or other object of the user may be missing or emptied.
 
+A missing account and a sequence that went back are losses too.
 Expiry, retention and the application's own deletions [are not losses](../concepts/cluster-state.md).
 """
 

@@ -14,6 +14,7 @@ from raftfleet.analysis.data_changes import (
     Effect,
     compare_with_claims,
 )
+from raftfleet.analysis.definition_changes import compare_definitions
 from raftfleet.claims import Violated
 from raftfleet.journal.history_events import Moment
 
@@ -51,6 +52,10 @@ def compare_states(
         wiped=after.wiped,
     )
     changes, claims = compare_with_claims(before.data, after.data, circumstances)
+    further = compare_definitions(before.data.definitions, after.data.definitions, circumstances)
+    # Counts change all the time, so a summary shows the changed definitions first.
+    changes = sorted(further[0] + changes, key=lambda change: [*Effect].index(change.effect))
+    claims += further[1]
     down = [DataChange(Effect.DEGRADED, f"{node} is not running", node) for node in after.down]
     if down:
         claims = [Violated(HEALTH, down[0].text), *(c for c in claims if c.subject != HEALTH)]

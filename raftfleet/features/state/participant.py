@@ -122,7 +122,7 @@ class StateGate(Participant):
         if data.unlisted or data.unchecked or data.objects:
             readings.append((self._control.now, self._reader.data()))
             # A busy node can miss one request.
-            data = min((d for _, d in readings), key=lambda d: len(d.unlisted) + len(d.unchecked))
+            data = min((d for _, d in readings), key=lambda d: d.failed_readings)
         while len(readings) < _READINGS and activity_in(readings) and self._pause():
             readings.append((self._control.now, self._reader.data()))
         self._before = self._control.recorder.record(

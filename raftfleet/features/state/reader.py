@@ -7,11 +7,12 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from raftfleet.audit import Target, collect, evaluate
+from raftfleet.audit.client_probes import ClientHosts
 from raftfleet.history.audit_state import state_of
 from raftfleet.journal.audit import Gap
 from raftfleet.journal.history_events import StateRecorded
 from raftfleet.journal.user_data import DataState
-from raftfleet.project.audit_settings import accepted_findings, is_audit_enabled
+from raftfleet.project.audit_settings import accepted_findings, application_hosts, is_audit_enabled
 from raftfleet.project.cluster_variables import cluster_names
 
 from .read_state import read_state
@@ -49,10 +50,13 @@ class StateReader:
             others = rules.only(lambda rule: not rule.compares_replicas).rules
             self._rules = replace(rules, rules=others, reads_data=False)
         self._only_data = rules.only(lambda _: False, reads_data=settings.compares)
+        via = application_hosts(run.fleet) if self._is_procedure else ()
         self._target = Target(
             name=run.related.selected_name,
             cluster=control.cluster,
             topology=run.related.topology(),
+            in_procedure=self._is_procedure,
+            clients=ClientHosts({host.name: run.connections.for_tunnels(host) for host in via}),
             objectives=drill.budget,
             accepted=accepted_findings(run.fleet, rules) if audits and self._is_procedure else (),
         )

@@ -6,6 +6,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 from urllib.parse import urlsplit
 
+from .accounts import read_accounts
 from .state import read_key_space
 from .status import read_members
 
@@ -44,5 +45,5 @@ def _members(at: Access, timeout: float) -> list[dict[str, object]]:
 
 
 AUDIT_READERS: Final[Mapping[str, Callable[[Access, float], object]]] = MappingProxyType(
-    {"members": _members, "key_space": read_key_space}
+    {"members": _members, "key_space": read_key_space, "accounts": read_accounts}
 )

@@ -126,6 +126,7 @@ facts:
     once: true
     function: etcd.connected_members
   connected_voters: {once: true, value: "members | rejectattr('learner') | selectattr('id', 'in', connected_members) | list | length"}
+  state_accounts: {once: true, adapter: accounts}
 
 rules:
   alarm-active:

@@ -1,4 +1,4 @@
-"""Computes a node's health and the list of the user's objects."""
+"""Computes a node's health, its accounts, and the user's objects with their definitions."""
 
 from __future__ import annotations
 
@@ -46,12 +46,7 @@ def objects(
     output: str, readiness: Mapping[str, str], saved_counts: str | None = None
 ) -> list[dict[str, Any]]:
     """Return the primary component, and the databases and tables in the output of `objects.sql`."""
-    output += f"\n{saved_counts or ''}"
-    if error := re.search(r"(?m)^ERROR.*", output):
-        raise UnknownFactError(f"cannot list the tables: {error[0]}")
-    rows = defaultdict[str, list[list[Any]]](list)
-    for kind, *columns in map(msgspec.json.decode, re.findall(r"(?m)^\[.*", output)):
-        rows[kind].append(columns)
+    rows = _rows(f"{output}\n{saved_counts or ''}", "tables")
     if not rows["epoch"]:
         raise UnknownFactError("the list of tables is incomplete")
     epoch = rows["epoch"][0][0]
@@ -78,6 +73,50 @@ def objects(
         members = int(readiness["wsrep_cluster_size"])
         entries.append({"kind": "component", "name": "Primary", "in_sync": members})
     return entries
+
+
+def accounts(output: str) -> list[dict[str, Any]]:
+    """Return the users and roles in the output of `accounts.sql`."""
+    if not (rows := _rows(output, "accounts")["account"]):
+        raise UnknownFactError("the list of accounts is incomplete")
+    return [
+        {"kind": "role" if is_role else "user", "name": user if is_role else f"{user}@{host}"}
+        | {"privileges": checksum, "temporary": bool(is_local)}
+        for user, host, is_role, checksum, is_local in rows
+    ]
+
+
+def schema(output: str) -> dict[str, Any]:
+    """Return the table definitions and the sequences in the output of `schema.sql`."""
+    rows = _rows(output, "definitions")
+    if not rows["end"]:
+        raise UnknownFactError("the list of definitions is incomplete")
+    is_small, default_increment = rows["end"][0]
+    if not is_small:
+        return {"incomplete": "the node has over 1,000 tables, or an engine for remote tables"}
+    parts, tables = Counter[tuple[str, str]](), defaultdict[str, dict[str, Any]](dict)
+    for database, table, checksum in rows["part"]:
+        parts[database, table] += int(checksum)
+    for database, table in rows["table"]:
+        if not _IGNORED.fullmatch(table):
+            tables[database][table] = parts.get((database, table))
+    # A sequence is also a table, so the comparison of the objects reports its deletion.
+    sequences = [
+        {"database": database, "name": name, "table": name, "next": value, "unused": value == start}
+        | {"increment": step or default_increment, "cache": cache or 1, "repeats": bool(cycles)}
+        for database, name, value, start, step, cache, cycles, _ in rows["sequence"]
+    ]
+    return {"tables": dict(tables), "sequences": sequences}
+
+
+def _rows(output: str, subject: str) -> defaultdict[str, list[list[Any]]]:
+    """Group the JSON arrays in a script's output by their first element."""
+    if error := re.search(r"(?m)^ERROR.*", output):
+        raise UnknownFactError(f"cannot list the {subject}: {error[0]}")
+    rows = defaultdict[str, list[list[Any]]](list)
+    for kind, *columns in map(msgspec.json.decode, re.findall(r"(?m)^\[.*", output)):
+        rows[kind].append(columns)
+    return rows
 
 
 def _table(

@@ -16,14 +16,14 @@ from raftfleet.systems.described.recommendations import evaluate_rules, shipped_
 from raftfleet.systems.messaging import Listener
 from raftfleet.systems.protocol import AccessError, System, UnsentError
 
-from .audit import read_membership, read_node_config, read_topics
+from .audit import read_address, read_membership, read_node_config, read_topics
 from .connection import CLIENT, CONTROLLER, Connection
 from .discovery import Discovery
 from .logs import Logs, redact
 from .partitions import PartitionView
 from .quorum import GROUP, QuorumView
 from .requests import BROKER, describe_configs, metadata, quorum_leader
-from .state import read_health, read_objects
+from .state import read_accounts, read_health, read_objects
 from .timing import EXIT_TIMES, timing_of
 from .variables import DEFAULTS_FOR_TOPICS, TIMEOUTS, read_variables, variables_in
 
@@ -99,6 +99,8 @@ class Kafka(System):
             "node_config": self._node_config,
             "health": self._health,
             "objects": self._objects,
+            "accounts": self._accounts,
+            "address": self._address,
         }
         self.messaging = {
             "kafka": Listener(
@@ -279,6 +281,15 @@ class Kafka(System):
         """
         exchange = self._view(at).client.until(time.monotonic() + timeout)
         return read_objects(exchange, at.node.identity.id, time.time())
+
+    def _accounts(self, at: Access, timeout: float) -> object:
+        """Send DescribeUserScramCredentials, which returns no secrets, and DescribeAcls to each broker."""
+        return read_accounts(self._view(at).client.until(time.monotonic() + timeout))
+
+    def _address(self, at: Access, timeout: float) -> object:
+        """Send Metadata (without topic creation) to each broker."""
+        exchange = self._view(at).client.until(time.monotonic() + timeout)
+        return read_address(exchange, at.node.identity.id)
 
     def _view(self, at: Access) -> _NodeView:
         with self._lock:

@@ -5,9 +5,10 @@ from __future__ import annotations
 from itertools import groupby
 from typing import TYPE_CHECKING, Any, Final
 
+from raftfleet.systems.facts.peers import joined
 from raftfleet.systems.protocol import AccessError
 
-from .requests import BROKER, TOPIC, config_entries, last_fetches, metadata
+from .requests import BROKER, TOPIC, broker_addresses, config_entries, last_fetches, metadata
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -16,7 +17,7 @@ if TYPE_CHECKING:
 
     from .requests import ConfigEntry, Partition
 
-__all__ = ["ABSENT_TOPIC", "read_membership", "read_node_config", "read_topics"]
+__all__ = ["ABSENT_TOPIC", "read_address", "read_membership", "read_node_config", "read_topics"]
 
 _MIN_IN_SYNC: Final = "min.insync.replicas"
 _UNCLEAN: Final = "unclean.leader.election.enable"
@@ -100,3 +101,9 @@ def read_membership(exchange: Exchange) -> dict[str, Any]:
     cutoff = max(fetches.values()) - _ABSENT_AFTER_MS
     absent = [f"node {node}" for node, fetched in sorted(fetches.items()) if fetched < cutoff]
     return {"group": "the metadata quorum", "voters": len(fetches), "absent": absent}
+
+
+def read_address(exchange: Exchange, node: str) -> str:
+    """Return the address that a broker advertises for the queried listener, or "" if it is fenced."""
+    address = broker_addresses(exchange).get(node)
+    return joined(*address) if address else ""

@@ -119,6 +119,17 @@ facts:
     about: The topics, the broker's partitions, and the committed offsets of the consumer groups that it coordinates.
     applies: broker
     adapter: objects
+  state_accounts:
+    about: The SCRAM users, and the principals that have ACLs. Only drills and `observe` read them.
+    applies: broker
+    adapter: accounts
+    needs: "Describe on the cluster for `kafka_user`"
+  broker_address: {adapter: address}
+  client_addresses:
+    about: The broker's advertised listeners.
+    applies: broker and running
+    function: kafka.client_addresses
+    if_unknown: {node_config: {effective: {}}}
 
 rules:
   topic-not-replicated:

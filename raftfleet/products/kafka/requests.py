@@ -28,6 +28,8 @@ __all__ = [
     "Metadata",
     "Partition",
     "Quorum",
+    "acls",
+    "broker_addresses",
     "call",
     "committed_offsets",
     "config_entries",
@@ -41,6 +43,7 @@ __all__ = [
     "metadata",
     "offsets_at",
     "quorum_leader",
+    "scram_users",
 ]
 
 TOPIC: Final = 2
@@ -57,14 +60,24 @@ _LIST_OFFSETS: Final = (2, 4)
 _METADATA: Final = (3, 7)
 _OFFSET_FETCH: Final = (9, 8)
 _LIST_GROUPS: Final = (16, 2)
+_DESCRIBE_ACLS: Final = (29, 1)
 _DESCRIBE_CONFIGS: Final = (32, 1)
 _DESCRIBE_LOG_DIRS: Final = (35, 1)
+_DESCRIBE_SCRAM: Final = (50, 0)
 _DESCRIBE_QUORUM: Final = (55, 0)
 _DESCRIBE_QUORUM_TIMES: Final = (55, 1)
-_FLEXIBLE: Final = (_FETCH, _OFFSET_FETCH, _DESCRIBE_QUORUM, _DESCRIBE_QUORUM_TIMES)
+_FLEXIBLE: Final = (
+    _FETCH,
+    _OFFSET_FETCH,
+    _DESCRIBE_SCRAM,
+    _DESCRIBE_QUORUM,
+    _DESCRIBE_QUORUM_TIMES,
+)
 
 _NOT_LEADER_OR_FOLLOWER: Final = 6
 _CLUSTER_AUTHORIZATION_FAILED: Final = 31
+_SECURITY_DISABLED: Final = 54
+_ANY: Final = 1
 _DENIED: Final = (29, _CLUSTER_AUTHORIZATION_FAILED)
 _OF_TOPIC, _STATIC = 1, 4  # the sources of a setting
 _ERROR_NAMES: Final = {
@@ -76,6 +89,7 @@ _ERROR_NAMES: Final = {
     14: "COORDINATOR_LOAD_IN_PROGRESS",
     15: "COORDINATOR_NOT_AVAILABLE",
     16: "NOT_COORDINATOR",
+    31: "CLUSTER_AUTHORIZATION_FAILED",
     35: "UNSUPPORTED_VERSION",
     41: "NOT_CONTROLLER",
     42: "INVALID_REQUEST",
@@ -399,3 +413,44 @@ def _check(error: int, request: str, *, only_denial: bool = False) -> None:
 
 def _node(node_id: int) -> str | None:
     return str(node_id) if node_id >= 0 else None
+
+
+def broker_addresses(exchange: Exchange) -> dict[str, tuple[str, int]]:
+    """Return the host and port that each running broker advertises for the queried listener."""
+    reader = call(exchange, _METADATA, pack("i?", 0, False))  # noqa: FBT003
+    reader.int32()
+    brokers = reader.array(
+        lambda: (reader.int32(), reader.string(), reader.int32(), reader.string())
+    )
+    return {str(node): (host, port) for node, host, port, _ in brokers}
+
+
+def acls(exchange: Exchange) -> dict[str, list[str]]:
+    """Return a text for each ACL, by principal. There are none without an authorizer."""
+    reader = call(exchange, _DESCRIBE_ACLS, pack("bhbhhbb", _ANY, -1, _ANY, -1, -1, _ANY, _ANY))
+    (_, error), _ = reader.unpack("ih"), reader.string()
+    if error not in {0, _SECURITY_DISABLED}:
+        raise AccessError(f"DescribeAcls failed with {error_name(error)}")
+    by_principal: dict[str, list[str]] = {}
+    for _ in range(reader.int32()):
+        resource = reader.unpack("b"), reader.string(), reader.unpack("b")
+        for _ in range(reader.int32()):
+            principal, rule = reader.string(), (reader.string(), reader.unpack("bb"))
+            by_principal.setdefault(principal, []).append(f"{resource} {rule}")
+    return by_principal
+
+
+def scram_users(exchange: Exchange) -> dict[str, list[int]]:
+    """Return the numbers of each user's SCRAM mechanisms. A KRaft cluster needs Kafka 3.5 for that."""
+    reader = call(exchange, _DESCRIBE_SCRAM, compact_size(-1) + _NO_TAGS)
+    (_, error), _ = reader.unpack("ih"), reader.string()
+    if error:
+        raise AccessError(f"DescribeUserScramCredentials failed with {error_name(error)}")
+
+    def user() -> tuple[str, list[int]]:
+        name, _, _ = reader.string(), reader.unpack("h"), reader.string()
+        credentials = reader.array(lambda: (reader.unpack("bi"), reader.tags()))
+        reader.tags()
+        return name, [mechanism for (mechanism, _), _ in credentials]
+
+    return dict(reader.array(user))

@@ -7,7 +7,7 @@ import re
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal.audit import Gap
-from raftfleet.systems.facts.peers import at
+from raftfleet.systems.facts.peers import at, without_loopback
 from raftfleet.systems.facts.start import Json, listen, need, own_data, present, setting_paths
 from raftfleet.systems.facts.tls import not_compared
 from raftfleet.systems.facts.unknown import UnknownFactError
@@ -142,6 +142,17 @@ def start_conflicts(
         reason = "a config provider supplies the settings of the listeners"
         raise UnknownFactError(reason, partial=conflicts, gap=Gap.OUT_OF_SCOPE)
     return conflicts
+
+
+def client_addresses(node_config: Json, broker_address: str) -> list[Json]:
+    """Return the advertised listeners. Next to others, a loopback listener is meant for local tools."""
+    get = node_config["effective"].get
+    controllers = get("controller.listener.names", "").upper().replace(" ", "").split(",")
+    listeners = (get("advertised.listeners") or get("listeners", "")).split(",")
+    own = [entry for entry in listeners if entry.strip().upper().split(":")[0] not in controllers]
+    # Only the metadata has the default host name of a listener without a host.
+    entries = at("advertised.listeners", [*own, broker_address], advertised=True)
+    return without_loopback(entries) or entries
 
 
 def peer_addresses(properties: Json) -> list[Json]:

@@ -1,4 +1,4 @@
-"""Reads the facts `health` and `objects` from a Kafka broker."""
+"""Reads the facts `health`, `objects` and `state_accounts` from a Kafka broker."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from .requests import ConfigEntry, Partition
 
-__all__ = ["read_health", "read_objects"]
+__all__ = ["read_accounts", "read_health", "read_objects"]
 
 _OF_DRILLS: Final = "raftfleet"
 _INTERNAL: Final = ("__consumer_offsets", "__transaction_state", "__share_group_state")
@@ -42,6 +42,16 @@ def read_health(exchange: Exchange, node: str) -> str:
         needs = "Describe on the cluster for `kafka_user`"
         raise UnknownFactError("the broker does not list its log directories", needs)
     return ", and ".join(problems)
+
+
+def read_accounts(exchange: Exchange) -> list[dict[str, Any]]:
+    """Return the SCRAM users, and the principals with their ACLs."""
+    users, acls = requests.scram_users(exchange), requests.acls(exchange)
+    entries = [{"name": name, "privileges": sorted(kinds)} for name, kinds in users.items()]
+    return [
+        *entries,
+        *({"kind": "ACL principal", "name": n, "privileges": sorted(acls[n])} for n in acls),
+    ]
 
 
 def read_objects(exchange: Exchange, node: str, now: float) -> list[dict[str, Any]]:

@@ -87,6 +87,14 @@ facts:
     applies: config_file and supervisor == 'container'
     paths: files | list
     value: Nats.changed_files(answer, varz)
+  client_addresses:
+    about: The server's own entry in `connect_urls`, or all entries if its own is not recognised.
+    function: nats.client_addresses
+    if_unknown: {config: {}}
+  state_accounts:
+    about: The accounts and users in the configuration files. A drill does not change these files, so only `observe` reads them.
+    applies: in_procedure
+    function: nats.accounts
 
 rules:
   stream-not-replicated:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import unquote
 
 from raftfleet.systems.described.config_formats import dotted_keys
-from raftfleet.systems.facts.peers import at
+from raftfleet.systems.facts.peers import at, joined, split
 from raftfleet.systems.facts.start import (
     MEBIBYTE,
     Json,
@@ -299,6 +299,14 @@ def stored_membership(varz: Json) -> Json | None:
     absent = [peer["name"] for peer in peers if peer.get("offline")]
     absent += ["a peer without a name"] * (meta["cluster_size"] - 1 - len(peers))
     return {"group": "the meta group", "voters": meta["cluster_size"], "absent": absent}
+
+
+def client_addresses(varz: Json, config: Json, address: str) -> list[Json]:
+    """Return the advertised URLs. By default, a server advertises the addresses of all interfaces."""
+    entries = at("client_advertise", varz.get("connect_urls") or ())
+    own = split(config.get("client_advertise") or joined(address, varz["port"]), varz["port"])
+    matching = [{**e, "advertised": True} for e in entries if (e["host"], e["port"]) == own]
+    return matching or [{**entry, "optional": True} for entry in entries]
 
 
 def peer_tls(config: Json, peer_addresses: Sequence[Json]) -> Json | None:

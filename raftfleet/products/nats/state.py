@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+import time
+from datetime import datetime
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.systems.facts.replicas import replica_entry
@@ -39,10 +41,20 @@ def _stream_object(stream: Json, server_name: str) -> Json:
         "count": state["messages"],
         "unit": "messages",
         "durable": state["messages"] if _keeps_messages(config, state) else None,
+        "lifetime": _lifetime(config, state),
         "size": state["bytes"],
         "position": state["last_seq"],
         **_replication(stream, config["num_replicas"], server_name),
     }
+
+
+def _lifetime(config: Json, state: Json) -> int | None:
+    """Return the average seconds until a stream's messages expire, if only their age removes them."""
+    is_timed = config.get("max_age") and state["messages"] and "last_ts" in state
+    if not (is_timed and _keeps_messages({**config, "max_age": 0}, state)):
+        return None
+    first, last = (datetime.fromisoformat(state[k]).timestamp() for k in ("first_ts", "last_ts"))
+    return int((first + last) / 2 + config["max_age"] / 10**9 - time.time())
 
 
 def _keeps_messages(config: Json, state: Json) -> bool:
@@ -86,6 +98,24 @@ def _is_in_sync(peer: Json) -> bool:
     """Return whether a follower keeps up. Under load, the slower follower is rarely `current`."""
     keeps_up = 0 < peer.get("lag", 0) <= _ENTRIES_IN_FLIGHT and 0 < peer["active"] < _RECENT_CONTACT
     return not peer.get("offline") and bool(peer["current"] or keeps_up)
+
+
+def accounts(config: Json) -> list[Json]:
+    """Return the accounts and the users that a configuration defines."""
+    if "operator" in config:
+        raise UnknownFactError("with an operator, the server does not store its users")
+    named = block(config, "accounts")
+    entries: list[Json] = [{"kind": "account", "name": name, "privileges": ""} for name in named]
+    scopes = {"": block(config, "authorization")} | {name: block(named, name) for name in named}
+    for account, scope in scopes.items():
+        users = scope.get("users") or []
+        if "include" in scope or "include" in named or not all(isinstance(u, dict) for u in users):
+            raise UnknownFactError("the users are defined through a variable or a nested `include`")
+        for user in (scope, *users):
+            if name := user.get("user") or user.get("username") or user.get("nkey"):
+                permissions = user.get("permissions") or scope.get("default_permissions")
+                entries.append({"name": str(name), "privileges": [account, permissions]})
+    return entries
 
 
 def replica_data(stream_details: Sequence[Json], server_name: str) -> list[Json]:

@@ -148,6 +148,12 @@ facts:
     needs: *system_user
     ask: {erlang: {file: scripts/replica_data.erl}}
     value: Rabbitmq.replica_data(json)
+  state_accounts:
+    about: The internal users, with their tags and permissions. Only drills and `observe` read them.
+    once: true
+    needs: *system_user
+    ask: {erlang: {file: scripts/accounts.erl}}
+    value: json
 
 rules:
   classic-queues:

@@ -65,6 +65,11 @@ facts:
     ask: {sentinel: "SENTINEL CKQUORUM {{ redis_sentinel_name }}\r\nPING"}
     value: Redis.sentinel_health(answer, monitored)
     needs: the ACL permission +sentinel
+  state_accounts:
+    about: The ACL users. Only drills and `observe` read them.
+    ask: {sentinel: "ACL LIST\r\nPING"}
+    value: Redis.accounts(answer)
+    needs: the ACL permission +acl|list
 
 rules:
   sentinel-directory-not-writable:

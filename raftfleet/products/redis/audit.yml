@@ -250,6 +250,18 @@ facts:
     value: Redis.databases(answer, info)
     needs: the ACL permission +info
   replica_data: {function: redis.replica_data}
+  state_accounts:
+    about: The ACL users. Only drills and `observe` read them.
+    ask: {redis_long: "ACL LIST\r\nPING"}
+    value: Redis.accounts(answer)
+    needs: the ACL permission +acl|list
+  state_omissions:
+    applies: in_procedure
+    value: "{'contents of lists, hashes, sets and streams': 'only keys are counted'}"
+  client_addresses:
+    about: The master, the replicas and the other Sentinels, at the addresses that a Sentinel announces.
+    value: >-
+      Redis.peer_addresses(sentinel_words, 'replica-announce-ip', 'master|slave') + Redis.peer_addresses(sentinel_words, 'sentinel announce-ip', 'sentinel')
 
 rules:
   only-copy-in-memory:

@@ -23,6 +23,8 @@ _DATABASE: Final = re.compile(
     r"^(db\d+):keys=(\d+),expires=(\d+),avg_ttl=(\d+)(?:,(?:subexpiry|keys_with_volatile_items)=(\d+))?",
     re.MULTILINE,
 )
+_IGNORED: Final = re.compile(r"#|sanitize-payload")
+"""The hash of a password, and a default flag that a restart can add to an ACL user."""
 _MANY_KEYS: Final = 100
 _LONG_TTL_MILLISECONDS: Final = 12 * 3600 * 1000
 
@@ -73,10 +75,21 @@ def databases(response: str, info: Mapping[str, str]) -> list[dict[str, Any]]:
                     "count": count,
                     "unit": "keys",
                     "durable": durable,
+                    "lifetime": None if evicts else int(ttl) // 1000 or None,
                     "temporary": not (durable or lasts),
                 }
             )
     return entries
+
+
+def accounts(response: str) -> list[Json]:
+    """Return the users in the response to `ACL LIST`, without the hashes of their passwords."""
+    if not response.startswith("*"):
+        raise UnknownFactError("the server does not support or permit ACL LIST")
+    return [
+        {"name": name, "privileges": [rule for rule in rules.split() if not _IGNORED.match(rule)]}
+        for name, rules in re.findall(r"(?m)^user (\S+)(.*)", response)
+    ]
 
 
 def _can_evict_any_key(info: Mapping[str, str]) -> bool:

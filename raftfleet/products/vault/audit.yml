@@ -113,6 +113,25 @@ facts:
     about: The secrets engines, auth methods and ACL policies of the root namespace.
     once: true
     value: secrets_engines + auth_methods + acl_policies
+  userpass_users:
+    applies: auth_methods | selectattr('name', 'eq', 'auth/userpass') | list
+    ask: {api: {path: "/v1/auth/userpass/users?list=true", headers: *token}}
+    value: Vault.accounts(status, json, 'user', 'auth/userpass/')
+    needs: "`vault_token` with `list` on auth/userpass/users"
+  approle_roles:
+    applies: auth_methods | selectattr('name', 'eq', 'auth/approle') | list
+    ask: {api: {path: "/v1/auth/approle/role?list=true", headers: *token}}
+    value: Vault.accounts(status, json, 'role', 'auth/approle/')
+    needs: "`vault_token` with `list` on auth/approle/role"
+  state_accounts:
+    about: The names in the auth methods userpass and approle at their default paths. Only `observe` reads them.
+    once: true
+    applies: in_procedure
+    value: (userpass_users or []) + (approle_roles or [])
+  client_addresses:
+    about: The node's `api_addr`. The rule `api-address-loopback` reports a loopback address.
+    applies: running
+    function: vault.client_addresses
 
 rules:
   manual-unseal:

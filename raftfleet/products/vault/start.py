@@ -8,8 +8,10 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 from urllib.parse import quote
 
-from raftfleet.systems.facts.peers import at, split
+from raftfleet.journal.audit import Gap
+from raftfleet.systems.facts.peers import at, split, without_loopback
 from raftfleet.systems.facts.start import Json, listen, need, own_data, present, setting_paths
+from raftfleet.systems.facts.unknown import UnknownFactError
 
 from . import facts
 
@@ -186,6 +188,13 @@ def start_setting_error(
         re.search(r"\bcluster_addr\b", statements) or "VAULT_CLUSTER_ADDR" in next_environment
     )
     return "integrated storage needs cluster_addr" if is_direct and not has_address else ""
+
+
+def client_addresses(next_api_address: str) -> list[Json]:
+    """Return the address to which the standbys redirect clients while this node is active."""
+    if not (entries := at("api_addr", [next_api_address], advertised=True)):
+        raise UnknownFactError("`api_addr` is not set to a literal address", gap=Gap.OUT_OF_SCOPE)
+    return without_loopback(entries)
 
 
 def peer_addresses(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.systems.facts.unknown import UnknownFactError
@@ -51,3 +52,9 @@ def mounts(table: Mapping[str, Json], kind: str, prefix: str) -> list[Json]:
 def policies(names: Sequence[str]) -> list[Json]:
     """Return the user's ACL policies, for the cluster state."""
     return [{"kind": "policy", "name": name} for name in names if name not in _NOT_USER_POLICIES]
+
+
+def accounts(status: int, response: Json, kind: str, prefix: str) -> list[Json]:
+    """Return the accounts that an auth method lists. Vault responds with 404 if there are none."""
+    names = () if status == HTTPStatus.NOT_FOUND else response["data"]["keys"]
+    return [{"kind": kind, "name": prefix + name} for name in names]

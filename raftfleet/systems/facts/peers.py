@@ -1,4 +1,4 @@
-"""Builds the entries of the fact `peer_addresses`."""
+"""Builds the entries of the facts `peer_addresses` and `client_addresses`."""
 
 from __future__ import annotations
 
@@ -47,3 +47,8 @@ def joined(host: str, port: object) -> str:
 def bound(entries: list[Json], source: str) -> list[Json]:
     """Add the source address of the connections to entries, unless it is a wildcard."""
     return entries if source in _WILDCARDS else [{**entry, "bind": source} for entry in entries]
+
+
+def without_loopback(entries: list[Json]) -> list[Json]:
+    """Return the entries that other hosts could use."""
+    return [e for e in entries if not re.fullmatch(r"127[.][\d.]+|localhost|::1", e["host"])]

@@ -19,6 +19,7 @@ from raftfleet.audit.host import read_certificates, read_host
 from raftfleet.cluster.hosts.host_shell import Reply, host_script
 from raftfleet.systems.facts.general import data_mounts
 from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
+from tests.audit import test_client_addresses as client_addresses
 from tests.audit.given_facts import GivenNode
 from tests.audit.helpers import NOW, check_rule
 from tests.audit.test_links import nodes as probed_nodes
@@ -252,3 +253,9 @@ def test_a_copied_identity_refuses_restarts() -> None:
     finding = check_rule("kafka", "duplicate-identity", *nodes)
     assert (finding.nodes, finding.blocks_restarts) == (("n1", "n3"), True)
     assert check_rule("kafka", "duplicate-identity", *nodes[:2]) is None
+
+
+@pytest.mark.covers("client_addresses", "client-address-unreachable")
+def test_the_finding_names_the_advertised_address_and_its_setting() -> None:
+    evidence = client_addresses.outcome(client_addresses.ADVERTISED, "closed closed closed")
+    assert "n1:4222 is advertised to clients (client_advertise)" in evidence

@@ -307,3 +307,17 @@ def test_the_active_controller_reports_an_absent_voter() -> None:
     membership = {"group": "the metadata quorum", "voters": 3, "absent": ["node 3"]}
     leader = follower | {"stored_membership": membership}
     assert check_rule("kafka", "absent-voter", leader, follower).critical
+
+
+@pytest.mark.covers("client_addresses", "broker_address")
+@pytest.mark.parametrize(
+    ("listeners", "own", "hosts"),
+    [
+        ("A://:1,B://b:2,L://localhost:3,C://c:4", "a:1", ["b", "a"]),
+        ("A://:1", "localhost:1", ["localhost"]),
+    ],
+)
+def test_client_addresses(listeners: str, own: str, hosts: list[str]) -> None:
+    config = {"effective": {"listeners": listeners, "controller.listener.names": "C"}}
+    node = GivenNode("kafka", broker=True, node_config=config, broker_address=own)
+    assert [entry["host"] for entry in node["client_addresses"]] == hosts

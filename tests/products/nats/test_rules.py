@@ -341,3 +341,22 @@ def test_a_skipped_comparison_is_unknown_and_keeps_the_other_conflicts(config, e
     with pytest.raises(UnknownFactError, match="cannot check") as raised:
         nats.start_conflicts(renamed, {}, varz, [], edited_with_includes=edited)
     assert "server_name is b" in raised.value.partial[0]
+
+
+@pytest.mark.covers("client_addresses")
+@pytest.mark.parametrize(
+    ("address", "text", "hosts"),
+    [("a", "", "a"), ("a", 'client_advertise: "b"', "b"), ("c", "", "ab")],
+)
+def test_client_addresses(address: str, text: str, hosts: str) -> None:
+    varz = '{"port": 1, "connect_urls": ["a:1", "b:1"]}'
+    node = GivenNode("nats", varz=varz, address=address, files={"nats.conf": text})
+    assert [entry["host"] for entry in node["client_addresses"]] == [*hosts]
+
+
+def test_accounts_do_not_depend_on_passwords() -> None:
+    text = "accounts { SHOP { users: [{user: app, password: madeup, permissions: {publish: a}}] } }"
+    assert GivenNode("nats", in_procedure=True, files={"nats.conf": text})["state_accounts"] == [
+        {"kind": "account", "name": "SHOP", "privileges": ""},
+        {"name": "app", "privileges": ["SHOP", {"publish": "a"}]},
+    ]

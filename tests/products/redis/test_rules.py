@@ -565,3 +565,16 @@ def test_an_existing_manifest_is_checked_during_a_rewrite() -> None:
     info = {"redis_version": "7.0.15", "aof_enabled": "1", "aof_rewrite_in_progress": "1"}
     needs = redis.start_requirements(files, info, "", {}, redis.start_manifest(files, info))
     assert {need["kind"] for need in needs} & {"content", "present"} == {"content"}
+
+
+def test_accounts_do_not_depend_on_passwords() -> None:
+    node = GivenNode("redis", state_accounts="*1\r\n$9\r\nuser shop on #5e88 ~* +@all\r\n+PONG\r\n")
+    assert node["state_accounts"] == [{"name": "shop", "privileges": ["on", "~*", "+@all"]}]
+
+
+@pytest.mark.covers("client_addresses")
+def test_clients_get_no_replica_that_is_down() -> None:
+    words = "*2 ip a port 1 runid x flags master x ip b port 2 runid y flags s_down,slave x"
+    assert [e["host"] for e in GivenNode("redis", sentinel_words=words)["client_addresses"]] == [
+        "a"
+    ]

@@ -233,3 +233,17 @@ def test_file_modes_count_only_if_vault_checks_them(switch: str, paths: list[str
 @pytest.mark.covers("audit-file-not-writable")
 def test_writable_audit_files_are_no_finding() -> None:
     assert check_rule("vault", "audit-file-not-writable", {"unwritable_audit_files": []}) is None
+
+
+@pytest.mark.covers("client_addresses")
+def test_clients_are_redirected_to_api_addr() -> None:
+    (entry,) = GivenNode("vault", next_api_address="https://vault")["client_addresses"]
+    assert (entry["host"], entry["port"]) == ("vault", 443)
+
+
+@pytest.mark.covers("userpass_users", "approle_roles")
+def test_accounts_are_named_after_their_auth_method() -> None:
+    methods = '{"data": {"userpass/": {"type": "userpass", "accessor": "a"}}}'
+    users = '{"data": {"keys": ["app"]}}'
+    node = GivenNode("vault", in_procedure=True, auth_methods=methods, userpass_users=users)
+    assert node["state_accounts"] == [{"kind": "user", "name": "auth/userpass/app"}]

@@ -7,3 +7,5 @@ path "sys/storage/raft/snapshot" { capabilities = ["read"] }
 path "sys/mounts" { capabilities = ["read"] }
 path "sys/auth" { capabilities = ["read"] }
 path "sys/policies/acl" { capabilities = ["list"] }
+path "auth/userpass/users" { capabilities = ["list"] }
+path "auth/approle/role" { capabilities = ["list"] }

@@ -1,0 +1,118 @@
+"""Merges the facts `state_accounts`, `state_schema` and `state_omissions` into `Definitions`."""
+
+from __future__ import annotations
+
+import zlib
+from collections import defaultdict
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import msgspec
+from msgspec.structs import astuple, fields, replace
+
+from raftfleet.journal.definitions import (
+    ACCOUNTS,
+    SEQUENCES,
+    TABLES,
+    Account,
+    Definitions,
+    SqlSequence,
+)
+from raftfleet.systems.facts.unknown import UnknownFactError
+
+from .user_data import reason_of
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+__all__ = ["merged_definitions"]
+
+T = TypeVar("T")
+
+
+class _Account(msgspec.Struct, forbid_unknown_fields=True):
+    name: str
+    kind: str = "user"
+    privileges: Any = None
+    temporary: bool = False
+
+
+_Sequence = msgspec.defstruct(
+    "_Sequence",
+    [(field.name, field.type, field.default) for field in fields(SqlSequence)],
+    forbid_unknown_fields=True,
+)
+
+
+class _Schema(msgspec.Struct, forbid_unknown_fields=True):
+    tables: dict[str, dict[str, Any]] = {}
+    sequences: list[_Sequence] = []  # type: ignore[valid-type]
+    incomplete: str = ""
+
+
+def merged_definitions(
+    accounts: Mapping[str, Any], schema: Any, omissions: Any, room: int
+) -> Definitions:
+    """Return the outcomes of the facts in about ``room`` bytes. ``accounts`` is keyed by node."""
+    definitions = _with_schema(_accounts(accounts), schema)
+    omitted = definitions.omitted | (omissions if isinstance(omissions, dict) else {})
+    parts: tuple[tuple[str, object, dict[str, Any]], ...] = (
+        (ACCOUNTS, definitions.accounts, {"accounts": (), "listed_by": ()}),
+        (SEQUENCES, definitions.sequences, {"sequences": None}),
+        (TABLES, definitions.tables, {"tables": {}}),
+    )
+    for subject, content, removal in parts:
+        if content and (size := len(msgspec.json.encode(content))) <= room:
+            room -= size
+        elif content:
+            definitions, omitted[subject] = replace(definitions, **removal), "there are too many"
+    return replace(definitions, omitted={str(k): str(reason) for k, reason in omitted.items()})
+
+
+def _accounts(outcomes: Mapping[str, Any]) -> Definitions:
+    holders, listed_by, unlisted = defaultdict[Account, int](int), list[str](), {}
+    for node, outcome in outcomes.items():
+        entries = _parsed(outcome, list[_Account], "state_accounts")
+        if isinstance(entries, str):
+            unlisted[node] = entries
+        elif entries is not None:
+            for entry in entries:
+                key = Account(entry.kind, entry.name, _checksum(entry.privileges), entry.temporary)
+                holders[key] |= 1 << len(listed_by)
+            listed_by.append(node)
+    accounts = (replace(account, holders=bits) for account, bits in holders.items())
+    return Definitions(accounts=(*accounts,), listed_by=(*listed_by,), unlisted=unlisted)
+
+
+def _with_schema(definitions: Definitions, outcome: Any) -> Definitions:
+    schema = _parsed(outcome, _Schema, "state_schema")
+    if not isinstance(schema, _Schema):
+        return replace(definitions, schema_error=schema or "")
+    return replace(
+        definitions,
+        databases=(*schema.tables,),
+        sequences=tuple(SqlSequence(*astuple(entry)) for entry in schema.sequences),
+        tables={
+            database: {name: _checksum(definition) for name, definition in tables.items()}
+            for database, tables in schema.tables.items()
+        },
+        omitted=dict.fromkeys((SEQUENCES, TABLES) if schema.incomplete else (), schema.incomplete),
+    )
+
+
+def _parsed(outcome: Any, kind: type[T], fact: str) -> T | str | None:
+    """Return a fact's value, the reason why it is unknown, or None if it does not apply."""
+    if outcome is None:
+        return None
+    if isinstance(outcome, UnknownFactError):
+        return reason_of(outcome)
+    try:
+        encoded = msgspec.json.encode(outcome, enc_hook=str)
+        return msgspec.json.decode(encoded, type=kind, strict=False)
+    except msgspec.ValidationError as mistake:
+        return f"the fact `{fact}` is invalid: {mistake}"
+
+
+def _checksum(value: object) -> str:
+    if value is None:
+        return ""
+    return f"{zlib.crc32(msgspec.json.encode(value, order='sorted')) >> 8:x}"

@@ -1,0 +1,68 @@
+"""Data types for the accounts, sequences and table definitions in a cluster state."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import msgspec
+
+__all__ = ["ACCOUNTS", "SEQUENCES", "TABLES", "Account", "Definitions", "SqlSequence"]
+
+ACCOUNTS: Final = "accounts"
+SEQUENCES: Final = "sequences"
+TABLES: Final = "table definitions"
+
+
+class Account(msgspec.Struct, frozen=True, array_like=True):
+    """A user or role. `raftfleet.audit.keys.ACCOUNT` describes the fields.
+
+    Attributes:
+        checksum: The checksum of its privileges, or "" if they were not read.
+        holders: A bit for each node of `Definitions.listed_by` that has it with these privileges.
+    """
+
+    kind: str
+    name: str
+    checksum: str = ""
+    temporary: bool = False
+    holders: int = 1
+
+
+class SqlSequence(msgspec.Struct, frozen=True, array_like=True):
+    """A sequence. `raftfleet.audit.keys.SEQUENCE` describes the fields."""
+
+    database: str
+    name: str
+    table: str = ""
+    next: int | None = None
+    increment: int = 1
+    cache: int = 1
+    repeats: bool = False
+    unused: bool = False
+
+
+class Definitions(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """The objects that an application needs besides its data. It holds no password and no hash of one.
+
+    Attributes:
+        listed_by: The nodes that have listed their accounts. "" stands for the whole cluster.
+        unlisted: Why the accounts of a node could not be listed.
+        databases: The databases whose sequences and tables were read.
+        tables: The checksum of each table's definition by database, or "" if it was not read.
+        schema_error: Why no database could be read.
+        omitted: The subjects that were not recorded or only in part, each with the reason.
+    """
+
+    accounts: tuple[Account, ...] = ()
+    listed_by: tuple[str, ...] = ()
+    unlisted: dict[str, str] = {}
+    databases: tuple[str, ...] = ()
+    sequences: tuple[SqlSequence, ...] | None = None
+    tables: dict[str, dict[str, str]] = {}
+    schema_error: str = ""
+    omitted: dict[str, str] = {}
+
+    def accounts_on(self, node: str) -> dict[tuple[str, str], Account]:
+        """Return a node's accounts by kind and name, or for "" those of all nodes."""
+        bits = 1 << self.listed_by.index(node) if node else -1
+        return {(entry.kind, entry.name): entry for entry in self.accounts if entry.holders & bits}

@@ -1,0 +1,77 @@
+"""Computes the roles, sequences and table definitions of the cluster state from `definitions.sh`."""
+
+from __future__ import annotations
+
+import re
+from typing import Any, Final
+
+import msgspec
+
+from raftfleet.systems.facts.unknown import UnknownFactError
+
+_PUBLIC: Final = ("0", "PUBLIC", False, "")
+
+
+class _Line(msgspec.Struct):
+    """A database's catalog, a batch of its sequences' values, or the final list of roles."""
+
+    database: str = ""
+    tables: dict[str, int] | None = None
+    grants: dict[str, int] = {}
+    sequences: list[tuple[str, str, str, int, int, bool]] = []
+    values: dict[str, tuple[int | None, int | None]] = {}
+    databases: list[str] = []
+    roles: list[tuple[str, str, bool, str]] = []
+
+
+def _parsed(output: str) -> tuple[list[_Line], dict[str, _Line], str]:
+    """Return all lines, the catalog of each database, and why a catalog is missing."""
+    lines = [msgspec.json.decode(line, type=_Line) for line in re.findall(r"(?m)^[{].*", output)]
+    if not (lines and lines[-1].roles):
+        error = next(iter(re.findall(r"(?m)^[^{\n].*", output)), "")
+        raise UnknownFactError(f"cannot read the catalogs: {error}")
+    catalogs = {line.database: line for line in lines if line.tables is not None}
+    missing = [name for name in lines[-1].databases if name not in catalogs]
+    return lines, catalogs, f"the database {missing[0]} was not read" if missing else ""
+
+
+def accounts(definitions_output: str) -> list[dict[str, Any]]:
+    """Return the roles with their attributes, memberships and grants."""
+    lines, catalogs, incomplete = _parsed(definitions_output)
+
+    def grants(oid: str) -> object:
+        checksums = {
+            name: line.grants[oid] for name, line in catalogs.items() if oid in line.grants
+        }
+        # Every new database has the same default grants for PUBLIC.
+        return sorted({*checksums.values()}) if oid == _PUBLIC[0] else checksums
+
+    return [
+        {"kind": "role", "name": name, "temporary": expires}
+        | {"privileges": None if incomplete else [attributes, grants(oid)]}
+        for oid, name, expires, attributes in (*lines[-1].roles, _PUBLIC)
+    ]
+
+
+def schema(definitions_output: str) -> dict[str, Any]:
+    """Return the table definitions and the sequences."""
+    lines, catalogs, incomplete = _parsed(definitions_output)
+    values = {(line.database, oid): pair for line in lines for oid, pair in line.values.items()}
+    sequences = []
+    for database, catalog in catalogs.items():
+        for oid, name, table, increment, cache, repeats in catalog.sequences:
+            last, first = values.get((database, oid), (None, None))
+            sequences.append(
+                {
+                    "database": database,
+                    "name": name,
+                    "table": table,
+                    "next": first if last is None else last + increment,
+                    "increment": increment,
+                    "cache": cache,
+                    "repeats": repeats,
+                    "unused": last is None and (database, oid) in values,
+                }
+            )
+    tables = {database: catalog.tables for database, catalog in catalogs.items()}
+    return {"tables": tables, "sequences": sequences, "incomplete": incomplete}
