@@ -15,11 +15,11 @@ facts:
   start_requirements:
     about: PostgreSQL's data, binaries, locales, socket directories and shared memory, and Patroni's listener, log and `pgpass`.
     function: patroni.start_requirements
-    if_unknown: {changed_dcs_login: false}
+    if_unknown: {next_server: {}, changed_dcs_login: false}
   start_conflicts:
     applies: running and not deployed
     function: patroni.start_conflicts
-    if_unknown: {slots: [], installed_version: '', members: [], status_page: {}}
+    if_unknown: {next_server: {}, leader_dcs_login: {}, slots: [], installed_version: '', members: [], status_page: {}}
   installed_version:
     about: The major version in the postgres binary of the next start, or an empty string.
     in_container: true
@@ -137,6 +137,11 @@ facts:
     about: The physical slots that Patroni creates on a new primary, for its members and from `slots`.
     once: true
     function: patroni.recreated_slots
+  session_options:
+    about: The option that keeps login triggers from firing. It needs PostgreSQL 17 and a superuser.
+    needs: *psql
+    ask: {sql: "SELECT count(*) FROM pg_settings WHERE name = 'event_triggers' AND current_setting('is_superuser') = 'on';"}
+    value: "'-c event_triggers=off' if answer == '1' else '' if answer == '0' else undef('the request failed')"
   database_catalogs:
     about: The unlogged tables and the C functions of the first 50 databases. psql connects to each through the local socket, read-only.
     once: true
@@ -144,7 +149,12 @@ facts:
     ask:
       shell:
         file: scripts/catalog.sh
-        with: {psql: patroni_psql, socket_directory: patroni_socket_dir, port: patroni_postgresql_port, database: patroni_database}
+        with: &session
+          psql: patroni_psql
+          socket_directory: patroni_socket_dir
+          port: patroni_postgresql_port
+          database: patroni_database
+          options: session_options
     value: answer | regex_findall('(?m)^[{].*') | map('from_json') | list if answer is search('(?m)^complete$') else undef('the request failed')
   catalog:
     about: The unlogged tables that hold data, and the libraries of C functions, in the first 50 databases.
@@ -303,7 +313,7 @@ facts:
     ask:
       shell:
         file: scripts/objects.sh
-        with: {psql: patroni_psql, socket_directory: patroni_socket_dir, port: patroni_postgresql_port, database: patroni_database}
+        with: *session
     value: Patroni.objects(answer)
 
 rules:

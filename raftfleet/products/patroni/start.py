@@ -57,10 +57,27 @@ def start_requirements(
     changed_dcs_login: object,
 ) -> list[Json]:
     """Return PostgreSQL's data, binary, sockets and shared memory, and Patroni's own files and listener."""
-    data, postgresql = [next_server["data_directory"]], section(local, "postgresql")
-    sockets = re.findall(r'(?:^|,)\s*(/[^,"\s]+)', next_server.get("unix_socket_directories", ""))
+    postgresql = section(local, "postgresql")
     certain = not any(re.search("LISTEN|PGPASS|LOG_DIR", name) for name in patroni_variables)
-    logs = {"log.dir": f"{section(local, 'log').get('dir')}/patroni.log"}
+    outputs = {**postgresql, "log.dir": f"{section(local, 'log').get('dir')}/patroni.log"}
+    needs = [
+        *(_server_requirements(next_server) if next_server else ()),
+        *_programs(postgresql, bin_directory, patroni_variables),
+        *_database_address(postgresql, patroni_variables),
+        *setting_paths("output", outputs, "pgpass", "log.dir", certain=False),
+        *listen("restapi.listen", [section(local, "restapi").get("listen")], certain=certain),
+        need("program", f"{bin_directory}/postgres" if bin_directory else "postgres", "bin_dir"),
+    ]
+    if changed_dcs_login:
+        needs.append(
+            need("unknown", "", "the login to the DCS, because the configuration has changed")
+        )
+    return needs
+
+
+def _server_requirements(next_server: Json) -> list[Json]:
+    data, logs = [next_server["data_directory"]], {}
+    sockets = re.findall(r'(?:^|,)\s*(/[^,"\s]+)', next_server.get("unix_socket_directories", ""))
     if next_server.get("logging_collector") == "on":
         directory = posixpath.join(data[0], next_server["log_directory"])
         data_logs = own_data([directory], "", certain=False)
@@ -85,24 +102,13 @@ def start_requirements(
         ),
         *_stored_files(next_server),
         *_host_resources(next_server),
-        *_programs(postgresql, bin_directory, patroni_variables),
-        *_database_address(postgresql, patroni_variables),
-        *(
-            [need("unknown", "", "the login to the DCS, because the configuration has changed")]
-            if changed_dcs_login
-            else ()
-        ),
         *present(data, "pg_wal/" + "[0-9A-F]" * 24, "any segment in pg_wal"),
         *data_logs,
         *(
             need("output", f"{path}/.s.PGSQL", "unix_socket_directories", certain=False)
             for path in sockets
         ),
-        *setting_paths(
-            "output", {**postgresql, **logs}, "pgpass", "log.dir", "log_directory", certain=False
-        ),
-        *listen("restapi.listen", [section(local, "restapi").get("listen")], certain=certain),
-        need("program", f"{bin_directory}/postgres" if bin_directory else "postgres", "bin_dir"),
+        *setting_paths("output", logs, "log_directory", certain=False),
         need(
             "memory",
             int(size[1]) * MEBIBYTE * 1024 ** "MGT".index(size[2]) if size else 0,
@@ -200,6 +206,7 @@ def start_conflicts(
     address: str,
 ) -> list[str]:
     """Compare the next start with the stored data, and with the node's identity in the DCS."""
+    leader_dcs_login = leader_dcs_login or dcs_login
     conflicts = [
         f"the {key} of the DCS is {dcs_login[key] or 'not set'}, but {leader_dcs_login[key] or 'not set'} in the leader's configuration"
         for key in ("kind", "namespace")
@@ -217,6 +224,8 @@ def start_conflicts(
     names = [reported] if reported else [m["name"] for m in members if m.get("host") == address]
     if member_name and names and member_name not in map(str, names):
         conflicts.append(f"name is {member_name}, but the DCS has the member as {names[0]}")
+    if not next_server:
+        return conflicts
     major = _major_version(next_server)
     if installed_version.isdecimal() and int(installed_version) != major:
         conflicts.append(

@@ -568,3 +568,9 @@ def test_a_dcs_login_that_may_have_changed_is_unchecked(changed: bool) -> None:
     server = {"data_directory": "/data", "server_version_num": "150004"}
     needs = patroni.start_requirements({}, server, "", {}, changed)
     assert any(need["kind"] == "unknown" for need in needs) == changed
+
+
+def test_patronis_own_requirements_need_no_query() -> None:
+    local = {"restapi": {"listen": "own:8008"}}
+    needs = patroni.start_requirements(local, {}, "/pg", {}, None)
+    assert {"own", "/pg/postgres"} <= {need["value"] for need in needs}

@@ -203,3 +203,21 @@ def test_a_replica_that_is_down_and_a_nearly_full_disk_are_only_warnings(cluster
     assert "Never delete files in pg_wal" in findings["disk-space"].fix
     assert findings["node-down"].nodes == cluster.nodes(replica)
     assert [rule for rule, finding in findings.items() if finding.critical] == []
+
+
+def test_the_audit_fires_no_login_trigger(cluster: Cluster) -> None:
+    primary = cluster.leader()
+    if int(cluster.sql(primary, "SHOW server_version_num")) < 170000:
+        return
+    cluster.sql(
+        primary,
+        "CREATE DATABASE guarded",
+        r"\connect guarded",
+        "CREATE TABLE visits ()",
+        "CREATE FUNCTION deny() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'fired'; END $$",
+        "CREATE EVENT TRIGGER deny ON login EXECUTE FUNCTION deny()",
+    )
+    audit = cluster.audit()
+    assert "guarded.visits" in [entry.name for entry in audit.facts.data.objects]
+    assert "fired" not in str(audit.unchecked)
+    cluster.sql(primary, "DROP DATABASE guarded")

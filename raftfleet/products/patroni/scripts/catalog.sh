@@ -1,9 +1,10 @@
-# Prints a JSON object for each of the first 50 databases, and then `complete`. In: $psql, $socket_directory, $port, $database.
+# Prints a JSON object for each of the first 50 databases, and then `complete`. In: $psql, $socket_directory, $port, $database, $options.
 (
   cd / || exit
   # These options take precedence over the settings that the owner of a database can make with ALTER DATABASE.
   export PGOPTIONS='-c search_path=pg_catalog,pg_temp -c default_transaction_read_only=on -c role=none -c local_preload_libraries=
     -c standard_conforming_strings=on -c client_min_messages=error -c statement_timeout=3s -c lock_timeout=1s'
+  PGOPTIONS="$PGOPTIONS $options"
   export PGCLIENTENCODING=UTF8 PGAPPNAME=raftfleet
   sql() { "$psql" -XAtw --host="$socket_directory" --port="$port" --dbname="$1" -c "$2" </dev/null 2>&1; }
   # The names are percent-encoded, so that neither the shell nor libpq interprets them. The limit -2 marks a partly dropped database.

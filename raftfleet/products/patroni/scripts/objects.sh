@@ -1,11 +1,12 @@
 # Prints a JSON object for each of the first 200 databases, and then one that lists all databases and logical slots.
-# It reads catalogs, statistics and the sizes of files, and locks no table. In: $psql, $socket_directory, $port, $database.
+# It reads catalogs, statistics and the sizes of files, and locks no table. In: $psql, $socket_directory, $port, $database, $options.
 (
   cd / || exit
   # These options take precedence over the settings that the owner of a database can make with ALTER DATABASE.
   export PGOPTIONS='-c search_path=pg_catalog,pg_temp -c default_transaction_read_only=on -c role=none -c local_preload_libraries=
     -c standard_conforming_strings=on -c client_min_messages=error -c statement_timeout=4s -c lock_timeout=100ms
     -c default_transaction_isolation=read\ committed'
+  PGOPTIONS="$PGOPTIONS $options"
   export PGCLIENTENCODING=UTF8 PGAPPNAME=raftfleet PGCONNECT_TIMEOUT=2
   sql() { "$psql" -XAtwq --host="$socket_directory" --port="$port" --dbname="$database" 2>&1; }
 

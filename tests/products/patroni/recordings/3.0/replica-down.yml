@@ -22,11 +22,11 @@ patroni:
   open-files: unchecked
   disk-inodes: unchecked
   disk-space:
-    warning: 10.77.1.13
+    warning: 10.77.243.12
     evidence:
-    - /var/lib has 59.28 MB free of 973.42 MB
+    - /var/lib has 59.24 MB free of 973.42 MB
   known-defects:
-    warning: 10.77.1.12, 10.77.1.13
+    warning: 10.77.243.12, 10.77.243.13
     evidence:
     - 'patroni#2689 affects 3.0.2 with PostgreSQL 15.18: a deposed leader can reacquire the lock, which loses the writes of the new leader (upgrade
       Patroni)'
@@ -47,23 +47,16 @@ patroni:
   script-unusable: unchecked
   missing-library: unchecked
   cannot-rewind: unchecked
-  peer-login-fails:
-    warning: 10.77.1.12, 10.77.1.13
-    evidence:
-    - 'the replication login to n1 fails: Connection refused'
-    - 'the rewind login to n1 fails: Connection refused'
-    - also replication on n1, rewind on n1
-    refuses: failover, restart, partition, leader-crash
-    blocks_restarts: true
+  peer-login-fails: unchecked
   configuration-not-reloadable: unchecked
   postgresql-unit-enabled: unchecked
   inactive-slot: unchecked
   node-down:
-    warning: 10.77.1.11
+    warning: 10.77.243.11
     evidence:
     - the node's process is not running
   no-watchdog:
-    warning: 10.77.1.11, 10.77.1.12, 10.77.1.13
+    warning: 10.77.243.11, 10.77.243.12, 10.77.243.13
     evidence:
     - watchdog.mode is off
     fix_restarts: true

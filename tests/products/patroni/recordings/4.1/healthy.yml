@@ -1,6 +1,6 @@
 patroni:
   no-watchdog:
-    warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
+    warning: 10.77.58.11, 10.77.58.12, 10.77.58.13
     evidence:
     - watchdog.mode is off
     fix_restarts: true

@@ -22,9 +22,9 @@ patroni:
   open-files: unchecked
   disk-inodes: unchecked
   disk-space:
-    warning: 10.77.15.13
+    warning: 10.77.58.12
     evidence:
-    - /var/lib has 59.59 MB free of 973.42 MB
+    - /var/lib has 59.57 MB free of 973.42 MB
   known-defects: unchecked
   slot-lost-in-failover: unchecked
   fsync-off: unchecked
@@ -39,22 +39,22 @@ patroni:
   missing-library: unchecked
   cannot-rewind: unchecked
   peer-login-fails:
-    warning: 10.77.15.11, 10.77.15.13
+    warning: 10.77.58.12, 10.77.58.13
     evidence:
-    - 'the replication login to n2 fails: Connection refused'
-    - 'the rewind login to n2 fails: Connection refused'
-    - also replication on n2, rewind on n2
+    - 'the replication login to n1 fails: Connection refused'
+    - 'the rewind login to n1 fails: Connection refused'
+    - also replication on n1, rewind on n1
     refuses: failover, restart, partition, leader-crash
     blocks_restarts: true
   configuration-not-reloadable: unchecked
   postgresql-unit-enabled: unchecked
   inactive-slot: unchecked
   node-down:
-    warning: 10.77.15.12
+    warning: 10.77.58.11
     evidence:
     - the node's process is not running
   no-watchdog:
-    warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
+    warning: 10.77.58.11, 10.77.58.12, 10.77.58.13
     evidence:
     - watchdog.mode is off
     fix_restarts: true

@@ -1,78 +1,78 @@
 patroni:
   slot-lost-in-failover:
-    critical: 10.77.15.11
+    critical: 10.77.58.13
     evidence:
-    - the logical slot cdc does not exist on 10.77.15.12, 10.77.15.13
+    - the logical slot cdc does not exist on 10.77.58.11, 10.77.58.12
     refuses: failover
     fix_restarts: true
     blocks_restarts: true
   asynchronous-replication:
-    critical: 10.77.15.11, 10.77.15.12, 10.77.15.13
+    critical: 10.77.58.11, 10.77.58.12, 10.77.58.13
     evidence:
     - synchronous_mode is off, and max_data_loss is 0 s
   no-spare-synchronous-standby:
-    critical: 10.77.15.11
+    critical: 10.77.58.13
     evidence:
-    - 'synchronous_standby_names is n2: a commit waits for 1 of 1 connected standbys'
+    - 'synchronous_standby_names is n1: a commit waits for 1 of 1 connected standbys'
     refuses: node-loss
     blocks_restarts: true
   unlogged-tables:
-    warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
+    warning: 10.77.58.11, 10.77.58.12, 10.77.58.13
     evidence:
     - the table postgres.carts is unlogged
     refuses: failover
     blocks_restarts: true
   fsync-off:
-    warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
+    warning: 10.77.58.11, 10.77.58.12, 10.77.58.13
     evidence:
     - fsync is off
     refuses: reboot
   no-watchdog:
-    warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
+    warning: 10.77.58.11, 10.77.58.12, 10.77.58.13
     evidence:
     - watchdog.mode is off
     fix_restarts: true
   ttl-too-short:
-    warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
+    warning: 10.77.58.11, 10.77.58.12, 10.77.58.13
     evidence:
     - ttl is 20, loop_wait is 1 and retry_timeout is 10
   archive-command-unusable:
-    warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
+    warning: 10.77.58.11, 10.77.58.12, 10.77.58.13
     evidence:
     - 'archive_command: notify-backup is not installed'
     - 'archive_command: the directory /mnt/wal does not exist'
   archiving-fails:
-    warning: 10.77.15.11
+    warning: 10.77.58.13
     evidence:
     - 'WAL archiving fails: the last attempt to archive 000000010000000000000008 failed'
   script-unusable:
-    warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
+    warning: 10.77.58.11, 10.77.58.12, 10.77.58.13
     evidence:
     - 'on_role_change: /opt/move-address does not exist'
     refuses: failover
     blocks_restarts: true
   missing-library:
-    warning: 10.77.15.12
+    warning: 10.77.58.11
     evidence:
     - /var/cache/raftfleet-tests/postgresql-18/lib/hstore.so does not exist
     refuses: failover
     blocks_restarts: true
   cannot-rewind:
-    warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
+    warning: 10.77.58.11, 10.77.58.12, 10.77.58.13
     evidence:
     - use_pg_rewind is not set
     refuses: leader-crash
   postgresql-unit-enabled:
-    warning: 10.77.15.13
+    warning: 10.77.58.12
     evidence:
     - postgresql@15-old.service starts at boot with the same port
     - postgresql-15.service starts at boot with the same data directory
     refuses: reboot
   wal-not-retained:
-    warning: 10.77.15.11, 10.77.15.12, 10.77.15.13
+    warning: 10.77.58.11, 10.77.58.12, 10.77.58.13
     evidence:
     - use_slots is off, and recovery_conf has no restore_command
   inactive-slot:
-    warning: 10.77.15.11
+    warning: 10.77.58.13
     evidence:
     - the inactive slot cdc retains 33.10 MB of WAL
