@@ -54,12 +54,12 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
     codes = [error.exit_code for error in failed.values()]
     nodes = [node.identity for node in session.fleet.nodes]
     residual_keys = list(find_residual_keys(session.options.runs, nodes))
+    codes += [_remove_keys(control, keys, report) for keys in residual_keys]
+    control.waits.disagreement()
     client_codes = [
         code for feature in session.features for code in feature.remove_residue(control, report)
     ]
     codes += client_codes
-    codes += [_remove_keys(control, keys, report) for keys in residual_keys]
-    control.waits.disagreement()
     stuck = list(advice_for_stuck_nodes(control, before, session.options))
     for line in stuck:
         report(line)

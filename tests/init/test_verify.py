@@ -34,7 +34,9 @@ def verify(monkeypatch: pytest.MonkeyPatch, *statuses: object, **host: Any) -> s
     monkeypatch.setattr(system.writes, "read", lambda *_, **__: respond(host.get("read")))
     if "messaging" in host:
         monkeypatch.setattr(system, "writes", None)
-    messaging = SimpleNamespace(check_access=lambda _: respond(host["messaging"]))
+    messaging = SimpleNamespace(
+        omissions=lambda _: (), check_access=lambda _: respond(host["messaging"])
+    )
     logs = SimpleNamespace(all=lambda _: host.get("missing_logs", []))
     cluster = SimpleNamespace(
         system=system,

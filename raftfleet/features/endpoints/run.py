@@ -116,8 +116,9 @@ class EndpointsRun(FeatureRun):
         try:
             endpoints = self._endpoints
             if client := self.standard_client():
-                nodes = control.nodes
-                endpoints += () if client.obstacle(nodes) else (client.endpoint(nodes),)
+                nodes, leaders = control.nodes, control.recorder.cluster_state.leaders()
+                leader = next(iter(leaders.values()), "")
+                endpoints += () if client.obstacle(nodes) else (client.endpoint(nodes, leader),)
         except (
             UsageError
         ) as error:  # an invalid endpoint must not keep the cluster from being healed

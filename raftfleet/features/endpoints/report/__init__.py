@@ -48,12 +48,10 @@ class EndpointsReport(FeatureReport):
         limit = drill.outage_limit.seconds if drill.outage_limit else None
         lines = [
             ResultRow(
-                "endpoint",
-                endpoint_text(each, limit),
-                Verdict.of_client(each, drill.look_at),
-                routine=each.standard and each.lost == each.total_lost == 0,
+                "endpoint", endpoint_text(each, limit), Verdict.of_client(each, drill.look_at)
             )
             for each in drill.features[Endpoints].clients
+            if each.total_lost or not each.standard  # the line `outage` has its other results
         ]
         lines.sort(key=lambda row: list(Verdict).index(row.verdict), reverse=True)
         rows.add(lines)
