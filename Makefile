@@ -5,6 +5,7 @@ VENV    := .venv
 BIN     := $(VENV)/bin
 PYTHON  ?= $(shell for p in python3 python3.11 python3.12 python3.13; do \
 	$$p -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && echo $$p && break; done)
+PANELS  := tests/grafana/js
 INSTALL := sh tests/install_packages.sh
 PIP     := $(BIN)/python -m pip install --quiet --constraint constraints.txt
 SQLFLUFF := $(BIN)/sqlfluff lint --quiet
@@ -18,7 +19,7 @@ NO_CLUSTER := $(addprefix tests/,analysis cli conformance grafana inventory jour
 # Without cached bytecode, every command and every test worker would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help demo test test-rest test-all lint docs release-check recordings portability soak real-broker published accuracy bench screenshots clean \
+.PHONY: help demo test test-rest test-all lint docs release-check recordings portability soak real-broker published accuracy bench screenshots screenshots-dashboards clean \
 	quick slow-with-clusters slow-without-clusters set-up python packages
 .DEFAULT_GOAL := help
 
@@ -29,7 +30,7 @@ help:
 	@echo "make test-rest    the slow tests, including an audit and a drill of every product"
 	@echo "make lint         ruff, mypy, sqlfluff and shellcheck"
 	@echo "make docs         build the manual as a site in site/, and check its links"
-	@echo "make screenshots  regenerate the report screenshots in docs/images"
+	@echo "make screenshots  regenerate the pictures of reports and dashboards in docs/images"
 	@echo "make clean        remove the virtual environment and the caches"
 	@echo
 	@echo "As root:"
@@ -57,9 +58,9 @@ test: packages-test $(VENV)/.dev
 quick:
 	@$(PYTEST) -n 3 -m quick --dist each --split-files --max-worker-restart 0 -o console_output_style=classic
 
-# apt and pip run in parallel.
+# apt, pip and npm run in parallel.
 set-up: python
-	@$(MAKE) --no-print-directory --jobs 2 packages-all $(VENV)/.dev
+	@$(MAKE) --no-print-directory --jobs 3 packages-all $(VENV)/.dev $(PANELS)/node_modules/.evaluate
 
 test-rest: set-up
 	@$(BIN)/python -m tests.products.download
@@ -124,11 +125,15 @@ bench: packages-all $(VENV)/.dev
 		echo "== $$name"; $(BIN)/python -m tests.bench.$$name || missed="$$missed $$name"; \
 	done; test -z "$$missed" || { echo "benchmarks that missed their target:$$missed"; exit 1; }
 
-screenshots: packages-all $(VENV)/.dev
+screenshots: screenshots-dashboards
 	@$(BIN)/python -m tests.report.page.screenshots
 
+screenshots-dashboards: packages-all $(VENV)/.dev $(PANELS)/node_modules/.draw
+	@$(BIN)/python -m tests.grafana.screenshots
+	@echo "the pictures are in dist/dashboards"
+
 clean:
-	rm -rf $(VENV) site .mypy_cache .pytest_cache .ruff_cache
+	rm -rf $(VENV) $(PANELS)/node_modules site .mypy_cache .pytest_cache .ruff_cache
 
 # The demo cannot run without its packages. Tests can: those that need a missing package are skipped.
 packages:
@@ -156,6 +161,14 @@ $(VENV)/.run: pyproject.toml constraints.txt | $(VENV)/.pip
 $(VENV)/.dev: pyproject.toml constraints.txt | $(VENV)/.pip
 	@$(PIP) --editable . --group dev
 	@touch $@ $(VENV)/.run
+
+# Without npm, the tests of the panels are skipped.
+$(PANELS)/node_modules/.evaluate: $(PANELS)/package-lock.json | $(if $(shell command -v npm),,packages-all)
+	@if command -v npm >/dev/null; then npm ci --prefix $(PANELS) --loglevel error --omit dev && touch $@; fi
+
+$(PANELS)/node_modules/.draw: $(PANELS)/package-lock.json | packages-all
+	@npm ci --prefix $(PANELS) --loglevel error --include dev
+	@touch $@ $(@D)/.evaluate
 
 $(VENV)/.docs: pyproject.toml constraints.txt | $(VENV)/.pip
 	@$(PIP) --group docs

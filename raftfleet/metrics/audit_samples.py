@@ -32,7 +32,10 @@ def _samples(audit: Audit, stale_after: float) -> Iterator[Sample]:
         due = facts.collected + stale_after
         yield Sample("raftfleet_audit_due_timestamp_seconds", (cluster,), due)
     yield Sample("raftfleet_audit_errors", (cluster,), len(audit.errors))
-    counts = Counter(passed=len(audit.passed), unchecked=len({u.rule for u in audit.unchecked}))
+    unchecked = sorted({entry.rule for entry in audit.unchecked})
+    for rule in unchecked:
+        yield Sample("raftfleet_audit_rule_unchecked", (cluster, rule), 1)
+    counts = Counter(passed=len(audit.passed), unchecked=len(unchecked))
     for finding in audit.findings:
         result = "accepted" if finding.accepted else finding.severity
         counts[result] += 1

@@ -19,7 +19,7 @@ from raftfleet.journal import ClusterState, advance, write_file
 from .definition import Kind
 from .live import DrillProgress, live_samples
 from .names import METRICS
-from .run_samples import samples
+from .run_samples import per_run_samples, samples
 from .spool import Spool
 from .values import Histogram, MetricValues
 
@@ -137,6 +137,7 @@ def _add_result_samples(
     live = {sample.metric for sample in live_samples(ClusterState(), DrillProgress(), 0.0)}
     live |= spool.names
     reported = [sample for sample in samples(judgement, journal) if sample.metric not in live]
+    reported += per_run_samples(judgement, journal)
     reported.sort(key=lambda sample: min(sample.at, seconds[-1]) or seconds[-1])
     for sample in reported:
         kind = METRICS[sample.metric].kind

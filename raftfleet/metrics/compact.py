@@ -28,13 +28,13 @@ REQUIRED = _names("""
     drill_unclean_exits failover_last_seconds failover_predicted_max_seconds
     outage_counted_min_seconds outage_budget_seconds history_runs timing_regression_ratio
     raft_has_leader node_standing observer_silence_seconds run_position_seconds
-    drill_position_seconds
+    drill_position_seconds failover_counted_min_seconds failover_budget_seconds history_timings
 """)
 """The metrics that alerts need, or that the next push to a Pushgateway reads back."""
 _REQUIRED_TOPICS = ("Audits", "Pushgateway", "Serve")
 
 OPTIONAL = _names("""
-    drill_run failover_counted_min_seconds failover_budget_seconds exit_latency_node_seconds
+    drill_run drill_run_timing_seconds drill_run_start_timestamp_seconds exit_latency_node_seconds
     exit_budget_seconds timing_change_timestamp_seconds drill_findings timing_seconds
     rejoin_last_seconds drill_active faults_active raft_role raft_term
     endpoint_outage_min_seconds time_to_detection_min_seconds alert_deadline_seconds
@@ -44,7 +44,7 @@ OPTIONAL = _names("""
     latency_budget_seconds latency_recovery_seconds throughput_writes_per_second latency_seconds
     failover_phase_last_seconds
 """)
-"""The metrics that only dashboards need, most important first."""
+"""The metrics that no alert needs, most important first."""
 
 _WITHOUT_ZEROS = _names("drill_verdict raft_role node_standing")
 """The metrics that have one series for each possible state."""

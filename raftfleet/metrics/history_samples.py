@@ -8,7 +8,9 @@ from statistics import median
 from textwrap import shorten
 from typing import TYPE_CHECKING
 
+from raftfleet.claims import Unknown
 from raftfleet.history import read_history
+from raftfleet.history.regression_claims import series_claims
 
 from .definition import Sample
 from .run_samples import cluster_name
@@ -39,6 +41,12 @@ def history_metrics(path: Path, described: ClusterDescribed) -> MetricValues:
 def _samples(history: History, cluster: str) -> Iterator[Sample]:
     for drill, runs in Counter(run.drill for run in history.runs).items():
         yield Sample("raftfleet_history_runs", (cluster, drill), runs)
+    comparisons = Counter(
+        (cluster, series.drill, claim.reason if isinstance(claim, Unknown) else "compared")
+        for series, claim in zip(history.series, series_claims(history), strict=True)
+    )
+    for comparison, count in comparisons.items():
+        yield Sample("raftfleet_history_timings", comparison, count)
     for series in history.series:
         labels = (cluster, series.drill, series.measure, series.kind)
         seconds = sorted(point.seconds for point in series.current[-_RUNS:])

@@ -150,8 +150,10 @@ def _node(
     tick = progress.coverage
     if tick is not None and name in tick.polls and now - tick.t <= _RECENT:
         polls, misses = tick.polls[name], tick.misses.get(name, 0)
-        ratio = (polls - misses) / polls if polls else 0.0
-        yield Sample("raftfleet_observer_coverage_ratio", labels, ratio)
+        # No poll ends in a second if none was due, or if the node does not respond.
+        if polls or tick.gap.get(name, 0.0) > _RECENT:
+            ratio = (polls - misses) / polls if polls else 0.0
+            yield Sample("raftfleet_observer_coverage_ratio", labels, ratio)
     if current in {ProcessState.ALIVE, ProcessState.STOPPING}:
         for group, observation in node.groups.items():
             if not cluster_state.is_dynamic(group):

@@ -1,7 +1,7 @@
 """The definitions of all metrics: name, type, labels and help text.
 
 Metrics use base units, such as seconds. To keep cardinality bounded, run names are not used as
-labels, except in info metrics and in a fixed-length list of recent runs on a Pushgateway.
+labels, except for the latest run and in a fixed-length list of recent runs on a Pushgateway.
 Exemplars also carry run names. Only gauges have a `node` label, so that the series of a removed
 node can disappear.
 """
@@ -36,10 +36,12 @@ _LABELS = {
     "kind": "of evidence (a key of a drill's `evidence:`), of members (voter, learner), of faults, of timings (only timings of one kind are compared)",
     "measure": "a timing in the history: failover, exit, outage or rejoin",
     "change": "the direction and date of a timing's change, and what changed in the cluster at that time",
+    "comparison": "`compared`, or the reason why a regression of a timing could not be detected",
     "level": "error, warn, info, debug, trace, other",
     "role": "leader, follower, candidate, learner, stopped",
     "standing": "alive, stopping, down, unknown",
-    "run_id": "the name of a run directory; only in info metrics, in exemplars and on a Pushgateway",
+    "run_id": "the name of a run directory; only for the latest run, in exemplars and on a Pushgateway",
+    "started": "the start of a drill in ISO 8601, at which a dashboard draws the run",
     "report": "the URL of a run's report, from `--report-url`",
     "address": "the address of a node's ports",
     "machine": "the SSH address of a node's host",
@@ -56,6 +58,7 @@ _CLUSTER = ("cluster",)
 _DRILL = ("cluster", "drill")
 _FAILOVER = (*_DRILL, "group", "cause")
 _TIMING = (*_DRILL, "measure", "kind")
+_RUN = (*_DRILL, "verdict", "run_id", "report")
 _EXIT = (*_DRILL, "class")
 _NODE = ("cluster", "node")
 _HOST = (*_NODE, "system", "address", "machine")
@@ -101,8 +104,13 @@ _TABLE = {
     "Drills": (
         Metric("raftfleet_drill", I, (*_DRILL, "system", "build"),
                help="The product and build that the drill's latest run tested."),
-        Metric("raftfleet_drill_run", I, (*_DRILL, "verdict", "run_id", "report"),
+        Metric("raftfleet_drill_run", I, _RUN,
                help="The drill's latest run, with the URL of its report."),
+        Metric("raftfleet_drill_run_start_timestamp_seconds", G, _RUN,
+               help="Unix time at which the drill's latest run started. Each run is a new series."),
+        Metric("raftfleet_drill_run_timing_seconds", G, (*_RUN, "started", "measure", "kind"),
+               help="Timings of the drill's latest run, as in `raftfleet history`. Each run is a "
+                    "new series. An inconclusive run has no timings."),
         Metric("raftfleet_drill_first_timestamp_seconds", G, _DRILL, kept=True,
                first_observation_of="raftfleet_drill_duration_seconds",
                help="Unix time of the first run that the drill's counters include."),
@@ -277,6 +285,9 @@ _TABLE = {
     "History": (
         Metric("raftfleet_history_runs", G, _DRILL, kept=True,
                help="Number of runs of the drill from which the other history gauges are computed."),
+        Metric("raftfleet_history_timings", G, (*_DRILL, "comparison"), kept=True,
+               help="Number of the drill's timings, by whether the history can detect their "
+                    "regressions."),
         Metric("raftfleet_timing_seconds", G, (*_TIMING, "statistic"), kept=True,
                help="Median (p50) and 95th percentile (p95) of a timing, over the runs since its "
                     "latest change, and over at most 30 runs. A run without an outage counts as 0."),
@@ -300,6 +311,8 @@ _TABLE = {
         Metric("raftfleet_audit_finding_nodes", G, (*_CLUSTER, "rule", "result"),
                help="Number of nodes that a finding of the latest audit affects. The series ends "
                     "when the finding is fixed, or when its rule cannot be checked."),
+        Metric("raftfleet_audit_rule_unchecked", G, (*_CLUSTER, "rule"),
+               help="1 for each rule that the latest audit could not check on every node."),
         Metric("raftfleet_audit_errors", G, _CLUSTER,
                help="Number of hosts and nodes that the latest audit could not reach, plus its "
                     "internal errors."),
@@ -337,7 +350,8 @@ _TABLE = {
                help="1 for the node's current process state (alive, stopping, down or unknown), 0 "
                     "for the other states."),
         Metric("raftfleet_observer_coverage_ratio", G, _NODE,
-               help="Fraction of the status polls in the last second to which the node responded."),
+               help="Fraction of the status polls in the last second to which the node responded. "
+                    "Absent if a responsive node was not polled in that second."),
         Metric("raftfleet_observer_silence_seconds", G, _NODE,
                help="Time since the node's last status response."),
         Metric("raftfleet_faults_active", G, (*_CLUSTER, "kind"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime as dt
 from collections import Counter
 from typing import TYPE_CHECKING
 from urllib.parse import quote
@@ -11,6 +12,7 @@ from msgspec.structs import replace
 from raftfleet import __version__
 from raftfleet.analysis.overhead import overhead
 from raftfleet.errors import ExitCode
+from raftfleet.history.extract import entries_of
 from raftfleet.journal import ClusterState, advance
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.events import (
@@ -41,6 +43,7 @@ __all__ = [
     "cluster_of",
     "cluster_samples",
     "node_samples",
+    "per_run_samples",
     "run_metrics",
     "samples",
     "setting_samples",
@@ -80,12 +83,28 @@ def setting_samples(
 ) -> Iterator[Sample]:
     """Yield the samples of a run that depend on the options `--stale-after` and `--report-url`."""
     cluster = cluster_of(journal)
-    report = (report_url or _REPORT_URL).replace("{run}", quote(judgement.run, safe=""))
-    for name, verdict in {drill.drill: drill.verdict for drill in judgement.drills}.items():
-        yield Sample("raftfleet_drill_run", (cluster, name, str(verdict), judgement.run, report), 1)
+    yield from per_run_samples(judgement, journal, report_url)
     for started in journal.of(DrillStarted):
         if (period := stale_after if started.run_kind.recurs else 0.0) is not None:
             yield Sample("raftfleet_drill_stale_after_seconds", (cluster, started.drill), period)
+
+
+def per_run_samples(
+    judgement: Judgement, journal: Journal, report_url: str | None = None
+) -> Iterator[Sample]:
+    """Yield the samples whose labels name the run, from which a dashboard draws one point per run.
+
+    The timings repeat the run's labels, because a join over months would double a query's cost.
+    """
+    report = (report_url or _REPORT_URL).replace("{run}", quote(judgement.run, safe=""))
+    for run in {entry.run.drill: entry.run for entry in entries_of(judgement, journal)}.values():
+        labels = (cluster_of(journal), run.drill, run.verdict, run.id, report)
+        yield Sample("raftfleet_drill_run", labels, 1)
+        yield Sample("raftfleet_drill_run_start_timestamp_seconds", labels, run.started)
+        started = dt.datetime.fromtimestamp(run.started, dt.UTC).isoformat(timespec="milliseconds")
+        for timing in run.samples:
+            series = (*labels, started, timing.measure, timing.kind)
+            yield Sample("raftfleet_drill_run_timing_seconds", series, timing.reported)
 
 
 def _product_labels(described: ClusterDescribed) -> tuple[str, str]:

@@ -25,6 +25,7 @@ from msgspec.structs import replace
 
 from raftfleet.checks import judge
 from raftfleet.history.identity import identity_of
+from raftfleet.history.samples import MEASURES
 from raftfleet.history.writer import add_entries
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import ClusterDescribed
@@ -52,7 +53,7 @@ if TYPE_CHECKING:
 RELEASE = "3da89f5c"
 DAY, DRILLS, CLUSTER = 86400, 12, "raft"
 START = 20_000 * DAY + 3 * 3600 + 7
-STEPS = {7: 600, 30: 3600, 90: 10800}
+STEPS = {7: 600, 14: 1200, 30: 3600, 90: 10800}
 """Grafana's distance in seconds between the points of a graph, by the range in days."""
 _TIMING = re.compile(
     r"raftfleet_(failover|exit_latency|outage|rejoin)_(last_|node_|counted_min_)?seconds"
@@ -89,8 +90,18 @@ def nights(directory: Path, count: int) -> Iterator[MetricValues]:
             drill, started = f"drill-{number}", START + night * DAY - 600 + 30 * number
             factor = chance.uniform(1, 1.5) * (2.5 if night >= count * 2 / 3 else 1)
             run_samples = [replayed(s, drill, started, factor) for s in runs[number % len(runs)][0]]
+            of_run = (CLUSTER, drill, "pass", str(started), f"/runs/{started}")
             run_samples += [
-                Sample("raftfleet_drill_run", (CLUSTER, drill, "pass", str(started), "url"), 1),
+                Sample("raftfleet_drill_run", of_run, 1),
+                Sample("raftfleet_drill_run_start_timestamp_seconds", of_run, started),
+                *(
+                    Sample(
+                        "raftfleet_drill_run_timing_seconds",
+                        (*of_run, str(started), name, ""),
+                        factor,
+                    )
+                    for name in MEASURES
+                ),
                 Sample("raftfleet_exit_latency_node_seconds", (CLUSTER, drill, min(nodes)), factor),
                 *(
                     Sample(f"raftfleet_{name}_budget_seconds", (CLUSTER, drill), 9)
@@ -100,9 +111,7 @@ def nights(directory: Path, count: int) -> Iterator[MetricValues]:
             run = MetricValues.of(run_samples)
             run.add(zeros(CLUSTER, group_labels(described), [drill]))
             totals = add_run(totals, run, nodes)
-            timings: dict[str, Any] = {
-                name: [factor] for name in ("failover", "exit", "outage", "rejoin")
-            }
+            timings: dict[str, Any] = {name: [factor] for name in MEASURES}
             add_entries(history, nightly(identity_of(described), drill, start=started, **timings))
         published = Publication(history_metrics(history, described)).of(totals)
         yield MetricValues.merged(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 import os
 import re
 from typing import TYPE_CHECKING
@@ -10,37 +9,16 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet import sandbox
-from raftfleet.journal import read_journal
-from tests.grafana.test_dashboard import BACKFILLED, FILLED, silent
-from tests.metrics.servers import prometheus, promtool
 from tests.requirements import PACKAGES, need, need_hosts
-from tests.simulator.processes import free_ports
 
 from .pages import commands, execute
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from .pages import Result
 
 pytestmark = pytest.mark.hosts
 
 NAME = f"tutorial-{os.getpid()}"
-NOT_IN_A_DEMO = {
-    "Timings: Write outage: B",  # the tutorial sets no outage limit
-    "Timings: Exit latency: B",  # no exit limit
-    "Clients: Write latency: B",  # and no latency limit
-    "Clients: Outage through client endpoints: A",  # the demo has no endpoint
-    "Clients: Stalls of producers and consumers: A",  # and sends no messages
-    "Clients: Lost, duplicated and reordered messages: A",
-    "Failovers: Time to detection: A",  # and names no alerts
-    "Failovers: Time to detection: B",
-    "Failovers: Time to full redundancy: A",  # its nodes have no supervisor
-    "Failovers: Time to full redundancy: B",
-    "annotation Faults",  # the demo pauses and partitions nothing
-    "Live: Active drills and faults: B",
-    "annotation Simulated",
-}
 
 APT, INSTALL, *TUTORIAL = (
     command.replace("tutorial", NAME) for command in commands("docs/tutorial.md")
@@ -87,29 +65,6 @@ def test_the_drill_fails_with_a_recommendation_and_passes_after_the_fix(
     assert "recommend change `--election-timeout`" in failed.unwrapped
     assert "--election-timeout" in (failed.run / "report.html").read_text()
     assert "your limit of 4 s is met" in fixed.unwrapped
-
-
-def test_the_dashboard_has_data_after_the_demo_and_the_failed_drill(
-    tutorial: list[Result], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    demo, failed = (
-        tutorial[0],
-        next(result for result in tutorial if "exits with" in result.command),
-    )
-    for run in (demo.run, failed.run):
-        promtool("tsdb", "create-blocks-from", "openmetrics", run / "metrics.om", tmp_path / "data")
-    for name, value in {"$cluster": NAME, "$drill": ".+", "$group": ".+"}.items():
-        monkeypatch.setitem(FILLED, name, value)
-    start, end = read_journal(demo.run).events[0].wall, read_journal(failed.run).events[-1].wall
-    with prometheus(tmp_path, free_ports(1)) as server:
-
-        def has_data(expression: str) -> bool:
-            found = server.range(expression, start, end + 2)  # timestamps are rounded up
-            return any(
-                not math.isnan(value) for series in found.values() for value in series.values()
-            )
-
-        assert set(silent(has_data, BACKFILLED)) == NOT_IN_A_DEMO
 
 
 def test_the_tutorial_installs_the_packages_that_the_demo_needs() -> None:

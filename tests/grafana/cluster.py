@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from tests.grafana.overview import VERDICTS
-from tests.grafana.panels import lines, numbers, rows
-from tests.grafana.queries import CLUSTER, DRILL, last, peak
+from tests.grafana import status
+from tests.grafana.panels import GREY, numbers, points
+from tests.grafana.queries import CLUSTER, DRILL, labelled, last, of_selected, peak, run_timings
+from tests.grafana.tables import AGE, CHANGE, DATE, REPORT_LINK, VERDICT, Column, coloured, rows
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -14,8 +15,20 @@ if TYPE_CHECKING:
     from grafana_foundation_sdk.cog.builder import Builder
     from grafana_foundation_sdk.models.dashboard import Panel
 
+_DAY = 86400
+_RUN = "raftfleet_drill_run_start_timestamp_seconds"
 _CHANGES = last("raftfleet_timing_change_timestamp_seconds", "drill, measure, change", DRILL)
+_NOT_PASSED = {
+    verdict: peak(_RUN, "drill, run_id", f'{DRILL},verdict="{verdict}"')
+    for verdict in ("fail", "inconclusive")
+}
 ANNOTATIONS = {
+    "Failed runs": (f"1000 * {_NOT_PASSED['fail']}", "{{drill}} failed", "red"),
+    "Inconclusive runs": (
+        f"1000 * {_NOT_PASSED['inconclusive']}",
+        "{{drill}} was inconclusive",
+        GREY,
+    ),
     "Changes": (f"1000 * {_CHANGES}", "{{drill}}: {{measure}} is {{change}}", "orange"),
     "Simulated": (
         f"{peak('raftfleet_cluster_simulated', 'cluster', CLUSTER)} == 1",
@@ -26,122 +39,149 @@ ANNOTATIONS = {
 """The query, text and colour of each annotation."""
 
 
-def _against_limit(metric: str, limit: str) -> dict[str, str]:
-    return {
-        "{{drill}}": peak(metric, "drill", DRILL),
-        "{{drill}} limit": last(limit, "drill", DRILL),
-    }
+def summary() -> Iterator[Builder[Panel]]:
+    """Yield the cluster's row of the overview."""
+    yield status.clusters("Status", 3, only_selected=True)
 
 
 def timings() -> Iterator[Builder[Panel]]:
-    """Yield the panels of the row "Timings". A run's value is shown until the drill runs again."""
-    yield lines(
-        "Failover time",
-        "The slowest failover of each run (lower bound). The dashed line is max_failover.",
-        _against_limit(
-            "raftfleet_failover_counted_min_seconds", "raftfleet_failover_budget_seconds"
-        ),
-        dashed=".* limit",
-    )
-    yield lines(
-        "Exit latency",
-        "Each node's slowest shutdown in each run, from the signal to the process exit. The dashed line is max_exit.",
-        {
-            "{{drill}} {{node}}": peak("raftfleet_exit_latency_node_seconds", "drill, node", DRILL),
-            "{{drill}} limit": last("raftfleet_exit_budget_seconds", "drill", DRILL),
-        },
-        dashed=".* limit",
-        logarithmic=True,
-    )
-    yield lines(
-        "Write outage",
-        "The longest time in each run in which no node acknowledged a write (lower bound). The dashed line is max_outage.",
-        _against_limit("raftfleet_outage_counted_min_seconds", "raftfleet_outage_budget_seconds"),
-        dashed=".* limit",
-    )
-    yield lines(
-        "Time to rejoin",
-        "The time from the last start of a node in each run until it was ready and had caught up.",
-        {"{{drill}}": peak("raftfleet_rejoin_last_seconds", "drill", DRILL)},
-    )
-    by = "drill, measure, kind"
-    yield rows(
-        "Percentiles",
-        "Over the runs since the timing last changed, and over at most 30 runs.",
-        {
-            "median": (last("raftfleet_timing_seconds", by, f'{DRILL},statistic="p50"'), "s"),
-            "p95": (last("raftfleet_timing_seconds", by, f'{DRILL},statistic="p95"'), "s"),
-            "open regression": (last("raftfleet_timing_regression_ratio", by, DRILL), "suffix:x"),
-        },
-        {},
-        size=(12, 9),
-        red_above={"open regression": 1},
-    )
+    """Yield the panels of the row "Timings"."""
+    for title, measure, text in (
+        ("Failover time", "failover", "The slowest failover or handover"),
+        ("Exit latency", "exit", "The longest time from a signal to the process exit"),
+        ("Write outage", "outage", "The longest outage of the direct writes or of any client"),
+        ("Time to rejoin", "rejoin", "The longest time until a restarted node had caught up"),
+    ):
+        limit = "" if measure == "rejoin" else f"raftfleet_{measure}_budget_seconds"
+        yield points(
+            title,
+            f"{text} in each run, as in `raftfleet history`. A point links to its report. Failed runs are large and red."
+            + (limit and f" The dashed line is max_{measure}."),
+            run_timings(measure, "drill", DRILL),
+            limit and last(limit, "drill", DRILL),
+        )
     yield rows(
         "Changes",
         "The latest changes of timings, and what changed in the cluster at the same time.",
-        {"first run": (f"1000 * {_CHANGES}", "dateTimeAsIso")},
-        {},
-        size=(12, 9),
+        [
+            Column("first run", 150, f"1000 * {_CHANGES}", DATE),
+            Column("drill", 150),
+            Column("measure", 90),
+            CHANGE,
+        ],
+        order=("-first run", "measure"),
+        size=(24, 6),
     )
 
 
-def _time(metric: str) -> tuple[str, str]:
-    """Return a column for a timestamp metric. Grafana expects milliseconds."""
-    return f"1000 * {last(metric, 'drill', DRILL)}", "dateTimeFromNow"
+def _timing(metric: str, labels: str = "") -> str:
+    return labelled(last(metric, "drill, measure, kind", f"{DRILL},{labels}"), "kind", "-")
+
+
+def _from_now(event: str) -> str:
+    return f"{last(f'raftfleet_drill_{event}_timestamp_seconds', 'drill', DRILL)} - time()"
 
 
 def drills() -> Iterator[Builder[Panel]]:
     """Yield the panels of the row "Drills"."""
+    latest = last("raftfleet_drill_run_info", "drill, verdict, report", DRILL)
     yield rows(
         "Latest runs",
         "The latest run of each drill, with a link to its report.",
-        {
-            "run": (last("raftfleet_drill_run_info", "drill, verdict, report", DRILL), ""),
-            "last run": _time("raftfleet_drill_last_start_timestamp_seconds"),
-            "last success": _time("raftfleet_drill_last_success_timestamp_seconds"),
-            "due": _time("raftfleet_drill_due_timestamp_seconds"),
-            "failure accepted until": _time("raftfleet_drill_accepted_until_timestamp_seconds"),
-        },
-        {"verdict": VERDICTS},
-        size=(24, 9),
-    )
-    runs = f"last_over_time(raftfleet_drill_run_info{{{DRILL}}}[$__range])"
-    yield rows(
-        "All runs",
-        "The runs in the displayed range, with links to their reports.",
-        {"run": (f"group by (run_id, drill, verdict, report) ({runs})", "")},
-        {"verdict": VERDICTS},
-        size=(16, 9),
+        [
+            Column("run", query=latest, hidden=True),
+            Column("drill"),
+            VERDICT,
+            Column("started", 125, _from_now("last_start"), AGE),
+            Column("last pass", 125, _from_now("last_success"), AGE, missing="never"),
+            Column("due in", 125, _from_now("due"), AGE, colours={-1e10: "orange", 0: "text"}),
+            Column("accepted for", 110, _from_now("accepted_until"), AGE),
+            REPORT_LINK,
+        ],
+        order=("verdict", "-started"),
+        size=(15, 7),
     )
     yield rows(
         "Findings",
         "The findings of each drill's latest run.",
-        {"count": (last("raftfleet_drill_findings", "drill, check, severity", DRILL), "none")},
-        {"severity": {"violation": "red", "gap": "yellow"}},
-        size=(8, 9),
+        [
+            Column("drill", 130),
+            Column("check"),
+            Column("severity", 90, looks=coloured(violation="red", gap=GREY, warning="yellow")),
+            Column("count", 70, last("raftfleet_drill_findings", "drill, check, severity", DRILL)),
+        ],
+        order=("severity", "drill", "check"),
+        size=(9, 7),
+    )
+    runs = f"max by (run_id, drill, verdict, report) (last_over_time({_RUN}{{{DRILL}}}[$__range]))"
+    yield rows(
+        "All runs",
+        "The runs in the displayed range, the newest first. Select the heading `verdict` to list the failures first.",
+        [Column("started", 150, f"1000 * {runs}", DATE), Column("drill"), VERDICT, REPORT_LINK],
+        order=("-started",),
+        size=(10, 10),
+    )
+    yield rows(
+        "Percentiles",
+        "Over the runs since the timing last changed, and over at most 30 runs.",
+        [
+            Column("drill"),
+            Column("measure", 90),
+            Column("kind"),
+            Column("median", 90, _timing("raftfleet_timing_seconds", 'statistic="p50"'), "s"),
+            Column("p95", 90, _timing("raftfleet_timing_seconds", 'statistic="p95"'), "s"),
+            Column(
+                "regression",
+                100,
+                _timing(status.SLOWER),
+                "suffix:x",
+                colours={0: "orange"},
+                extra={"decimals": 1},
+            ),
+        ],
+        order=("drill", "measure", "kind"),
+        size=(14, 10),
     )
 
 
 def audit() -> Iterator[Builder[Panel]]:
     """Yield the panels of the row "Audit"."""
+    unchecked = labelled("-raftfleet_audit_rule_unchecked", "result", "unchecked")
+    findings = f"(raftfleet_audit_finding_nodes or {status.CRITICAL} or {unchecked})"
+    findings = f"max by (rule, result) {of_selected(findings)}"
+    results = coloured(critical="red", warning="yellow", unchecked=GREY, accepted="blue")
+    for rank, result in enumerate(results):
+        findings = labelled(findings, "rank", str(rank), "result", result)
     yield rows(
         "Findings of the latest audit",
-        "Each finding with the number of nodes that it affects. `raftfleet audit` shows its evidence and its fix.",
-        {"nodes": (last("raftfleet_audit_finding_nodes", "rule, result", CLUSTER), "none")},
-        {"result": {"critical": "red", "warning": "yellow"}},
-        size=(10, 8),
+        "The findings, and the rules that could not be checked. `raftfleet audit` shows the evidence and the fixes.",
+        [
+            Column("result", 110, looks=results),
+            Column("rule"),
+            Column("nodes", 70, findings, looks={-1: ("-", GREY)}),
+        ],
+        order=("rank", "rule"),
+        size=(10, 7),
     )
-    yield lines(
-        "Audit rules that did not pass",
-        "The number of findings, and of rules that could not be checked. An unchecked rule usually needs a privilege.",
-        {"{{result}}": last("raftfleet_audit_rules", "result", f'{CLUSTER},result!="passed"')},
-        unit="none",
-        size=(8, 8),
+    yield rows(
+        "Audit rules",
+        "The number of rules in the latest audit, by result. An unchecked rule usually needs a privilege.",
+        [
+            Column("result"),
+            Column("rules", 70, last("raftfleet_audit_rules", "result", CLUSTER) + " > 0"),
+        ],
+        order=("-rules", "result"),
+        size=(8, 7),
+        empty="Not audited",
     )
+    expiry = f"min(raftfleet_certificate_expiry_timestamp_seconds{{{CLUSTER}}})"
     yield numbers(
         "Time until a certificate expires",
         "The first expiry among the certificates that the nodes serve or have on disk.",
-        {"expiry": f"min(raftfleet_certificate_expiry_timestamp_seconds{{{CLUSTER}}}) - time()"},
-        size=(6, 8),
+        {"expiry": f"clamp_min({expiry} - time(), 0)"},
+        {0: "red", 14 * _DAY: "orange", 30 * _DAY: "green"},
+        looks={0: ("expired", "red")},
+        unit=AGE,
+        size=(6, 7),
+        missing="no certificate reported",
     )

@@ -84,7 +84,7 @@ def _dashboard(
     for name in variables:
         made = made.with_variable(_variable(name))
     for title, panels in rows.items():
-        made = made.with_row(row(title))
+        made = made.with_row(row(title)) if title else made
         for panel in panels:
             made = made.with_panel(panel)
     content: dict[str, Any] = json.loads(JSONEncoder().encode(made.build()))
@@ -99,11 +99,16 @@ def _dashboard(
 def rendered() -> dict[str, str]:
     """Return the content of each dashboard file, by file name."""
     dashboards = [
-        _dashboard("raftfleet", 30, {"Overview": overview()}),
+        _dashboard("raftfleet", 14, {"": overview()}),
         _dashboard(
             "raftfleet-cluster",
             30,
-            {"Timings": cluster.timings(), "Drills": cluster.drills(), "Audit": cluster.audit()},
+            {
+                "": cluster.summary(),
+                "Timings": cluster.timings(),
+                "Drills": cluster.drills(),
+                "Audit": cluster.audit(),
+            },
             ("cluster", "drill"),
             cluster.ANNOTATIONS,
         ),

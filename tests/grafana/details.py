@@ -61,6 +61,12 @@ def failovers() -> Iterator[Builder[Panel]]:
     )
     by = "drill"
     yield lines(
+        "Exit latency by node",
+        "Each node's slowest shutdown in the latest runs of the selected drills.",
+        {"{{node}}": peak("raftfleet_exit_latency_node_seconds", "node", DRILL)},
+        size=(8, 8),
+    )
+    yield lines(
         "Time to detection",
         "The time from a drill's fault until each alert of raft_alerts fired (lower bound), and the alert's deadline. An alert that never fired is at or above its deadline.",
         {
@@ -72,6 +78,7 @@ def failovers() -> Iterator[Builder[Panel]]:
             ),
         },
         dashed=".* deadline",
+        size=(8, 8),
     )
     yield lines(
         "Time to full redundancy",
@@ -81,6 +88,7 @@ def failovers() -> Iterator[Builder[Panel]]:
             "{{drill}} limit": peak("raftfleet_time_to_redundancy_budget_seconds", by, DRILL),
         },
         dashed=".* limit",
+        size=(8, 8),
     )
 
 
@@ -89,7 +97,7 @@ def clients() -> Iterator[Builder[Panel]]:
     by = "drill"
     yield lines(
         "Outage through client endpoints",
-        "The longest time without an acknowledged write through each endpoint (lower bound), on pooled and on new connections.",
+        "The longest time without an acknowledged write through each endpoint (lower bound), on pooled and on new connections. The endpoint `client` is the product's standard client.",
         {
             "{{drill}} {{endpoint}} {{connection}}": peak(
                 "raftfleet_endpoint_outage_min_seconds", f"{by}, endpoint, connection", DRILL
@@ -136,14 +144,13 @@ def _latency() -> Iterator[Builder[Panel]]:
             f"{series} {{{{phase}}}} {{{{statistic}}}}": latency,
             "{{drill}} limit": peak("raftfleet_latency_budget_seconds", "drill", DRILL),
         },
-        size=(8, 8),
+        size=(24, 8),
         dashed=".* limit",
     )
     yield lines(
         "Time until latency is back to baseline",
         "Counted from the start of the fault. There is no value if latency did not return within the drill.",
         {series: peak("raftfleet_latency_recovery_seconds", by, DRILL)},
-        size=(8, 8),
     )
     yield lines(
         "Write throughput",
@@ -154,7 +161,6 @@ def _latency() -> Iterator[Builder[Panel]]:
             )
         },
         unit="wps",
-        size=(8, 8),
     )
 
 
@@ -202,7 +208,10 @@ def live() -> Iterator[Builder[Panel]]:
         "Time without a leader",
         "The total time in the displayed range in which a Raft group had no leader, accurate to the scrape interval.",
         {"{{group}}": f"5 * sum_over_time(({has_leader} == bool 0)[$__range:5s])"},
+        {0: "green", 1: "red"},
+        unit="s",
         size=(4, 6),
+        missing="not monitored",
     )
     yield lines(
         "Members",

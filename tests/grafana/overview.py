@@ -1,10 +1,22 @@
-"""The overview dashboard, which shows the clusters that are failing, slower or overdue."""
+"""The overview dashboard, which shows the clusters that need attention."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from tests.grafana.panels import lines, matrix, numbers, rows
+from tests.grafana import status
+from tests.grafana.panels import GREY, numbers, points
+from tests.grafana.queries import first_of, labelled, run_timings
+from tests.grafana.tables import (
+    AGE,
+    CHANGE,
+    CLUSTER_LINK,
+    REPORT_LINK,
+    VERDICT,
+    Column,
+    rows,
+    verdict_matrix,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -12,78 +24,153 @@ if TYPE_CHECKING:
     from grafana_foundation_sdk.cog.builder import Builder
     from grafana_foundation_sdk.models.dashboard import Panel
 
-VERDICTS = {"pass": "green", "inconclusive": "yellow", "fail": "red"}
-_ACCEPTED = "on (cluster, drill) raftfleet_drill_accepted_until_timestamp_seconds > time()"
-_FAILING = f'raftfleet_drill_verdict{{verdict="fail"}} == 1 unless {_ACCEPTED}'
-_SLOWER = "raftfleet_timing_regression_ratio"
-_OVERDUE = "time() - raftfleet_drill_due_timestamp_seconds > 0"
-_CRITICAL = 'raftfleet_audit_finding_nodes{result="critical"}'
+
+def _tile(
+    title: str, problem: str, query: str, colour: str, *, evidence: str, gaps: dict[str, str]
+) -> Builder[Panel]:
+    """Return the number of clusters in ``query``. It is 0 only with ``evidence`` and without gaps."""
+    gaps = {"cluster not reporting": status.SILENT, **gaps}
+    unknown, looks = status.states({(reason, GREY): gap for reason, gap in gaps.items()}, by="")
+    return numbers(
+        title,
+        f"The number of clusters with {problem}. If none is known but results are missing, the tile is grey and gives the reason.",
+        {
+            "clusters": f"count(group by (cluster) ({query}))\nor {unknown}\nor 0 * group({evidence})"
+        },
+        {0: "green", 1: colour},
+        looks=looks,
+        size=(5, 3),
+        missing="no results",
+    )
+
+
+def _tiles() -> Iterator[Builder[Panel]]:
+    outdated = {"results outdated": f"{status.OVERDUE} or {status.OUTDATED}"}
+    yield _tile(
+        "Failing",
+        "a failed drill that is not in accepted_failures",
+        status.FAILING,
+        "red",
+        evidence=status.verdict(".+"),
+        gaps={"drill inconclusive": status.verdict("inconclusive"), **outdated},
+    )
+    yield _tile(
+        "Critical findings",
+        "a critical audit finding",
+        status.CRITICAL,
+        "red",
+        evidence=status.AUDITED,
+        gaps={
+            "cluster not audited": f"{status.REPORTING} unless on (cluster) {status.AUDITED}",
+            "audit overdue": status.AUDIT_OVERDUE,
+            "audit incomplete": status.AUDIT_INCOMPLETE,
+        },
+    )
+    yield numbers(
+        "Not reporting",
+        "The number of clusters whose metrics have disappeared. Check their exporters, or retire them as described in docs/guides/prometheus.md.",
+        {"clusters": f"count(group by (cluster) {status.SILENT}) or 0 * group{status.REPORTING}"},
+        {0: "green", 1: "orange"},
+        size=(4, 3),
+        missing="no results",
+    )
+    yield _tile(
+        "Overdue",
+        "a drill that has not run in time",
+        status.OVERDUE,
+        "orange",
+        evidence=status.DUE,
+        gaps={"no schedule": f"{status.OUTDATED} or {status.STARTED} unless on () {status.DUE}"},
+    )
+    yield _tile(
+        "Slower",
+        "an open regression",
+        status.SLOWER,
+        "orange",
+        evidence=status.COMPARED,
+        gaps={"too few results": status.NOT_COMPARED, **outdated},
+    )
+
+
+def _regressions() -> Builder[Panel]:
+    reasons = f"{status.NOT_COMPARED} or {labelled(status.SILENT, 'comparison', 'not reporting')}"
+    reasons += " or " + labelled(
+        f"{status.OVERDUE} or {status.OUTDATED}", "comparison", "results outdated"
+    )
+    unknown = first_of(
+        {-1: labelled(reasons, "change", "${1}", "comparison", "(.*)")}, "cluster, change"
+    )
+    factors = f"max by (cluster, drill, measure, change) ({status.SLOWER}) or {unknown}"
+    return rows(
+        "Open regressions",
+        "A regression is listed until the timing recovers, or until it is accepted with `raftfleet history accept`. A cluster is listed as unknown if some of its timings could not be compared.",
+        [
+            CLUSTER_LINK,
+            Column("drill", 150),
+            Column("measure", 90),
+            Column(
+                "factor",
+                90,
+                factors,
+                "suffix:x",
+                colours={0: "orange"},
+                looks={-1: ("unknown", GREY)},
+                extra={"decimals": 1},
+            ),
+            CHANGE,
+        ],
+        order=("-factor", "cluster"),
+        size=(24, 8),
+    )
 
 
 def overview() -> Iterator[Builder[Panel]]:
     """Yield the panels of the overview."""
-    for title, problem, series, colour in (
-        ("Failing", "a failed drill that is not in accepted_failures", _FAILING, "red"),
-        ("Slower", "an open regression", _SLOWER, "orange"),
-        ("Overdue", "a drill that has not run in time", _OVERDUE, "orange"),
-        ("Critical findings", "a critical audit finding", _CRITICAL, "red"),
-    ):
-        # Without any metrics the panel shows no data, instead of a reassuring 0.
-        count = f"count(group by (cluster) ({series})) or 0 * group(raftfleet_cluster_info)"
-        text = f"The number of clusters with {problem}."
-        yield numbers(title, text, {"clusters": count}, unit="none", size=(6, 4), alarm=colour)
-    yield rows(
-        "Clusters",
-        "Select a cluster to open its dashboard. The timings are the slowest in the latest run of any drill. The build `simulator` marks simulated nodes.",
-        {
-            "product": ("group by (cluster, system, build) (raftfleet_cluster_info)", ""),
-            "last run": (
-                "1000 * max by (cluster) (raftfleet_drill_last_start_timestamp_seconds)",
-                "dateTimeFromNow",
-            ),
-            "failover": ("max by (cluster) (raftfleet_failover_counted_min_seconds)", "s"),
-            "exit": ("max by (cluster) (raftfleet_exit_latency_node_seconds)", "s"),
-            "critical findings": (
-                'max by (cluster) (raftfleet_audit_rules{result="critical"})',
-                "none",
-            ),
-        },
-        {"build": {"simulator": "orange"}},
-        red_above={"critical findings": 1},
+    yield from _tiles()
+    yield status.clusters("Clusters", 9)
+    for title, measure in (("Failover time", "failover"), ("Exit latency", "exit")):
+        yield points(
+            title,
+            "One point per run of a drill, with a link to its report. Failed runs are large and red.",
+            run_timings(measure, "cluster", ""),
+        )
+    runs = f'raftfleet_drill_run_info{{verdict!="pass"}} {status.NOT_ACCEPTED} {status.NOT_RETIRED}'
+    started = (
+        f"group by (cluster, drill, verdict, report) ({runs})"
+        f" * on (cluster, drill) group_left () max by (cluster, drill) ({status.STARTED})"
     )
-    not_passed = f'raftfleet_drill_run_info{{verdict!="pass"}} unless {_ACCEPTED}'
     yield rows(
         "Drills that did not pass",
         "The drills whose latest run failed or was inconclusive, except accepted failures.",
-        {"run": (f"group by (cluster, drill, verdict, report) ({not_passed})", "")},
-        {"verdict": VERDICTS},
-        size=(16, 7),
+        [
+            CLUSTER_LINK,
+            Column("drill"),
+            VERDICT,
+            Column("started", 130, f"{started} - time()", AGE),
+            REPORT_LINK,
+        ],
+        order=("verdict", "-started"),
+        size=(12, 6),
     )
+    overdue = f"min by (cluster, drill) ({status.OVERDUE})"
     yield rows(
         "Overdue drills",
         "The drills that have not run within their schedule, or within --stale-after.",
-        {"overdue for": (f"min by (cluster, drill) ({_OVERDUE})", "s")},
-        {},
-        size=(8, 7),
+        [
+            CLUSTER_LINK,
+            Column("drill"),
+            Column("overdue for", 130, overdue, AGE, colours={0: "orange"}),
+        ],
+        order=("-overdue for",),
+        size=(12, 6),
     )
-    yield rows(
-        "Open regressions",
-        "A regression is listed until the timing recovers, or until it is accepted with `raftfleet history accept`.",
-        {"factor": (f"max by (cluster, drill, measure, change) ({_SLOWER})", "suffix:x")},
-        {},
+    yield _regressions()
+    latest = "raftfleet_drill_verdict == 1"
+    late = labelled(
+        f"{latest} and on (cluster, drill) {status.OVERDUE}", "verdict", "overdue", pattern="pass"
     )
-    for title, measure in (("Failover time", "failover"), ("Exit latency", "exit")):
-        medians = f'raftfleet_timing_seconds{{measure="{measure}",statistic="p50"}}'
-        yield lines(
-            title,
-            "The median of the recent runs, for each cluster's slowest drill.",
-            {"{{cluster}}": f"max by (cluster) ({medians})"},
-            logarithmic=True,
-        )
-    yield matrix(
+    yield verdict_matrix(
         "Last verdict by cluster and drill",
-        "A cell is empty if the drill has not run on that cluster.",
-        "group by (drill, cluster, verdict) (raftfleet_drill_verdict == 1)",
-        ("drill", "cluster", "verdict"),
-        VERDICTS,
+        "The latest verdict of each drill on the clusters that are reporting.",
+        f"group by (drill, cluster, verdict) ({late} or on (cluster, drill) {latest})",
     )

@@ -1,8 +1,7 @@
-"""Builders for the panel types that the dashboards use."""
+"""Builders for graphs and tiles."""
 
 from __future__ import annotations
 
-import re
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from grafana_foundation_sdk.builders import (
@@ -11,7 +10,6 @@ from grafana_foundation_sdk.builders import (
     prometheus,
     stat,
     statetimeline,
-    table,
     timeseries,
 )
 from grafana_foundation_sdk.builders import dashboard as build
@@ -20,19 +18,18 @@ from grafana_foundation_sdk.models import dashboard as model
 from grafana_foundation_sdk.models.prometheus import PromQueryFormat
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from grafana_foundation_sdk.cog.builder import Builder
 
 SOURCE = model.DataSourceRef(type_val="prometheus", uid="${datasource}")
 MIN_INTERVAL = "1m"
 """The smallest distance between two points of a graph. It has to include at least one scrape."""
-_LINKS = {
-    "cluster": {
-        "title": "Open the cluster's dashboard",
-        "url": "/d/raftfleet-cluster?var-cluster=${__value.raw:percentencode}&${datasource:queryparam}&${__url_time_range}",
-    },
-    "report": {"title": "Open the run's report", "url": "${__value.raw}", "targetBlank": True},
-}
-"""The links in the cells of tables, by column."""
+_DASHED = {"custom.lineStyle": {"fill": "dash", "dash": [8, 8]}, "custom.showPoints": "never"}
+GREY = "#7b8087"
+"""The colour of everything that is unknown."""
+Look: TypeAlias = "tuple[str, str]"
+"""The text and the colour that replace a value."""
 Targets: TypeAlias = "dict[str, str]"
 """PromQL queries, keyed by their legend format."""
 
@@ -46,7 +43,7 @@ def target(
     return query.instant() if shape is PromQueryFormat.TABLE else query.range()
 
 
-def _equipped(
+def equipped(
     panel: Any,
     title: str,
     text: str,
@@ -55,6 +52,7 @@ def _equipped(
     *,
     instant: bool = False,
 ) -> Any:
+    """Give a panel its title, description, queries, and width and height."""
     width, height = size
     panel = panel.title(title).description(text).datasource(SOURCE).span(width).height(height)
     for place, (legend, expression) in enumerate(targets.items()):
@@ -71,37 +69,31 @@ def lines(
     unit: str = "s",
     size: tuple[int, int] = (12, 8),
     dashed: str = "",
-    logarithmic: bool = False,
 ) -> Builder[model.Panel]:
     """Return a time series panel. Series whose names match ``dashed`` are drawn dashed."""
-    panel: timeseries.Panel = _equipped(timeseries.Panel(), title, text, targets, size)
-    legend = common.VizLegendOptions().display_mode(style.LegendDisplayMode.LIST)
-    legend = legend.placement(style.LegendPlacement.BOTTOM).show_legend(True)
+    panel: timeseries.Panel = equipped(timeseries.Panel(), title, text, targets, size)
     tooltip = common.VizTooltipOptions().mode(style.TooltipDisplayMode.MULTI)
-    panel = panel.unit(unit).legend(legend).tooltip(tooltip).line_width(1)
+    panel = panel.unit(unit).legend(_legend()).tooltip(tooltip).line_width(2)
     panel = panel.show_points(style.VisibilityMode.AUTO).line_interpolation(
         style.LineInterpolation.STEP_AFTER
     )
-    scale = common.ScaleDistributionConfig().type(style.ScaleDistribution.LOG).log(10)
-    panel = panel.scale_distribution(scale) if logarithmic else panel.min(0)
-    if dashed:
-        look = {"custom.lineStyle": {"fill": "dash", "dash": [8, 8]}, "custom.showPoints": "never"}
-        values = [model.DynamicConfigValue(name, value) for name, value in look.items()]
-        panel = panel.override_by_regexp(dashed, values)
-    return panel
+    panel = panel.min(0).no_value("Not measured in this time range")
+    return panel.override_by_regexp(dashed, properties(_DASHED)) if dashed else panel
 
 
 def states(
     title: str,
     text: str,
     targets: Targets,
-    names: dict[int, tuple[str, str]],
+    names: dict[int, Look],
     size: tuple[int, int] = (12, 8),
 ) -> Builder[model.Panel]:
     """Return a state timeline panel. ``names`` maps each value to its text and colour."""
-    mapping = {str(value): model.ValueMappingResult(*look) for value, look in names.items()}
-    panel: statetimeline.Panel = _equipped(statetimeline.Panel(), title, text, targets, size)
-    panel = panel.mappings([model.ValueMap(mapping)]).merge_values(True).row_height(0.8)
+    panel: statetimeline.Panel = equipped(statetimeline.Panel(), title, text, targets, size)
+    panel = panel.mappings([value_map(names)]).merge_values(True).row_height(0.8)
+    panel = panel.color_scheme(
+        build.FieldColor().mode(model.FieldColorModeId.FIXED).fixed_color(GREY)
+    )
     return panel.show_value(style.VisibilityMode.NEVER).fill_opacity(80)
 
 
@@ -109,76 +101,64 @@ def numbers(
     title: str,
     text: str,
     targets: Targets,
+    colours: dict[float, str],
     *,
-    unit: str = "s",
-    size: tuple[int, int] = (8, 4),
-    alarm: str = "",
+    looks: Mapping[int, Look] | None = None,
+    unit: str = "none",
+    size: tuple[int, int],
+    missing: str,
 ) -> Builder[model.Panel]:
-    """Return a stat panel that shows current values, in the colour ``alarm`` if they are at least 1."""
-    panel: stat.Panel = _equipped(stat.Panel(), title, text, targets, size, instant=True)
+    """Return a stat panel with current values. ``missing`` is its text if there are none."""
+    panel: stat.Panel = equipped(stat.Panel(), title, text, targets, size, instant=True)
     panel = panel.unit(unit).reduce_options(common.ReduceDataOptions().calcs(["lastNotNull"]))
-    panel = panel.graph_mode(style.BigValueGraphMode.NONE)
-    steps = [model.Threshold(None, "green"), model.Threshold(1, alarm or "green")]
-    return panel.thresholds(
-        build.ThresholdsConfig().mode(model.ThresholdsMode.ABSOLUTE).steps(steps)
-    )
+    panel = panel.graph_mode(style.BigValueGraphMode.NONE).no_value(missing).decimals(0)
+    panel = panel.color_mode(style.BigValueColorMode.VALUE)
+    panel = panel.justify_mode(style.BigValueJustifyMode.CENTER)
+    return panel.mappings([value_map(looks or {})]).thresholds(thresholds(colours))
 
 
-def rows(
-    title: str,
-    text: str,
-    columns: dict[str, tuple[str, str]],
-    named: dict[str, dict[str, str]],
-    *,
-    size: tuple[int, int] = (24, 7),
-    red_above: dict[str, float] | None = None,
-) -> Builder[model.Panel]:
-    """Return a table panel.
+def points(title: str, text: str, runs: str, limits: str = "") -> Builder[model.Panel]:
+    """Return a graph with one point for each result of `run_timings`, and dashed ``limits``.
 
-    ``columns`` maps each column to its query and unit. A query without a unit contributes only
-    its labels. ``named`` maps a column or label to the colours of its values. ``red_above``
-    maps a column to the value at which its cells turn from green to red.
+    A range query would repeat a run at every step, and merge the runs within a step. So an instant
+    query returns all runs, and transformations turn their label `started` into the time axis.
     """
-    panel: table.Panel = _equipped(table.Panel(), title, text, {}, size)
-    renamed, hidden = {}, {"Time": True}
-    for place, (name, (expression, unit)) in enumerate(columns.items()):
-        panel = panel.with_target(target(expression, name, place, PromQueryFormat.TABLE))
-        field = f"Value #{chr(ord('A') + place)}" if len(columns) > 1 else "Value"
-        if unit:
-            renamed[field] = name
-            panel = panel.override_by_name(name, [model.DynamicConfigValue("unit", unit)])
-        else:
-            hidden[field] = True
-    for name, colours in named.items():
-        panel = panel.override_by_name(name, _coloured(colours))
-    for name, limit in (red_above or {}).items():
-        steps = [{"color": "green", "value": None}, {"color": "red", "value": limit}]
-        looks = {
-            "thresholds": {"mode": "absolute", "steps": steps},
-            "custom.cellOptions": {"type": "color-background"},
-        }
-        values = [model.DynamicConfigValue(key, value) for key, value in looks.items()]
-        panel = panel.override_by_name(name, values)
-    queries = " ".join(expression for expression, _ in columns.values())
-    for name, link in _LINKS.items():
-        if re.search(rf"by \([^)]*\b{name}\b", queries):
-            panel = panel.override_by_name(name, [model.DynamicConfigValue("links", [link])])
-    tidy = {"excludeByName": hidden, "renameByName": renamed, "indexByName": {}}
-    panel = panel.with_transformation(model.DataTransformerConfig("merge", options={}))
-    return panel.with_transformation(model.DataTransformerConfig("organize", options=tidy))
-
-
-def matrix(
-    title: str, text: str, expression: str, labels: tuple[str, str, str], colours: dict[str, str]
-) -> Builder[model.Panel]:
-    """Return a table of coloured texts. ``labels`` provide its rows, its columns and its cells."""
-    panel: table.Panel = _equipped(table.Panel(), title, text, {}, (24, 10))
-    panel = panel.with_target(target(expression, "", 0, PromQueryFormat.TABLE))
-    options = dict(zip(("rowField", "columnField", "valueField"), labels, strict=True))
-    panel = panel.with_transformation(
-        model.DataTransformerConfig("groupingToMatrix", options=options)
+    panel: timeseries.Panel = equipped(
+        timeseries.Panel(), title, text, {"{{series}}": runs}, (12, 8), instant=True
     )
-    return panel.override_by_regexp(".*", _coloured(colours))
+    of_runs = model.MatcherConfig("byRefId", "A")
+    for name, options, frames in (
+        ("labelsToFields", {"valueLabel": "series"}, of_runs),
+        ("filterFieldsByName", {"exclude": {"names": ["Time"]}}, of_runs),
+        ("merge", {}, of_runs),
+        (
+            "convertFieldType",
+            {"conversions": [{"targetField": "started", "destinationType": "time"}]},
+            None,
+        ),
+        ("organize", {"indexByName": {"started": 0}}, None),
+        ("sortBy", {"sort": [{"field": "started"}]}, None),
+    ):
+        panel.with_transformation(
+            model.DataTransformerConfig(name, filter_val=frames, options=options)
+        )
+    panel.unit("s").min(0).legend(_legend()).no_value("Not measured in this time range")
+    panel.draw_style(style.GraphDrawStyle.POINTS).point_size(6)
+    link = build.DashboardLink("Open the run's report").url("${__data.fields.report}")
+    panel.data_links([link.target_blank(True)])
+    failed = {"color": fixed("red"), "custom.pointSize": 14}
+    panel.override_by_regexp(r".* \(failed\)", properties(failed))
+    if limits:
+        panel.with_target(target(limits, "{{drill}} limit", 1))
+        line = {
+            "color": fixed("text"),
+            "custom.drawStyle": "line",
+            "custom.lineInterpolation": "stepAfter",
+            "custom.hideFrom": {"legend": True, "tooltip": False, "viz": False},
+            "links": [],
+        }
+        panel.override_by_query("B", properties(_DASHED | line))
+    return panel
 
 
 def parts(
@@ -186,7 +166,7 @@ def parts(
 ) -> Builder[model.Panel]:
     """Return a stacked bar chart with one bar per value of the label ``row``."""
     label, order = column
-    panel: barchart.Panel = _equipped(barchart.Panel(), title, text, {}, (12, 9))
+    panel: barchart.Panel = equipped(barchart.Panel(), title, text, {}, (12, 9))
     panel = panel.with_target(target(expression, "", 0, PromQueryFormat.TABLE))
     matrix = {"columnField": label, "rowField": row, "valueField": "Value", "emptyValue": "null"}
     first = f"{row}\\{label}"
@@ -201,14 +181,32 @@ def parts(
     return panel.orientation(style.VizOrientation.HORIZONTAL)
 
 
-def _coloured(colours: dict[str, str]) -> list[model.DynamicConfigValue]:
-    mapping = {value: model.ValueMappingResult(value, colour) for value, colour in colours.items()}
-    looks = {
-        "mappings": [model.ValueMap(mapping)],
-        "color": {"mode": "fixed", "fixedColor": "text"},
-        "custom.cellOptions": {"type": "color-text"},
-    }
-    return [model.DynamicConfigValue(key, value) for key, value in looks.items()]
+def _legend() -> common.VizLegendOptions:
+    legend = common.VizLegendOptions().display_mode(style.LegendDisplayMode.LIST)
+    return legend.placement(style.LegendPlacement.BOTTOM).show_legend(True)
+
+
+def fixed(colour: str) -> dict[str, str]:
+    """Return the colour scheme of a field with a single colour."""
+    return {"mode": "fixed", "fixedColor": colour}
+
+
+def thresholds(colours: Mapping[float, str], base: str = GREY) -> build.ThresholdsConfig:
+    """Return thresholds that apply each colour from its value on. A missing value gets ``base``."""
+    steps = [model.Threshold(*step) for step in ((None, base), *colours.items())]
+    return build.ThresholdsConfig().mode(model.ThresholdsMode.ABSOLUTE).steps(steps)
+
+
+def value_map(looks: Mapping[Any, Look]) -> model.ValueMap:
+    """Return a mapping that replaces values with coloured texts."""
+    return model.ValueMap(
+        {str(key): model.ValueMappingResult(*look) for key, look in looks.items()}
+    )
+
+
+def properties(values: Mapping[str, object]) -> list[model.DynamicConfigValue]:
+    """Return the properties of a field override."""
+    return [model.DynamicConfigValue(*item) for item in values.items()]
 
 
 def row(title: str) -> build.Row:

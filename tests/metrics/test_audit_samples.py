@@ -42,6 +42,7 @@ def test_findings_are_counted_by_result_and_a_chain_expires_with_its_first_certi
     assert values["raftfleet_audit_finding_nodes"] == {
         ("raft", "certificate-expiry", "critical"): 2
     }
+    assert values["raftfleet_audit_rule_unchecked"] == {("raft", "disk-space"): 1}
     expiry = values["raftfleet_certificate_expiry_timestamp_seconds"]
     assert expiry == {("raft", "n1", "port 2379"): NOW + 60}
 

@@ -100,6 +100,13 @@ def test_an_unresponsive_node_is_unknown_and_has_no_raft_metrics() -> None:
     assert silence == pytest.approx(4, abs=0.1)
 
 
+def test_a_second_without_a_poll_lowers_only_the_coverage_of_an_unresponsive_node() -> None:
+    story, live = watched()
+    none = dict.fromkeys(story.running().nodes, 0)
+    story.record(ev.CoverageSampled(polls=none, misses=none, gap={"n1": 1.1, "n2": 4.0, "n3": 1.1}))
+    assert live.metric_values().values["raftfleet_observer_coverage_ratio"] == {("raft", "n2"): 0}
+
+
 def test_an_observer_that_stopped_covers_nothing() -> None:
     story, live = watched()
     story.running().let(2)
@@ -282,7 +289,7 @@ def test_every_defined_metric_is_exported() -> None:
         metric_values = run_metrics(judge(journal), journal)
         cluster |= {*metric_values.values, *metric_values.histograms}
     ours = {metric.name for heading in HEADINGS for metric in TABLE[heading]}
-    assert ours - cluster == {  # test_publication.py and test_wrong_clocks.py cover these
+    assert ours - cluster == {  # see test_publication.py, test_wrong_clocks.py and tests/grafana
         "raftfleet_drill_position_seconds",
         "raftfleet_run_position_seconds",
         "raftfleet_compact_omitted_series",
@@ -290,5 +297,7 @@ def test_every_defined_metric_is_exported() -> None:
         "raftfleet_drill_censored_failovers",
         "raftfleet_drill_due_timestamp_seconds",
         "raftfleet_drill_run",
+        "raftfleet_drill_run_start_timestamp_seconds",
+        "raftfleet_drill_run_timing_seconds",
         "raftfleet_drill_stale_after_seconds",
     }

@@ -9,7 +9,12 @@ import pytest
 from raftfleet.metrics import LABELS, LONG_BUCKETS, METRICS, TABLE, Kind, Metric
 
 ALL = list(METRICS.values())
-PUSHED_RUNS = "raftfleet_pushed_run_start_timestamp_seconds"  # its series are limited in number
+PER_RUN = (
+    "raftfleet_drill_run_start_timestamp_seconds",
+    "raftfleet_drill_run_timing_seconds",
+    "raftfleet_pushed_run_start_timestamp_seconds",
+)
+"""The gauges that name runs. A scrape includes only the latest runs."""
 UNBOUNDED = {"run", "run_id", "host", "item", "task", "path", "version", "build", "message"}
 
 
@@ -25,7 +30,7 @@ def wrong(metric: Metric) -> list[str]:
         found.append("unit")
     if (
         metric.kind is not Kind.INFO
-        and metric.name != PUSHED_RUNS
+        and metric.name not in PER_RUN
         and UNBOUNDED & set(metric.labels)
     ):
         found.append("unbounded")
@@ -57,11 +62,11 @@ def test_a_planted_rule_violation_is_detected(metric: Metric, what: str) -> None
     assert wrong(metric) == [what]
 
 
-def test_only_three_metrics_name_runs() -> None:
+def test_only_these_metrics_name_runs() -> None:
     assert [metric.name for metric in ALL if "run_id" in metric.labels] == [
         "raftfleet_run",
         "raftfleet_drill_run",
-        PUSHED_RUNS,
+        *PER_RUN,
     ]
 
 

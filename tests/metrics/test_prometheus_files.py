@@ -22,6 +22,8 @@ CONFIG = shipped("config", "prometheus")
 RULES = sorted(CONFIG.glob("rules/*.yml"))
 TESTS = sorted(CONFIG.glob("tests/*.yml"))
 SERIES = {name for metric in METRICS.values() for name in metric.series}
+RETIRED = "cluster:raftfleet_retired:group"
+"""The series that users record to retire a cluster."""
 _WORD = re.compile(r"(?:[a-z_]+:)?raftfleet_[a-z0-9_]+(?::[a-z0-9_]+)?")
 _SELECTED = re.compile(r"(raftfleet_[a-z0-9_]+)\{([^}]*)\}")
 _WITHOUT = re.compile(r"without \(([^)]*)\)")
@@ -39,7 +41,7 @@ ALERTS = {rule["alert"]: rule for rule in ALL if "alert" in rule}
 
 def unknown(expression: str) -> set[str]:
     """The metrics an expression names that there are not."""
-    return {word for word in _WORD.findall(expression) if word not in {*SERIES, *RECORDED}}
+    return {word for word in _WORD.findall(expression) if word not in {*SERIES, *RECORDED, RETIRED}}
 
 
 def wrong_labels(expression: str) -> set[str]:

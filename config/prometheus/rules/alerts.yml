@@ -1,4 +1,10 @@
 # The same metric can be exported in several ways (textfile, serve, Pushgateway). `max without` merges the duplicates.
+#
+# A metric that disappears is not good news. Each rule named `:last` therefore records the current value, or else
+# repeats its own previous value. It records a final 0 once a newer result has arrived or the cluster is retired.
+# The range of three days bridges a downtime of Prometheus.
+#
+# To retire a cluster, record cluster:raftfleet_retired:group in your own rule file: see docs/guides/prometheus.md.
 groups:
   - name: raftfleet-drills
     rules:
@@ -12,10 +18,19 @@ groups:
               and time() - raftfleet_drill_last_start_timestamp_seconds > 4 * 86400
           )
 
-      - alert: RaftfleetDrillFailed
+      - record: cluster_drill:raftfleet_drill_failed:last
         expr: |
           max without (instance, job) (raftfleet_drill_verdict{verdict="fail"}) == 1
-          unless ignoring (verdict) cluster_drill:raftfleet_drill_muted:group
+            unless ignoring (verdict) cluster_drill:raftfleet_drill_muted:group
+          or on (cluster, drill) (
+            last_over_time(cluster_drill:raftfleet_drill_failed:last[3d]) > 0
+              unless on (cluster, drill) raftfleet_drill_verdict
+              unless on (cluster) cluster:raftfleet_retired:group
+            or 0 * (last_over_time(cluster_drill:raftfleet_drill_failed:last[3d]) > 0)
+          )
+
+      - alert: RaftfleetDrillFailed
+        expr: cluster_drill:raftfleet_drill_failed:last > 0
         labels:
           severity: critical
         annotations:
@@ -40,12 +55,24 @@ groups:
           summary: 'The {{ $labels.measure }} time of {{ $labels.cluster }} in drill {{ $labels.drill }} is {{ printf "%.1f" $value }}x {{ $labels.change }}'
           description: "Run `raftfleet history` for details. The alert ends when the timing recovers, or when you accept the regression with `raftfleet history accept`."
 
+      # `serve` exports raftfleet_cluster_steady, and the due time of every drill that is still scheduled.
+      - record: cluster_drill:raftfleet_drill_due_timestamp_seconds:last
+        expr: |
+          max without (instance, job) (raftfleet_drill_due_timestamp_seconds)
+          or on (cluster, drill) (
+            last_over_time(cluster_drill:raftfleet_drill_due_timestamp_seconds:last[3d]) > 0
+              unless on (cluster, drill) raftfleet_drill_verdict
+              unless on (cluster) raftfleet_cluster_steady
+              unless on (cluster) cluster:raftfleet_retired:group
+            or 0 * (last_over_time(cluster_drill:raftfleet_drill_due_timestamp_seconds:last[3d]) > 0)
+          )
+
       # raftfleet 1.1 and older export neither a due time nor raftfleet_node_info.
       - alert: RaftfleetDrillStale
         expr: |
           time() - max without (instance, job) (
-            raftfleet_drill_due_timestamp_seconds
-            or raftfleet_drill_last_success_timestamp_seconds + 4 * 86400
+            cluster_drill:raftfleet_drill_due_timestamp_seconds:last > 0
+            or ignoring (instance, job) raftfleet_drill_last_success_timestamp_seconds + 4 * 86400
               unless on (cluster) raftfleet_node_info
           ) > 0
         for: 15m
@@ -60,6 +87,10 @@ groups:
         expr: |
           (
             label_replace(
+              max without (instance, job) (raftfleet_failover_counted_min_seconds > raftfleet_failover_budget_seconds),
+              "budget", "failover", "", ""
+            )
+            or label_replace(
               max without (instance, job) (raftfleet_outage_counted_min_seconds > raftfleet_outage_budget_seconds),
               "budget", "outage", "", ""
             )
@@ -75,7 +106,7 @@ groups:
           severity: critical
         annotations:
           summary: "Failover on {{ $labels.cluster }} exceeded its {{ $labels.budget }} budget in drill {{ $labels.drill }} (value {{ $value | humanize }})"
-          description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet report --details` for details."
+          description: "The label `budget` gives the reason. failover: a failover took longer than the drill's limit (value in seconds). outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet report --details` for details."
 
       - alert: RaftfleetExitForced
         expr: |
@@ -98,8 +129,24 @@ groups:
 
   - name: raftfleet-audits
     rules:
+      # A finding ends when it is accepted, or when an audit without errors has checked its rule.
+      - record: cluster_rule:raftfleet_audit_critical_nodes:last
+        expr: |
+          max without (instance, job) (raftfleet_audit_finding_nodes{result="critical"})
+          or on (cluster, rule) (
+            last_over_time(cluster_rule:raftfleet_audit_critical_nodes:last[3d]) > 0
+              unless on (cluster, rule) raftfleet_audit_finding_nodes{result="accepted"}
+              unless (
+                last_over_time(cluster_rule:raftfleet_audit_critical_nodes:last[3d])
+                and on (cluster) raftfleet_audit_errors == 0
+                unless on (cluster, rule) raftfleet_audit_rule_unchecked
+              )
+              unless on (cluster) cluster:raftfleet_retired:group
+            or 0 * (last_over_time(cluster_rule:raftfleet_audit_critical_nodes:last[3d]) > 0)
+          )
+
       - alert: RaftfleetAuditCritical
-        expr: max without (instance, job) (raftfleet_audit_finding_nodes{result="critical"})
+        expr: cluster_rule:raftfleet_audit_critical_nodes:last > 0
         labels:
           severity: critical
         annotations:
@@ -111,14 +158,25 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The certificate in {{ $labels.source }} on {{ $labels.node }} of {{ $labels.cluster }} expires within 30 days"
+          summary: "The certificate in {{ $labels.source }} on {{ $labels.node }} of {{ $labels.cluster }} {{ if lt $value 0.0 }}has expired{{ else }}expires within 30 days{{ end }}"
           description: "Renew the certificate, and reload or restart one node at a time. Within 14 days it also becomes a critical finding."
+
+      - record: cluster:raftfleet_audit_due_timestamp_seconds:last
+        expr: |
+          max without (instance, job) (raftfleet_audit_due_timestamp_seconds)
+          or on (cluster) (
+            last_over_time(cluster:raftfleet_audit_due_timestamp_seconds:last[3d]) > 0
+              unless on (cluster) raftfleet_audit_errors
+              unless on (cluster) cluster:raftfleet_retired:group
+            or 0 * (last_over_time(cluster:raftfleet_audit_due_timestamp_seconds:last[3d]) > 0)
+          )
 
       - alert: RaftfleetAuditStale
         expr: |
           time() - max without (instance, job) (
-            raftfleet_audit_due_timestamp_seconds
-            or raftfleet_audit_timestamp_seconds + 4 * 86400 unless on (cluster) raftfleet_audit_node_info
+            cluster:raftfleet_audit_due_timestamp_seconds:last > 0
+            or ignoring (instance, job) raftfleet_audit_timestamp_seconds + 4 * 86400
+              unless on (cluster) raftfleet_audit_node_info
           ) > 0
         labels:
           severity: warning
@@ -128,6 +186,26 @@ groups:
 
   - name: raftfleet-watching
     rules:
+      # A run with --metrics-port exports none of these metrics, so its end raises no alert.
+      - record: cluster:raftfleet_seen_timestamp_seconds:last
+        expr: |
+          time() * group without (instance, job, drill, verdict) (
+            raftfleet_drill_verdict or raftfleet_audit_errors or raftfleet_cluster_steady
+          )
+          or on (cluster) (
+            last_over_time(cluster:raftfleet_seen_timestamp_seconds:last[3d]) > 0
+              unless on (cluster) cluster:raftfleet_retired:group
+            or 0 * (last_over_time(cluster:raftfleet_seen_timestamp_seconds:last[3d]) > 0)
+          )
+
+      - alert: RaftfleetClusterNotReporting
+        expr: time() - (cluster:raftfleet_seen_timestamp_seconds:last > 0) > 300
+        labels:
+          severity: warning
+        annotations:
+          summary: "Prometheus has received no metrics of {{ $labels.cluster }} for {{ $value | humanizeDuration }}"
+          description: "Check `raftfleet serve`, node_exporter and its textfile, or the Pushgateway. If the cluster no longer exists, retire it as described in docs/guides/prometheus.md."
+
       - alert: RaftfleetObserverBlind
         expr: |
           max without (instance, job) (raftfleet_observer_silence_seconds) > 10

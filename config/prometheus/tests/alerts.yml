@@ -62,7 +62,16 @@ tests:
           - exp_labels: {severity: critical, cluster: raft, drill: a-remove, budget: outage}
             exp_annotations:
               summary: "Failover on raft exceeded its outage budget in drill a-remove (value 41)"
-              description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet report --details` for details."
+              description: "The label `budget` gives the reason. failover: a failover took longer than the drill's limit (value in seconds). outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet report --details` for details."
+
+  - name: a failover above the drill's limit exceeds the budget
+    interval: 1m
+    input_series:
+      - {series: 'raftfleet_failover_counted_min_seconds{cluster="raft",drill="crash"}', values: 4 5}
+      - {series: 'raftfleet_failover_budget_seconds{cluster="raft",drill="crash"}', values: 4 4}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 0m}
+      - {expr: 'count(ALERTS{alertname="RaftfleetFailoverBudgetBroken",budget="failover"})', eval_time: 1m, exp_samples: [{value: 1}]}
 
   - name: an observation gap or a planned loss of quorum does not exceed the budget
     interval: 1m
@@ -95,7 +104,7 @@ tests:
           - exp_labels: {severity: critical, cluster: raft, drill: a-remove, group: data, cause: stop, budget: timing}
             exp_annotations:
               summary: "Failover on raft exceeded its timing budget in drill a-remove (value 50)"
-              description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet report --details` for details."
+              description: "The label `budget` gives the reason. failover: a failover took longer than the drill's limit (value in seconds). outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet report --details` for details."
 
   - name: a drill that passed does not exceed the budget
     interval: 1m
@@ -122,7 +131,7 @@ tests:
           - exp_labels: {severity: critical, cluster: raft, drill: a-remove, group: data, cause: stop, budget: watch}
             exp_annotations:
               summary: "Failover on raft exceeded its watch budget in drill a-remove (value 1)"
-              description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet report --details` for details."
+              description: "The label `budget` gives the reason. failover: a failover took longer than the drill's limit (value in seconds). outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet report --details` for details."
 
   - name: a forced exit fires as long as it is the drill's latest
     interval: 1m
@@ -271,6 +280,7 @@ tests:
     input_series:
       - series: raftfleet_audit_finding_nodes{cluster="raft",rule="quorum-in-one-zone",result="critical"}
         values: 2 stale
+      - {series: 'raftfleet_audit_errors{cluster="raft"}', values: 0 0}
       - series: raftfleet_audit_finding_nodes{cluster="raft",rule="quorum-on-one-host",result="accepted"}
         values: 3 3
       - series: raftfleet_audit_finding_nodes{cluster="raft",rule="disk-space",result="warning"}
