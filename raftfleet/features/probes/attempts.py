@@ -31,9 +31,10 @@ class Health(NamedTuple):
 _OK: Final = Health("ok")
 
 
-def attempt(probe: Probe, timeout: float, connect: Callable[[str], Transport]) -> Health:
+def attempt(probe: Probe, timeout: float, connect: Callable[[str], Transport]) -> Health | str:
     """Run a probe once. ``connect`` returns the connection to an inventory host.
 
+    A successful command with `compare` returns its output, for `Baseline.compare`.
     The call can outlast ``timeout``, for example while a name is being resolved.
     """
     try:
@@ -80,10 +81,13 @@ def _matched(probe: Probe, key: str, text: str) -> Health:
     )
 
 
-def _command(probe: Probe, timeout: float, transport: Transport) -> Health:
+def _command(probe: Probe, timeout: float, transport: Transport) -> Health | str:
     result = transport.run(Command(probe.source, label=f"probe {probe.name}"), timeout=timeout)
     if result.ok:
-        return _matched(probe, "stdout", result.out)
+        if probe.compare and result.truncated:
+            return Health("failed", "the output is too long to compare: pipe it to `sha256sum`")
+        health = _matched(probe, "stdout", result.out)
+        return result.out if probe.compare and health == _OK else health
     if isinstance(result, Exited | Signalled):
         ending = (
             f"exit status {result.status}" if isinstance(result, Exited) else f"SIG{result.signal}"

@@ -3,6 +3,8 @@
 The check applies to every drill, whether or not the drill lists it under `expects:`. Time in which
 the drill broke the quorum does not count. The drill is inconclusive if a probe can have exceeded its
 limit, for example while it could not run.
+
+The output of a command with `compare` also has to stay equal, or must not decrease.
 """
 
 from __future__ import annotations
@@ -21,7 +23,7 @@ if TYPE_CHECKING:
 
     from raftfleet.analysis.drill import DrillFacts
 
-    from .result import ProbeResult
+    from .result import Comparison, ProbeResult
 
 __all__ = ["PROBES"]
 
@@ -36,7 +38,21 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     if probes and why_not_started(window):  # the drill cannot have caused a failure
         return
     for probe in probes:
-        yield from _findings(probe, completed=not window.cut)
+        comparison = probe.comparison
+        if comparison and comparison.problem and not (window.cut and comparison.holds is None):
+            yield _difference(probe.name, comparison)
+        if not (comparison and comparison.holds is False):
+            yield from _findings(probe, completed=not window.cut)
+
+
+def _difference(name: str, comparison: Comparison) -> Finding:
+    text = f"probe {name}: {comparison.problem}"
+    if comparison.holds:
+        hint = "check whether the command read from a node that was still catching up"
+        return Finding(_NAME, Severity.WARNING, f"{text}, and then changed back", hint=hint)
+    severity = Severity.GAP if comparison.holds is None else Severity.VIOLATION
+    hint = "check the data that the command reads. If your application changes it, restrict the command to data that it keeps"
+    return Finding(_NAME, severity, text, stated=True, hint=hint)
 
 
 def _findings(probe: ProbeResult, *, completed: bool) -> Iterator[Finding]:

@@ -5,7 +5,9 @@ from __future__ import annotations
 from raftfleet.journal.events import Event
 from raftfleet.journal.feature_events import Alert
 
-__all__ = ["ProbeEnded", "ProbeStarted", "ProbeTripped"]
+__all__ = ["EQUAL", "NOT_DECREASING", "ProbeEnded", "ProbeStarted", "ProbeTripped"]
+
+EQUAL, NOT_DECREASING = "equal", "not-decreasing"
 
 
 class ProbeStarted(Event, frozen=True, kw_only=True, tag="probe.started"):
@@ -18,6 +20,7 @@ class ProbeStarted(Event, frozen=True, kw_only=True, tag="probe.started"):
         limit: For how many seconds the probe is allowed to fail without interruption.
         interval: The seconds between the starts of two attempts.
         host: The inventory host on which a command runs.
+        compare: `EQUAL` or `NOT_DECREASING`, if the outputs of the command are compared.
     """
 
     probe: str
@@ -26,6 +29,7 @@ class ProbeStarted(Event, frozen=True, kw_only=True, tag="probe.started"):
     limit: float
     interval: float
     host: str = ""
+    compare: str = ""
 
 
 class ProbeEnded(Event, frozen=True, kw_only=True, tag="probe.ended"):
@@ -37,6 +41,8 @@ class ProbeEnded(Event, frozen=True, kw_only=True, tag="probe.ended"):
         reason: Why the attempt failed or is unknown.
         excused: Whether it is unknown because the drill took the probe's host down or because the
             controller was stalled. Such time does not count towards the probe's limit.
+        output: A summary of the output, if it was compared. The attempt then failed only if the
+            output differed.
     """
 
     probe: str
@@ -44,6 +50,7 @@ class ProbeEnded(Event, frozen=True, kw_only=True, tag="probe.ended"):
     outcome: str
     reason: str = ""
     excused: bool = False
+    output: str = ""
 
 
 class ProbeTripped(Alert, frozen=True, kw_only=True, tag="probe.tripped"):

@@ -12,6 +12,7 @@ from raftfleet.errors import ExitCode, InterruptedRun, RaftfleetError
 from raftfleet.reasons import Cause, Reason
 
 from .attempts import Health, attempt, no_response
+from .baseline import Baseline
 from .events import ProbeEnded, ProbeStarted, ProbeTripped
 
 if TYPE_CHECKING:
@@ -87,6 +88,7 @@ class _Progress:
         self.last: ProbeEnded | None = None
         self.attempts = 0
         self.succeeded = False
+        self.needs_baseline = bool(probe.compare)
         self.tripped = False
         self.since = self.awake = 0.0
         self.spent: dict[str, float] = {}
@@ -94,6 +96,10 @@ class _Progress:
     def add(self, result: ProbeEnded) -> None:
         last, self.last = self.last, result
         if result.excused:
+            return
+        if result.outcome == "ok" and self.needs_baseline:
+            # A second output has to confirm it, or the drill is blamed for one that always varies.
+            self.needs_baseline, self.spent = False, {}
             return
         self.attempts += 1
         if result.outcome == "ok":
@@ -148,6 +154,7 @@ class Monitor:
                     limit=probe.limit,
                     interval=probe.interval,
                     host=probe.host,
+                    compare=probe.compare,
                 )
             )
             name = f"probe {probe.name}"
@@ -252,14 +259,15 @@ class Monitor:
         if probe.host:  # the SSH login does not count towards the timeout of the first attempt
             with suppress(RaftfleetError):
                 self._run.connect(probe.host)
-        progress.awake = clock.boottime()
+        progress.awake, baseline = clock.boottime(), Baseline(probe)
         while not self._closed:
             sent = clock.monotonic()
             timeout = min(probe.timeout, progress.left(sent) + _LAST_CHANCE)
             was_down = self._run.host_is_down(probe)
-            health, stalled = self._attempt(progress, timeout)
-            if health.outcome == "ok":
-                self._record(progress, sent, health)
+            result, stalled = self._attempt(progress, timeout)
+            health, output = baseline.compare(result) if isinstance(result, str) else (result, "")
+            if health.outcome == "ok" or output:
+                self._record(progress, sent, health, output)
             elif was_down or self._run.host_is_down(probe):
                 self._record(progress, sent, _HOST_DOWN, excused=True)
             else:
@@ -269,13 +277,14 @@ class Monitor:
             if self._wait(progress, threading.Event(), pause):
                 self._record(progress, now, _STALLED, excused=True)
 
-    def _attempt(self, progress: _Progress, timeout: float) -> tuple[Health, bool]:
+    def _attempt(self, progress: _Progress, timeout: float) -> tuple[Health | str, bool]:
         """Run a probe once, and return its result and whether the controller stalled meanwhile.
 
         The attempt runs in another thread, which is abandoned if it outlasts its timeout.
         """
         probe = progress.probe
-        results, done = [no_response(probe, timeout)], threading.Event()
+        results: list[Health | str] = [no_response(probe, timeout)]
+        done = threading.Event()
 
         def run() -> None:
             try:
@@ -304,7 +313,13 @@ class Monitor:
                 return stalled
 
     def _record(
-        self, progress: _Progress, sent: float, health: Health, *, excused: bool = False
+        self,
+        progress: _Progress,
+        sent: float,
+        health: Health,
+        output: str = "",
+        *,
+        excused: bool = False,
     ) -> None:
         probe = progress.probe
         result = ProbeEnded(
@@ -314,6 +329,7 @@ class Monitor:
             outcome=health.outcome,
             reason=health.reason,
             excused=excused,
+            output=output,
         )
         with self._changed:
             if self._closed:

@@ -39,6 +39,16 @@ _ORDER = (Verdict.FAIL, Verdict.INCONCLUSIVE, Verdict.PASS)
 _OUTCOMES = {"ok": "succeeded", "failed": "failed", "unknown": "could not run"}
 
 
+class ProbeComparison(TypedDict):
+    """The first and last output of a probe with `compare`. ``holds`` is null if it is unknown."""
+
+    mode: str
+    before: str
+    after: str
+    holds: bool | None
+    problem: OptionalText
+
+
 class Probe(TypedDict):
     """The result of one health probe of `raft_probes` in one drill.
 
@@ -57,6 +67,7 @@ class Probe(TypedDict):
     ]
     unknown_seconds: Annotated[float | None, From("unknown")]
     error: Annotated[OptionalText, From(lambda probe: probe.error or probe.why_unknown)]
+    comparison: ProbeComparison | None
 
 
 class _Keys(TypedDict):
@@ -116,8 +127,10 @@ class ProbesReport(FeatureReport):
 
 
 def probe_verdict(probe: ProbeResult) -> Verdict:
-    """Return whether a health probe met its limit, as a verdict."""
-    return {True: Verdict.PASS, False: Verdict.FAIL, None: Verdict.INCONCLUSIVE}[probe.met]
+    """Return whether a health probe met its limit and passed its comparison, as a verdict."""
+    verdicts = {True: Verdict.PASS, False: Verdict.FAIL, None: Verdict.INCONCLUSIVE}
+    holds = probe.comparison.holds if probe.comparison else True
+    return Verdict.worst([verdicts[probe.met], verdicts[holds]])
 
 
 def describe_probe(probe: ProbeResult) -> str:
@@ -125,6 +138,13 @@ def describe_probe(probe: ProbeResult) -> str:
     if not probe.succeeded:
         return f"{probe.name} never succeeded"
     parts = []
+    if comparison := probe.comparison:
+        if not comparison.holds:
+            return f"{probe.name}: {comparison.problem}"
+        before, after = comparison.before, comparison.after
+        parts.append(
+            f"is unchanged ({after})" if before == after else f"grew from {before} to {after}"
+        )
     if probe.failed and probe.longest:
         limit = f"limit {probe.limit:g} s"
         if probe.longest != probe.failed:

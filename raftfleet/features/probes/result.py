@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import math
-from itertools import dropwhile, groupby
+from functools import partial
+from itertools import dropwhile, groupby, pairwise
 from typing import TYPE_CHECKING, Self
 
 from raftfleet.analysis.feature_results import FeatureResult
@@ -21,9 +22,25 @@ if TYPE_CHECKING:
 
     from raftfleet.analysis.drill import DrillFacts
 
-__all__ = ["ProbeResult", "Probes"]
+__all__ = ["Comparison", "ProbeResult", "Probes"]
 
 _OK = {"ok": True, "failed": False}
+
+
+class Comparison(Record, frozen=True):
+    """The outputs of a command probe with `compare` in one drill.
+
+    Attributes:
+        before: A summary of the first output. ``after`` is that of the last.
+        holds: Whether the output stayed equal or did not decrease, or None if that is unknown.
+        problem: Why it does not hold or is unknown. If it holds, a temporary difference, if any.
+    """
+
+    mode: str
+    before: str
+    after: str
+    holds: bool | None
+    problem: str
 
 
 class ProbeResult(Record, frozen=True):
@@ -54,6 +71,7 @@ class ProbeResult(Record, frozen=True):
     why_unknown: str
     tripped: ProbeTripped | None
     counted: Interval | None
+    comparison: Comparison | None = None
 
     @property
     def met(self) -> bool | None:
@@ -125,7 +143,32 @@ def _results(window: DrillFacts) -> Iterator[ProbeResult]:
             error=reasons.get("failed", ""),
             why_unknown=reasons.get("unknown", ""),
             tripped=trips.get(probe.probe),
+            comparison=_comparison(window, probe, attempts),
         )
+
+
+def _comparison(
+    window: DrillFacts, probe: ProbeStarted, attempts: Sequence[ProbeEnded]
+) -> Comparison | None:
+    compared = [attempt for attempt in attempts if attempt.output]
+    if not compared:
+        return None
+    last = compared[-1]
+    result = partial(Comparison, probe.compare, compared[0].output, last.output)
+    is_final = not window.cut or any(trip.probe == probe.probe for trip in window.of(ProbeTripped))
+    if last.outcome != "ok":
+        return result(False if is_final else None, last.reason)
+    temporary, highest = "", compared[0].output
+    for previous, attempt in pairwise(compared):
+        if previous.outcome == "ok":
+            highest, temporary = previous.output, attempt.reason or temporary
+        elif attempt.outcome == "ok" and highest != last.output:
+            return result(
+                None, f"{temporary} and then grew to {last.output}, which can hide a loss"
+            )
+    if not is_final or last is not attempts[-1] or len(compared) < 2:
+        return result(None, "the output was not compared at the end of the drill")
+    return result(holds=True, problem=temporary)
 
 
 def _unknown_seconds(attempts: Sequence[ProbeEnded]) -> float:

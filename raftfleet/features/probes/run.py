@@ -50,6 +50,7 @@ class ProbesRun(FeatureRun):
         """Print the health probes. In a rehearsal, also run them and yield an exit code if one fails."""
         for probe in self._probes:
             where = f" on {probe.host}" if probe.host else ""
+            where += f" (compare: {probe.compare})" if probe.compare else ""
             say(one_line(f"probe: {probe.name}, limit {probe.limit:g} s: {probe.text}{where}"))
         if rehearse and (monitor := self.monitor()):
             with monitor:

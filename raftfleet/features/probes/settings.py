@@ -11,6 +11,7 @@ from raftfleet.record import Record
 from raftfleet.redaction import redact, register_secrets
 
 from .entries import CONNECTION_KEYS, Entry, Request, invalid_setting
+from .events import EQUAL, NOT_DECREASING
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -23,7 +24,7 @@ VARIABLE: Final = "raft_probes"
 _TIMES: Final = ("limit", "interval", "timeout")
 _KEYS: Final = {
     "http": ("status", "body", "method", "data", "follow_redirects", *CONNECTION_KEYS),
-    "command": ("host", "stdout"),
+    "command": ("host", "stdout", "compare"),
     "promql": ("prometheus", "min", "max", "allow_empty", *CONNECTION_KEYS),
 }
 _LIMIT, _INTERVAL, _TIMEOUT = 30.0, 0.5, 5.0
@@ -39,6 +40,7 @@ class Probe(Record, frozen=True):
         statuses: The accepted HTTP status codes. If it is empty, any 2xx status is accepted.
         pattern: A regular expression that the response body or the command's output must contain.
         bounds: The lowest and highest healthy value of a PromQL sample. None means no bound.
+        compare: `EQUAL` or `NOT_DECREASING`, if the outputs of the command are compared.
     """
 
     name: str
@@ -53,6 +55,7 @@ class Probe(Record, frozen=True):
     pattern: re.Pattern[str] | None = None
     bounds: tuple[float | None, float | None] = (None, None)
     allow_empty: bool = False
+    compare: str = ""
 
     @property
     def text(self) -> str:
@@ -107,7 +110,8 @@ class _Entry(Entry):
             if not has_host(host):
                 hint = "`raftfleet inventory` lists the hosts"
                 raise self.error("host", f"names {host}, which is not in the inventory", hint)
-            return replace(probe, host=host, pattern=self._regex("stdout"))
+            compare = self.word("compare", (EQUAL, NOT_DECREASING))
+            return replace(probe, host=host, pattern=self._regex("stdout"), compare=compare)
         return replace(
             probe,
             request=self._request("prometheus", "http://10.0.0.9:9090"),
