@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from statistics import fmean
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
@@ -11,7 +12,10 @@ if TYPE_CHECKING:
 
     from .window import Window
 
-__all__ = ["describe_cpu_wait"]
+__all__ = ["describe_cpu_wait", "describe_starvation"]
+
+_UNUSUAL = 1.5
+"""A wait explains a silence only if it exceeds the node's earlier waits by this factor."""
 
 
 def describe_cpu_wait(
@@ -32,3 +36,11 @@ def describe_cpu_wait(
     return (
         f"the threads of {node} waited a total of {waited[node]:.1f} s for a CPU on their busy host"
     )
+
+
+def describe_starvation(window: Window, node: str, since: float, until: float) -> str:
+    """Return a message if a node was silent while it waited unusually long for a CPU, or ""."""
+    earlier = [s for s in window.of(ev.NodeBusy) if s.node == node and s.since < s.t <= since]
+    usual = fmean(s.waited / (s.t - s.since) for s in earlier) if earlier else 0.0
+    least = (until - since) * max(0.5, _UNUSUAL * usual)
+    return describe_cpu_wait(window, [node], since, until, least=least)

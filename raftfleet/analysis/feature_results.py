@@ -52,9 +52,9 @@ class FeatureResult(Record, frozen=True):
         """Return the result without bulky details, for a series that keeps many runs in memory."""
         return self
 
-    def probable_cause(self, check: str) -> str:
+    def probable_cause(self, check: str, node: str | None) -> str:
         """Return the advice that explains a violation of a check in this drill, or ""."""
-        del check
+        del check, node
         return ""
 
     def measurements(self, drill: Any) -> Iterable[Measurement]:
@@ -190,9 +190,10 @@ class FeatureResults(Record, frozen=True):
         """Return the results without bulky details."""
         return FeatureResults({kind: result.in_brief() for kind, result in self.by_class.items()})
 
-    def probable_cause(self, check: str) -> str:
+    def probable_cause(self, check: str, node: str | None) -> str:
         """Return a feature's explanation for a violation of a check, or ""."""
-        return next(filter(None, (r.probable_cause(check) for r in self.by_class.values())), "")
+        causes = (result.probable_cause(check, node) for result in self.by_class.values())
+        return next(filter(None, causes), "")
 
     @property
     def workloads(self) -> list[WorkloadResult]:

@@ -20,6 +20,7 @@ __all__ = ["Defect", "Trigger", "load_defects", "version_number"]
 
 _VERSION: Final = re.compile(r"\d+(\.\d+)+")
 _BOUNDS: Final = ("first", "last", "fixed")
+_CONDITIONS: Final = ("all-nodes", "leader", "same-node", "in-maintenance")
 
 
 class Trigger(StrEnum):
@@ -74,6 +75,7 @@ class Defect(Record, frozen=True, kw_only=True):
     when: str
     checks: tuple[str, ...]
     faults: tuple[str, ...]
+    requires: tuple[str, ...]
     trigger: Trigger
 
     def remedy(self, version: str) -> str:
@@ -102,6 +104,8 @@ def _defect(entries: Section, reference: str, facts: Collection[str]) -> Defect:
         raise entry.error("versions", "must be a list", "write [{first: 1.2.0, fixed: 1.2.5}]")
     where, mark = entry.name_of("versions"), entry.at("versions")
     faults = tuple(map(str, entry.texts("faults")))
+    if "requires" in entry.given:
+        entry.need("faults")
     implied = _IMPLIED_BY_FAULTS.get(faults, Trigger.FAULT)
     return Defect(
         reference=str(reference),
@@ -112,6 +116,7 @@ def _defect(entries: Section, reference: str, facts: Collection[str]) -> Defect:
         when=entry.expression("when", facts),
         checks=tuple(map(str, entry.texts("checks"))),
         faults=faults,
+        requires=entry.words("requires", _CONDITIONS),
         trigger=Trigger(entry.word("trigger", tuple(Trigger), implied)),
     )
 

@@ -141,6 +141,7 @@ DEFECT: Final = {
     "workaround": "What to do, apart from upgrading to `fixed`.",
     "checks": "The checks that the defect violates in a drill.",
     "faults": "The task modules that can trigger it, such as `raft_kill`. A drill has to use one of them. By default any drill can trigger it.",
+    "requires": "A list of further conditions for naming the defect in a verdict. One of `faults` has to affect `all-nodes` at the same time, the `leader`, the `same-node` as the violation, or a node `in-maintenance`.",
 }
 """The keys of an entry under `defects` in `audit/defects/SYSTEM.yml`, whose name is its reference."""
 

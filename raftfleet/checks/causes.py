@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from .affected_nodes import OF_ONE_PROCESS
 from .all_checks import CHECKS
 from .finding import Finding, Severity, Topic
 from .logs_clean import LOGS_CLEAN
@@ -150,12 +151,16 @@ def _explains(cause: Finding, effect: Finding) -> bool:
     if cause.effects:
         return effect.check in cause.effects
     stage, other = _place(cause)[0], _place(effect)[0]
-    if cause.check == "terms-monotonic" and other is _Stage.DATA:
-        return False  # both are symptoms of one rollback, and the loss matters more
+    is_same_node = cause.node == effect.node or None in {cause.node, effect.node}
+    is_remote = (
+        effect.check in OF_ONE_PROCESS and not is_same_node and stage is not _Stage.MEMBERSHIP
+    )
+    # A lower term and lost data are symptoms of one rollback, and the loss matters more.
+    if is_remote or (cause.check == "terms-monotonic" and other is _Stage.DATA):
+        return False
     if stage is not other:
         return other in _EFFECTS.get(stage, ())
     is_other_kind = cause.check != effect.check or stage is _Stage.LOGGED_DEFECT
-    is_same_node = cause.node == effect.node or None in {cause.node, effect.node}
     return is_other_kind and is_same_node and stage in _EFFECTS
 
 

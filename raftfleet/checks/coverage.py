@@ -11,7 +11,7 @@ import statistics
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
-from raftfleet.analysis.cpu_waits import describe_cpu_wait
+from raftfleet.analysis.cpu_waits import describe_starvation
 from raftfleet.analysis.observation_gaps import TICKS_LATE
 from raftfleet.analysis.spans import total, within
 from raftfleet.analysis.takeover_stalls import expected_stall
@@ -19,8 +19,8 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import FREEZING
 from raftfleet.journal.values import Role
 
-from .finding import Finding, Severity
-from .missing_evidence import HINT_CONTROLLER, silence_hint
+from .finding import Finding, Severity, count_of
+from .missing_evidence import HINT_CONTROLLER, restarts_within, silence_hint
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -176,12 +176,14 @@ def _coarse_resolution(window: DrillFacts) -> Iterator[Finding]:
 def _state(window: DrillFacts, node: str, since: float, until: float) -> str:
     """Return a message suffix that explains why a process did not respond, or "" if unknown.
 
-    For example, it was stopped by a signal or was waiting for a disk or a CPU.
+    For example, it was restarted, was stopped by a signal or was waiting for a disk or a CPU.
     """
+    if restarts := restarts_within(window, node, since, until):
+        return f", a period with {count_of(restarts, 'restart')} of its process"
     for sample in window.of(ev.NodeBusy):
         if sample.node == node and since < sample.t <= until and sample.state in _STATES:
             return f": its process was {_STATES[sample.state]}"
-    waited = describe_cpu_wait(window, [node], since, until, least=(until - since) / 2)
+    waited = describe_starvation(window, node, since, until)
     return f": {waited}" if waited else ""
 
 

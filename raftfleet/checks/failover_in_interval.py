@@ -19,7 +19,7 @@ from raftfleet.analysis.spans import longest_of
 from raftfleet.journal.values import Interval, describe_group
 
 from .finding import Check, Examines, Finding, Severity
-from .leader_moves import not_exercised
+from .leader_moves import HINT_NO_LEADER, not_exercised
 from .missing_evidence import HINT_GAP
 
 if TYPE_CHECKING:
@@ -104,6 +104,8 @@ def _check_limit(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
             who = f"no leader was elected within {took.lo:.2f} s"
         after = f"after the {failover.counts_from} of {failover.victim}"
         hint = "compare the limit with the expected range: a faster failover may need a shorter election timeout"
+        if failover.predicted and failover.predicted.hi <= limit:  # the timeouts are short enough
+            hint = HINT_NO_LEADER
         text = f"{who} {after}, over the limit ({source})"
         if share.hi:
             text += f". Excluding the time in which the drill left no quorum, it took {took.lo - share.hi:.1f} s"
@@ -179,7 +181,7 @@ def _censored(failover: Failover) -> Finding:
     expected = f"{failover.predicted.lo:.2f}-{failover.predicted.hi:.2f} s"
     if failover.elected.lo > failover.predicted.hi:
         text = f"{describe_group(failover.group)}: no leader was elected within {waited} (expected {expected})"
-        return _finding(failover, Severity.VIOLATION, text)
+        return replace(_finding(failover, Severity.VIOLATION, text), hint=HINT_NO_LEADER)
     text = f"{describe_group(failover.group)}: no leader was elected in the {waited} that were observed, but a failover is expected to take {expected}"
     return _finding(failover, Severity.GAP, text)
 

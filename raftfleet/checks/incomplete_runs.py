@@ -126,7 +126,7 @@ _ABORT_HINTS = {
     Cause.ADAPTER_INCOMPLETE: "docs/guides/write-an-adapter.md explains how to add the missing part to the adapter",
     Cause.NO_STEADY_STATE: "run `raftfleet status` to see why the cluster is not healthy",
     Cause.AFTER_START_IMPOSSIBLE: "set the variables that the step needs in the inventory, and run the drill again",
-    Cause.FAULT_SKIPPED: "provide the missing tools or privileges on the hosts, and run the drill again",
+    Cause.FAULT_SKIPPED: "if the message names missing tools or privileges, provide them. Otherwise see `raftfleet drill --list -i INVENTORY`",
     Cause.EFFECT_NOT_SEEN: "find out on the host why the fault has no effect, and run the drill again",
     Cause.CONDITION_NOT_SEEN: "find out why the condition did not occur, or raise the task's `within:` timeout",
     Cause.COMMAND_LEFT_RUNNING: "wait for the command to end, and check the cluster with `raftfleet status`",

@@ -19,9 +19,12 @@ if TYPE_CHECKING:
 
     from raftfleet.analysis.drill import DrillFacts
 
-__all__ = ["LEADER_MOVES", "not_exercised"]
+__all__ = ["HINT_NO_LEADER", "LEADER_MOVES", "not_exercised"]
 
 _NAME = "leader-moves"
+HINT_NO_LEADER = (
+    "find the reason in the nodes' logs in logs/, and run `raftfleet audit` for ineligible nodes"
+)
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
@@ -134,7 +137,7 @@ def _move(move: Move) -> Finding:
 LEADER_MOVES = Check(
     _NAME,
     _judge,
-    hint="check that the remaining nodes reach each other, and run `raftfleet audit` for ineligible nodes",
+    hint=HINT_NO_LEADER,
     examines=Examines(
         "fault", _faults, absent="no node was stopped, paused or partitioned", continuous=True
     ),

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.cpu_waits import describe_cpu_wait
+from raftfleet.analysis.cpu_waits import describe_starvation
 from raftfleet.analysis.spans import overlapping, total, within
 from raftfleet.journal import events as ev
+from raftfleet.journal.fold import same_process
 
 if TYPE_CHECKING:
     from raftfleet.analysis.drill import DrillFacts
@@ -19,6 +21,7 @@ __all__ = [
     "HINT_STATUS",
     "HINT_VERSION",
     "HINT_WRITES_PAUSED",
+    "restarts_within",
     "shortfall",
     "silence_hint",
 ]
@@ -98,16 +101,35 @@ def shortfall(window: DrillFacts, name: str, have: int, wanted: int) -> tuple[st
     return f"too few {counted}: {have} (the drill requires {name}: {wanted})", hint
 
 
+def restarts_within(window: DrillFacts, node: str, lo: float, hi: float) -> int:
+    """Return how many new processes of a node were sampled from ``lo`` to ``hi``."""
+    samples = [sample for sample in window.of(ev.NodeBusy) if sample.node == node]
+    return sum(
+        lo < sample.t <= hi and not same_process(previous.incarnation, sample.incarnation)
+        for previous, sample in pairwise(samples)
+    )
+
+
 def silence_hint(window: DrillFacts, node: str, lo: float, hi: float) -> str:
     """Return troubleshooting advice for a node that missed status polls from ``lo`` to ``hi``.
 
-    The advice depends on the probable cause: a stalled controller, a lack of CPU time, general
-    overload, an unreachable host, or a stall of the node itself.
+    The advice depends on the probable cause: a stalled controller, a restart, an injected fault, a
+    lack of CPU time, general overload, an unreachable host, or a stall of the node itself.
     """
     gaps, half = window.observation_gaps, (hi - lo) / 2
     if total(within([*gaps.late_ticks, *gaps.stalls(half), *gaps.suspensions], lo, hi)) > half:
         return HINT_CONTROLLER
-    if describe_cpu_wait(window, [node], lo, hi, least=half):
+    faults = [
+        fault.name
+        for fault in window.degrading_faults
+        if node in fault.targets and min(fault.hi, hi) - max(fault.lo, lo) > half
+    ]
+    during = f" during the {faults[0]}" if faults else ""
+    if restarts_within(window, node, lo, hi):
+        return f"read its log: it was restarted{during}"
+    if faults:
+        return f"read its log: it stalled{during}"
+    if describe_starvation(window, node, lo, hi):
         return f"give the host of {node} more CPU time, or reduce the drill's load: `-e write_rate=2 -e raft_poll_period=0.25`"
     middle = lo + half
     others = [name for name in window.after.nodes if name != node and not window.away(name, middle)]

@@ -352,7 +352,8 @@ def _drill(window: DrillFacts) -> DrillJudgement:
 
 def _with_probable_cause(window: DrillFacts, finding: Finding) -> Finding:
     """Begin a violation's hint with its known cause, which makes a report upstream unnecessary."""
-    cause = finding.severity is Severity.VIOLATION and window.features.probable_cause(finding.check)
+    is_violation = finding.severity is Severity.VIOLATION
+    cause = is_violation and window.features.probable_cause(finding.check, finding.node)
     # With `known_defects`, log lines identify the defect. A guess could disguise a regression.
     if not cause or window.drill.known_defects:
         return finding

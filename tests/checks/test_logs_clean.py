@@ -80,22 +80,22 @@ def test_an_error_that_no_rule_knows_fails_nothing_by_itself() -> None:
 
 def test_lines_that_healthy_nodes_also_log_are_not_hints() -> None:
     cluster = story("exits-graceful").lines("n1", "who knows", level="ERROR").let(20)
-    cluster.stop("n3", took=3).lines("n2", "who knows", level="ERROR").let(1)
+    cluster.stop("n3", took=3).lines("n3", "who knows", level="ERROR").let(1)
     assert of_logs(cluster.end().journal()) == []
 
 
 def test_a_violation_is_shown_with_the_three_lines_that_are_most_likely_to_explain_it() -> None:
     cluster = story("exits-graceful").let(20).stop("n2").let(1).start("n2").let(1)
-    cluster.lines("n1", "long before", level="ERROR").let(50)
-    cluster.lines("n1", "a moment before").lines("n2", "a moment before")
-    cluster.lines("n3", "late", rule="late").lines("n1", "just before", level="ERROR")
+    cluster.lines("n3", "long before", level="ERROR").let(50)
+    cluster.lines("n3", "a moment before").lines("n2", "of another node", level="ERROR")
+    cluster.lines("n3", "late", rule="late").lines("n3", "just before", level="ERROR")
     cluster.stop("n3", took=3).lines("n1", CANNOT, rule="dead-peer", peer="n3", last=5)
     drill = judged(cluster.let(5).end().journal())
     assert [exit_.check for exit_ in drill.of(Severity.VIOLATION)] == ["exits-graceful"]
     assert [finding.message.partition("told: ")[2] for finding in drill.of(Severity.WARNING)] == [
-        "late (it had little time)",
         "just before (no log rule matches it)",
         "a moment before (no log rule matches it)",
+        "late (it had little time)",
     ]
 
 

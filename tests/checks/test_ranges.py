@@ -120,6 +120,34 @@ def test_a_single_stalled_node_is_blamed_and_not_the_controller(waited: float, a
     assert hint.startswith(advice)
 
 
+@pytest.mark.parametrize(
+    ("circumstance", "advice"),
+    [
+        ("crash loop", "it was restarted"),
+        ("fault", "during the slow-link of n2"),
+        ("always busy", "n2 itself was stalled"),
+    ],
+)
+def test_a_wait_for_a_cpu_does_not_explain_every_silence(circumstance: str, advice: str) -> None:
+    cluster = Story().running().drill("terms-monotonic").let(3)
+    since = cluster.now
+    if circumstance == "fault":
+        cluster.fault("slow-link", "n2")
+    cluster.silent.add("n2")
+    cluster.record(ev.StatusMissed(node="n2", since=since, reason="timed out"))
+
+    def waiting(event: ev.Event) -> ev.Event:
+        if not isinstance(event, ev.NodeBusy) or event.node != "n3":
+            return replace(event, node="n1") if isinstance(event, ev.NodeBusy) else event
+        pid = int(event.t) if circumstance == "crash loop" else 7
+        waited = 0.9 * (event.t > since or circumstance == "always busy")
+        process = replace(event.incarnation, pid=pid)
+        return replace(event, node="n2", waited=waited, incarnation=process)
+
+    (hint,) = hints(with_changes(cluster.let(8).end().journal(), waiting))
+    assert advice in hint
+
+
 def test_a_node_is_not_blamed_for_responses_that_were_only_late() -> None:
     cluster = Story().running().drill("terms-monotonic").let(2)
     for _ in range(7):

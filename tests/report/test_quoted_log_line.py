@@ -26,16 +26,16 @@ AUDIT = 'core: post-unseal setup failed: error="failed to setup audit table"'
 
 
 def failed_with(message: str, level: str, *, before_too: bool = False) -> Journal:
-    """Return a failed drill in which n2 repeats a line, amid the usual effects of a stopped n3."""
-    story = Story().running().drill("exits-graceful", "logs-clean")
+    """Return a drill in which n2 repeats a line instead of replacing the stopped leader n1."""
+    story = Story().running().drill("leader-moves", "logs-clean")
     if before_too:
-        story.lines("n1", message, level=level)
-    story.let(30).stop("n3", took=3)
-    for node in ("n1", "n2"):
-        story.lines(node, "dial n3: connection refused", level="ERROR", last=40, count=400)
-    story.lines("n1", "the election took long").lines("n2", "Retrying with SYNC", level="INFO")
+        story.lines("n3", message, level=level)
+    story.let(3).stop("n1")
+    for node in ("n2", "n3"):
+        story.lines(node, "dial n1: connection refused", level="ERROR", last=40, count=400)
+    story.lines("n3", "the election took long").lines("n2", "Retrying with SYNC", level="INFO")
     story.lines("n2", message, level=level, first=2, last=40, count=9)
-    return story.let(40).end().journal()
+    return story.let(120).end().journal()
 
 
 def quoted(journal: Journal) -> list[str]:
@@ -53,9 +53,9 @@ def test_the_cause_outranks_the_usual_effects_of_a_fault(message: str, level: st
 
 def test_the_line_that_reports_the_failure_outranks_an_earlier_remark() -> None:
     story = Story().running().drill("exits-graceful").let(30).stop("n3", took=3)
-    story.lines("n2", "(Non critical) Master does not understand REPLCONF: -NOAUTH", level="INFO")
+    story.lines("n3", "(Non critical) Master does not understand REPLCONF: -NOAUTH", level="INFO")
     (text,) = quoted(
-        story.lines("n2", NOAUTH, level="DEBUG", first=0.1, last=0.1).let(1).end().journal()
+        story.lines("n3", NOAUTH, level="DEBUG", first=0.1, last=0.1).let(1).end().journal()
     )
     assert NOAUTH in text
 
@@ -63,6 +63,20 @@ def test_the_line_that_reports_the_failure_outranks_an_earlier_remark() -> None:
 def test_a_line_that_the_healthy_cluster_also_logged_is_not_the_cause() -> None:
     (text,) = quoted(failed_with(NOAUTH, "DEBUG", before_too=True))
     assert "NOAUTH" not in text
+
+
+@pytest.mark.parametrize(("node", "delay", "count"), [("n3", 0, 1), ("n3", 20, 0), ("n1", 0, 0)])
+def test_only_the_stopping_process_explains_a_slow_exit(node: str, delay: int, count: int) -> None:
+    story = Story().running().drill("exits-graceful").let(30).stop("n3", took=3).let(delay)
+    story.lines(node, NOAUTH, level="ERROR", last=5, count=9)
+    assert len(quoted(story.let(5).end().journal())) == count
+
+
+@pytest.mark.parametrize(("server", "count"), [("audit.example", 1), ("n1", 0)])
+def test_a_lost_connection_is_quoted_unless_it_is_to_a_node(server: str, count: int) -> None:
+    story = Story().running().drill("leader-moves").let(3).stop("n1").let(20)
+    story.lines("n2", f"dial {server}: connection refused", level="ERROR")
+    assert len(quoted(story.let(100).end().journal())) == count
 
 
 def test_a_drill_that_passes_quotes_nothing() -> None:

@@ -10,7 +10,8 @@ __all__ = ["DefectSuspected", "RisksUnchecked"]
 class DefectSuspected(Event, frozen=True, kw_only=True, tag="audit.defect"):
     """The running ``version`` has a known defect that this drill's faults can trigger.
 
-    The defect shows as a violation of one of ``checks``.
+    The defect shows as a violation of one of ``checks``. ``faults`` and ``requires`` are its
+    conditions, as in `defects.yml`.
     """
 
     reference: str
@@ -18,6 +19,8 @@ class DefectSuspected(Event, frozen=True, kw_only=True, tag="audit.defect"):
     version: str
     remedy: str
     checks: tuple[str, ...]
+    faults: tuple[str, ...] = ()
+    requires: tuple[str, ...] = ()
 
 
 class RisksUnchecked(Event, frozen=True, kw_only=True, tag="audit.unchecked"):

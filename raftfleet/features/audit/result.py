@@ -8,6 +8,7 @@ from raftfleet.analysis.feature_results import FeatureResult
 from raftfleet.claims import Unknown
 from raftfleet.journal.dynamic_groups import some_of
 
+from .defect_conditions import exposed_nodes
 from .events import DefectSuspected, RisksUnchecked
 
 if TYPE_CHECKING:
@@ -19,25 +20,27 @@ __all__ = ["DrillAudit"]
 class DrillAudit(FeatureResult, frozen=True):
     """The known defects that a drill can trigger, and the rules that were unchecked before it."""
 
-    defects: tuple[DefectSuspected, ...] = ()
+    defects: tuple[tuple[DefectSuspected, frozenset[str]], ...] = ()
+    """Each defect, with the nodes whose violations it can explain."""
     unchecked: tuple[RisksUnchecked, ...] = ()
 
     @classmethod
     def of(cls, drill: DrillFacts) -> Self:
         """Read the result from the events of one drill."""
-        return cls(tuple(drill.of(DefectSuspected)), tuple(drill.of(RisksUnchecked)))
+        defects = ((defect, exposed_nodes(drill, defect)) for defect in drill.of(DefectSuspected))
+        return cls(tuple(defects), tuple(drill.of(RisksUnchecked)))
 
     @property
     def claims(self) -> list[Unknown]:
         """One unknown claim for each cluster whose audit before the drill was incomplete."""
         return [*map(_claim, self.unchecked)]
 
-    def probable_cause(self, check: str) -> str:
-        """Name the known defects of the running version that show as a violation of this check."""
+    def probable_cause(self, check: str, node: str | None) -> str:
+        """Name the known defects that violate this check, and whose conditions the drill met."""
         defects = "; or ".join(
             f"{defect.reference} ({defect.remedy}): {defect.symptom}"
-            for defect in self.defects
-            if check in defect.checks
+            for defect, exposed in self.defects
+            if check in defect.checks and (node in exposed if node else exposed)
         )
         return defects and f"this is probably the known defect {defects}"
 

@@ -176,4 +176,6 @@ def _suspected(audit: Audit, defects: Collection[Defect]) -> Iterator[DefectSusp
                 version=entry["version"],
                 remedy=entry["remedy"],
                 checks=defect.checks,
+                faults=defect.faults,
+                requires=defect.requires,
             )

@@ -23,6 +23,7 @@ defects:
     link: https://github.com/etcd-io/etcd/pull/14685
     symptom: a member that crashes during defragmentation can diverge from the other members
     versions: [{first: 3.5.0, fixed: 3.5.6}]
+    requires: [in-maintenance]
     checks: [stores-equal, watches-complete]
     faults: [raft_kill]
   etcd#15247:
@@ -30,6 +31,7 @@ defects:
     symptom: a leader whose disk hangs revokes leases that were renewed
     versions: [{first: 3.4.0, fixed: 3.4.31}, {first: 3.5.0, fixed: 3.5.13}]
     checks: [locks-hold]
+    requires: [leader]
     faults: [raft_disk, raft_cpu_load]
   etcd#15271:
     link: https://github.com/etcd-io/etcd/issues/15271

@@ -11,18 +11,21 @@ defects:
     versions: [{first: 2.9.25, last: 2.9.25}]
     workaround: upgrade to a current release. It did not occur in 2.14.10
     checks: [writes-survive, stores-equal, converges]
+    requires: [leader]
     faults: [raft_stop, raft_kill]
   nats-server#5054:
     link: https://github.com/nats-io/nats-server/pull/5054
     symptom: while a key is updated continuously, a restarted server cannot apply the missed entries and drops its log
     versions: [{first: 2.10.10, fixed: 2.10.11}]
     checks: [logs-clean]
+    requires: [same-node]
     faults: [raft_stop, raft_kill]
   nats-server#6888:
     link: https://github.com/nats-io/nats-server/issues/6888
     symptom: a stream is lost if all nodes are killed soon after its creation
     versions: [{first: 2.10.22, fixed: 2.10.23}]
     checks: [progress]
+    requires: [all-nodes]
     faults: [raft_kill]
   nats-server#7564:
     link: https://github.com/nats-io/nats-server/issues/7564
@@ -31,4 +34,5 @@ defects:
     when: not nats_sync_always
     workaround: "set `sync_interval: always`"
     checks: [writes-survive]
+    requires: [all-nodes]
     faults: [raft_power_off, raft_reset_host]

@@ -6,18 +6,21 @@ defects:
     versions: [{first: 3.0.2, last: 3.0.2}]
     workaround: upgrade Patroni
     checks: [writes-survive]
+    requires: [leader]
     faults: [raft_pause, raft_partition]
   patroni#2787:
     link: https://github.com/patroni/patroni/pull/2787
     symptom: in synchronous mode, writes are lost if the old leader resumes while the new leader is paused
     versions: [{first: 3.0.4, fixed: 3.1.0}]
     checks: [writes-survive]
+    requires: [leader]
     faults: [raft_pause]
   patroni#3102:
     link: https://github.com/patroni/patroni/issues/3102
     symptom: when the leader's disk is full, PostgreSQL stops and no replica is promoted
     versions: [{first: 3.0.2, last: 3.0.2}]
     checks: [progress]
+    requires: [leader]
     faults: [raft_fill_disk]
   patroni#3318:
     link: https://github.com/patroni/patroni/pull/3318

@@ -5,6 +5,7 @@ defects:
     symptom: a server whose disk was full can be left with an empty transaction log, and then cannot start
     versions: [{last: 3.8.4, fixed: 3.9.3}, {first: 3.9.0, fixed: 3.9.3}]
     checks: [starts]
+    requires: [same-node]
     faults: [raft_fill_disk]
   ZOOKEEPER-4925:
     link: https://github.com/apache/zookeeper/pull/2254

@@ -72,3 +72,34 @@ def test_a_defect_is_named_only_for_its_own_checks(check: str, *, is_named: bool
     (finding,) = findings(defect, audited("", after=False), audited("a", after=True))
     named = "probably the known defect db#1 (it is fixed in 1.0.1): archiving stops"
     assert (named in finding.hint) is is_named
+
+
+@pytest.mark.parametrize(
+    ("kind", "targets", "requires", "is_named"),
+    [
+        ("power-off", "n1", "", True),
+        ("slow-link", "n1", "", False),
+        ("power-off", "n1", "all-nodes", False),
+        ("power-off", "n1 n2 n3", "all-nodes", False),
+        ("power-off", "n1+n2+n3", "all-nodes", True),
+        ("power-off", "n1", "leader", True),
+        ("power-off", "n2", "leader", False),
+        ("power-off", "n3", "same-node", True),
+        ("power-off", "n2", "same-node", False),
+        ("power-off", "n3", "in-maintenance", False),
+    ],
+)
+def test_a_defect_is_named_only_if_the_drill_met_its_conditions(
+    kind: str, targets: str, requires: str, *, is_named: bool
+) -> None:
+    story = Story().running().drill("exits-graceful")
+    texts = dict.fromkeys(("reference", "symptom", "version", "remedy"), "db#1")
+    conditions = {"faults": ("raft_power_off",), "requires": tuple(requires.split())}
+    story.record(DefectSuspected(checks=("exits-graceful",), **texts, **conditions))
+    for concurrent in targets.split():
+        for step in (story.fault, story.undo):
+            for node in concurrent.split("+"):
+                step(kind, node).let(1)
+    (drill,) = judge(story.let(30).stop("n3", took=3).end().journal()).drills
+    (slow,) = (finding for finding in drill.findings if finding.check == "exits-graceful")
+    assert ("db#1" in slow.hint) is is_named

@@ -128,7 +128,7 @@ reordering is only reported. The check applies to every drill that sends message
 MESSAGE_OFFSETS = Check(
     "message-offsets",
     _offsets,
-    hint="a log was truncated or had two leaders: check whether an out-of-sync replica can be elected",
+    hint="search the nodes' logs for truncation, and check whether an out-of-sync replica can be elected",
     topic=Topic.DURABILITY,
     examines=DELIVERED_MESSAGES,
 )
