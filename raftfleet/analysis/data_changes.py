@@ -273,13 +273,13 @@ class _Comparison:
 
     def _was_flushed(self, old: DataObject, new: DataObject | None) -> bool:
         """Return whether a procedure has emptied an object long before its items would have expired."""
-        given, had, has = self._given, old.count or 0, new.count if new else 0
+        given, has = self._given, new.count if new else 0
         if not given.strict or given.restored or has is None or is_named_temporary(old.name):
             return False
         if new and new.position is not None and has > new.position - (old.position or 0):
             return False  # a log still has some of its earlier items
         # A working application has already added a few new items.
-        is_emptied = had >= _FEW * (has + 1)
+        is_emptied = (old.count or 0) - (old.durable or 0) >= _FEW * (has + 1)
         return is_emptied and (old.lifetime or 0) > 2 * given.elapsed + _LIFETIME_ERROR
 
     def _unless_retired(self, old: DataObject, change: DataChange) -> DataChange:

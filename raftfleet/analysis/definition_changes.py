@@ -130,7 +130,9 @@ class _Comparison:
         else:
             return
         given = self._given
-        is_refilled = any(a.name == table and min(a.levels) <= 1 for a in given.earlier)
+        is_refilled = any(
+            a.name == table and min(a.levels) <= 1 for a in (*given.earlier, *given.later)
+        )
         is_explained = is_refilled or (given.restored and not new.unused)
         change = self._loss(SEQUENCES, text, name, table, old.database, is_explained=is_explained)
         is_unproven = new.next is None and change.effect is Effect.LOST

@@ -26,10 +26,10 @@ def client_facts(facts: ClusterFacts) -> Facts:
     if len(probes.addresses) - len(failed) >= len(facts.nodes):
         failed = [address for address in failed if not address.optional]
     broken, gaps = [], [*probes.gaps]
-    has_alternatives = sum(not _problem(a, "", 1) for a in probes.addresses) >= len(facts.nodes)
-    for address in failed:
+    problems = [_problem(address, probes.source, len(machines)) for address in failed]
+    has_alternatives = len(probes.addresses) - sum(map(bool, problems)) >= len(facts.nodes)
+    for address, problem in zip(failed, problems, strict=True):
         name = joined(address.host, address.port)
-        problem = _problem(address, probes.source, len(machines))
         if problem and not (address.optional and has_alternatives):
             broken.append(
                 {"name": name, "setting": address.setting, "problem": problem}

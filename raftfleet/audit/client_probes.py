@@ -100,7 +100,7 @@ def _entries(node: NodeFacts) -> tuple[list[_Entry], Unknown | None]:
     node.renew_deadline()
     entries, why = node.outcome("client_addresses"), None
     if isinstance(entries, UnknownFactError):
-        entries, why = entries.partial, entries.unknown
+        why, entries = entries.unknown, entries.partial
     try:
         encoded = msgspec.json.encode(entries or [], enc_hook=str)
         return msgspec.json.decode(encoded, type=list[_Entry], strict=False), why

@@ -305,7 +305,9 @@ def client_addresses(varz: Json, config: Json, address: str) -> list[Json]:
     """Return the advertised URLs. By default, a server advertises the addresses of all interfaces."""
     entries = at("client_advertise", varz.get("connect_urls") or ())
     own = split(config.get("client_advertise") or joined(address, varz["port"]), varz["port"])
-    matching = [{**e, "advertised": True} for e in entries if (e["host"], e["port"]) == own]
+    matching: list[Json] = [
+        {**e, "advertised": True} for e in entries if (e["host"], e["port"]) == own
+    ]
     return matching or [{**entry, "optional": True} for entry in entries]
 
 

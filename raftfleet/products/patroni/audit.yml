@@ -315,6 +315,15 @@ facts:
         file: scripts/objects.sh
         with: *session
     value: Patroni.objects(answer)
+  definitions_output:
+    about: The roles, and the grants, table definitions and sequences of the same databases. Only drills and `observe` read them.
+    needs: *psql
+    ask:
+      shell:
+        file: scripts/definitions.sh
+        with: *session
+  state_accounts: {once: true, function: patroni.accounts}
+  state_schema: {function: patroni.schema}
 
 rules:
   slot-lost-in-failover:
