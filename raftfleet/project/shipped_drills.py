@@ -47,15 +47,19 @@ class Step:
     extra_vars: Mapping[str, Any] = field(default_factory=dict)
 
 
-@cache
-def drills() -> MappingProxyType[str, str]:
+def drills() -> dict[str, str]:
     """Return the one-line description of every built-in drill, by name."""
+    return dict(_drills_in(shipped("playbooks")))
+
+
+@cache
+def _drills_in(directory: Path) -> Mapping[str, str]:
     descriptions = {}
-    for path in sorted(shipped("playbooks").glob("*.yml")):
+    for path in sorted(directory.glob("*.yml")):
         text = path.read_text(encoding="utf-8")
         if _DECLARES.search(text):
             descriptions[path.stem] = _summary(text)
-    return MappingProxyType(descriptions)
+    return descriptions
 
 
 def _summary(playbook: str) -> str:
