@@ -95,7 +95,7 @@ def test_a_description_is_the_whole_first_paragraph_of_the_header(
     header = f"# Kill a node\n# and restart it.\n{details}"
     (tmp_path / "wrapped.yml").write_text(f"{header}- hosts: raft\n  drill:\n# A later comment.\n")
     monkeypatch.setattr("raftfleet.project.shipped_drills.shipped", lambda _: tmp_path)
-    assert drills.__wrapped__() == {"wrapped": "Kill a node and restart it."}
+    assert drills() == {"wrapped": "Kill a node and restart it."}
 
 
 def test_wiping_a_part_of_a_cluster_is_refused(tmp_path: Path) -> None:
