@@ -5,11 +5,15 @@ from __future__ import annotations
 import os
 import subprocess
 
+import pytest
+
 from raftfleet.products import product_file
 from raftfleet.products.galera import state as galera
 from raftfleet.products.patroni.facts import definitions as patroni
 from tests.analysis.test_definition_changes import changes, definitions
 from tests.systems.drivers import servers
+
+pytestmark = pytest.mark.hosts
 
 
 def read_postgresql(server):

@@ -74,7 +74,7 @@ def test_every_fact_and_rule_is_tested(system: str) -> None:
     passed = {rule for result in replays for rule in result.audit.passed}
     marks = marks_in(DIRECTORY / product / "test_rules.py", "covers")
     covered = {name for mark in marks for name in mark.args}
-    # An audit does not read these facts. The contract asserts that a drill compares them.
+    # An audit does not read these facts. The contract fails if a drill cannot read them.
     covered |= {*DEFINITIONS, "definitions_output"}
     if not is_general:
         covered |= {name for name, fact in defined["facts"].items() if fact in ("none", "[]")}

@@ -192,7 +192,7 @@ def start_setting_error(
 
 def client_addresses(next_api_address: str) -> list[Json]:
     """Return the address to which the standbys redirect clients while this node is active."""
-    if not (entries := at("api_addr", [next_api_address], advertised=True)):
+    if not (entries := at("the setting api_addr", [next_api_address], advertised=True)):
         raise UnknownFactError("`api_addr` is not set to a literal address", gap=Gap.OUT_OF_SCOPE)
     return without_loopback(entries)
 
