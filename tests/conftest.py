@@ -79,6 +79,12 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     return True if is_slow and b"mark.quick" not in source else None
 
 
+def pytest_testnodedown(node, error: object) -> None:
+    """Fail the run if a worker dies. After a crash in collection, xdist runs nothing and exits with 0."""
+    if error and node.config.option.split_files:
+        node.config.pluginmanager.get_plugin("session").testsfailed += 1
+
+
 @pytest.hookimpl(tryfirst=True)  # before -m deselects tests
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Mark the tests that `make test` runs as `quick`, and move the longest files to the front."""
