@@ -163,3 +163,11 @@ def test_a_file_that_it_prints_to_is_its_log(bench: Bench) -> None:
     shell = process.shell
     found = find_setup(FakeSystem(), "bench", "n1", dict(shell.node.variables), shell.transport)
     assert found["raft_output_file"] == f"{folder}/printed"
+
+
+def test_a_kill_ends_a_node_that_ignores_other_signals(bench: Bench) -> None:
+    start = RUN.format(bench.folder / "n1").replace("echo", 'trap "" TERM INT QUIT HUP; echo')
+    process = node(bench, start=start)
+    process.start()
+    assert process.stop("KILL", 10.0).ending is Ending.EXITED
+    assert not process.found()

@@ -15,6 +15,7 @@ from raftfleet.cluster.hosts.host_clocks import HostClocks
 from raftfleet.cluster.inspection.discovery import find_setup
 from raftfleet.cluster.process.node_process import NodeProcess
 from raftfleet.cluster.process.stop import Ending
+from raftfleet.cluster.supervisors import supervisor_of
 from raftfleet.errors import TaskError, UsageError
 from raftfleet.journal.events import NodeExited, NodeSignalled
 from raftfleet.testing.system import FakeSystem
@@ -200,3 +201,14 @@ def test_only_a_directory_in_a_volume_has_a_path_on_the_host(bench: Bench) -> No
     shell = node(bench).shell
     assert "free" in shell.ask("free_space.sh", timeout=10, data="/data")
     assert "free" not in shell.ask("free_space.sh", timeout=10, data="/tmp")
+
+
+def test_a_unit_starts_and_stops_its_container_but_the_engine_signals_it(bench: Bench) -> None:
+    target = bench.shell().node
+    target.variables.update(raft_container="etcd-1", raft_service="etcd")
+    supervisor = supervisor_of(FakeSystem(), target, "raft")
+    for action in ("start", "stop"):
+        assert "systemctl" in supervisor.root_commands[action]
+    for action in ("kill", "pause", "resume"):
+        assert supervisor.root_commands[action].startswith("podman ")
+        assert supervisor.variables[f"{action}_command"] == supervisor.root_commands[action]

@@ -108,3 +108,18 @@ def test_heavy_commands_report_their_impact(
     impact = command.impact(saying(node("n1"), response), timeout=30)
     assert (impact.writes, bool(impact.risk)) == (writes, bool(risk))
     assert risk in impact.risk
+
+
+@pytest.mark.parametrize(
+    ("name", "response", "is_available"),
+    [
+        ("bgrewriteaof", "aof_enabled:1", True),
+        ("bgrewriteaof", "aof_enabled:0", False),
+        ("bgsave", "*2\r\n$4\r\nsave\r\n$6\r\n3600 1\r\n", True),
+        ("bgsave", "*2\r\n$4\r\nsave\r\n$0\r\n\r\n", False),
+    ],
+)
+def test_redis_rewrites_only_the_files_that_it_keeps(name, response, is_available) -> None:
+    (command,) = (each for each in system_named("redis").maintenance if each.name == name)
+    reason = command.why_unavailable(saying(node("n1"), response), timeout=30)
+    assert not reason if is_available else "the server keeps no" in reason
