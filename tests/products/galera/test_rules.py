@@ -368,3 +368,8 @@ def test_any_unsaved_variable_of_mariadb_is_reported() -> None:
     provider = {"gcs.fc_limit": "99", "evs.inactive_timeout": "PT1M"}
     changes = other_changes(running, planned, provider, {"evs.inactive_timeout": "PT60S"}, unsaved)
     assert dict(changes["next"]) == {"wait_timeout": "9", "gcs.fc_limit": "16"}
+
+
+def test_the_key_buffer_size_is_read_from_the_sections_of_the_server() -> None:
+    text = "[mysqld]\nkey_buffer_size = 16M\n[myisamchk]\nkey_buffer_size = 1G\n"
+    assert functions.galera.planned("wsrep-on TRUE", text, [])["key_buffer_size"] == "16M"

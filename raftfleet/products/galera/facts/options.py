@@ -90,14 +90,23 @@ def quorum_options(provider: Mapping[str, str]) -> dict[str, bool]:
     }
 
 
-def planned(parsed: str) -> dict[str, str]:
+def planned(parsed: str, text: str, arguments: Sequence[str]) -> dict[str, str]:
     """Return the options from `mariadbd --help --verbose`, spelled as in `SHOW VARIABLES`."""
     if not re.search(r"(?m)^wsrep-on ", parsed):
         raise UnknownFactError("the server cannot parse its option files")
-    return {
+    return {"key_buffer_size": _key_buffer_size(text, arguments)} | {
         name.replace("-", "_").lower(): _HELP_VALUES.get(value, value)
         for name, value in re.findall(r"(?m)^([a-z][\w-]+) +(.*?) *$", parsed)
     }
+
+
+def _key_buffer_size(text: str, arguments: Sequence[str]) -> str:
+    """Return the configured size, which `parse_options.sh` overrides to save memory."""
+    sections = re.findall(
+        r"(?ms)^\[(?:mysqld|mariadbd?|server|galera)[-.\d]*\](.*?)(?=^\[|\Z)", text
+    )
+    option = r"(?m)^[ \t-]*(?:loose.)?key.buffer(?:.size)?\s*=\W*(\w+)"
+    return str(["128M", *re.findall(option, "\n".join([*sections, *arguments]))][-1])
 
 
 def unknown_provider_options(

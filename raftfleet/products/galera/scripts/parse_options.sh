@@ -9,8 +9,9 @@ for argument in $arguments; do set -- "$@" "$argument"; done
 for plugin in $plugins; do set -- "$@" "--plugin-load-add=$plugin"; done
 {
   # --help is repeated, because an earlier option could take the first one as its value.
+  # The server would allocate the index of MyISAM's key buffer, which has a fifth of that buffer's size.
   "$binary" "$@" --help --help --verbose --plugin-dir="$plugin_directory" --datadir=/dev/null/none \
-    --loose-aria-log-dir-path=/dev/null/none --loose-wsrep-status-file= --skip-log-bin --skip-log-error 2>&1
+    --loose-aria-log-dir-path=/dev/null/none --loose-wsrep-status-file= --skip-log-bin --skip-log-error --key-buffer-size=0 2>&1
   echo "exit $?"
-} | sed -n -e "s/\(unknown variable '[^=]*\)=.*/\1'/" -e '/^wsrep-sst-auth/d; /^[a-z-]*password/d' \
+} | sed -n -e "s/\(unknown variable '[^=]*\)=.*/\1'/" -e '/^wsrep-sst-auth/d; /^key-buffer-size/d; /^[a-z-]*password/d' \
   -e '/\[ERROR\]/p; /^error:/p; /^exit /p; /^-----/,${/^[a-z]/p;}'

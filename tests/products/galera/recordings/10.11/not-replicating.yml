@@ -1,8 +1,8 @@
 galera:
   peer-unreachable:
-    critical: 10.77.199.11
+    critical: 10.77.169.11
     evidence:
-    - 'from 10.77.199.11 to 10.77.199.13:4567 (group communication): new connections are refused, because 10.77.199.13 does not listen on that
+    - 'from 10.77.169.11 to 10.77.169.13:4567 (group communication): new connections are refused, because 10.77.169.13 does not listen on that
       port'
     refuses: node-loss, failover
     fix_restarts: true
@@ -24,17 +24,17 @@ galera:
   missing-file: unchecked
   invalid-configuration: unchecked
   pending-changes:
-    warning: 10.77.199.11
+    warning: 10.77.169.11
     evidence:
     - pc.weight is 1 in the option files, but 2 in the running process
     fix_restarts: true
   certificate-expiry: unchecked
   settings-differ:
-    warning: 10.77.199.11, 10.77.199.12, 10.77.199.13
+    warning: 10.77.169.11, 10.77.169.12, 10.77.169.13
     evidence:
-    - evs.inactive_timeout is PT15S on 10.77.199.11; not set on 10.77.199.13
-    - evs.suspect_timeout is PT5S on 10.77.199.11; not set on 10.77.199.13
-    - gcs.fc_limit is 16 on 10.77.199.11; not set on 10.77.199.13
+    - evs.inactive_timeout is PT15S on 10.77.169.11; not set on 10.77.169.13
+    - evs.suspect_timeout is PT5S on 10.77.169.11; not set on 10.77.169.13
+    - gcs.fc_limit is 16 on 10.77.169.11; not set on 10.77.169.13
     fix_restarts: true
   versions-differ: unchecked
   open-files: unchecked
@@ -43,12 +43,12 @@ galera:
   bootstrap-left-on: unchecked
   incomplete-cluster-address: unchecked
   weight-on-one-node:
-    critical: 10.77.199.11
+    critical: 10.77.169.11
     evidence:
     - its pc.weight is 2 of a total of 2
   weight-in-one-zone: unchecked
   node-not-synced:
-    warning: 10.77.199.13
+    warning: 10.77.169.13
     evidence:
     - the node is Disconnected
     refuses: node-loss
@@ -60,24 +60,24 @@ galera:
   single-sst-donor: unchecked
   small-gcache: unchecked
   node-down:
-    critical: 10.77.199.12
+    critical: 10.77.169.12
     evidence:
     - the node's process is not running
     refuses: node-loss
     blocks_restarts: true
   unreplicated-tables:
-    critical: 10.77.199.11, 10.77.199.12, 10.77.199.13
+    critical: 10.77.169.11, 10.77.169.12, 10.77.169.13
     evidence:
     - the table weak.stock uses MyISAM
     refuses: restart, partition
     blocks_restarts: true
   memory-tables:
-    critical: 10.77.199.11, 10.77.199.12, 10.77.199.13
+    critical: 10.77.169.11, 10.77.169.12, 10.77.169.13
     evidence:
     - the table weak.carts uses MEMORY
     refuses: restart
     blocks_restarts: true
   table-without-primary-key:
-    warning: 10.77.199.11, 10.77.199.12, 10.77.199.13
+    warning: 10.77.169.11, 10.77.169.12, 10.77.169.13
     evidence:
     - the table weak.log has no primary key

@@ -1,64 +1,64 @@
 galera:
   certificate-expiry:
-    critical: 10.77.244.12
+    critical: 10.77.22.12
     evidence:
-    - the certificate CN=old (/etc/tls/old.crt, port 3307) expires on 2027-01-01
+    - the certificate CN=old (/etc/tls/old.crt, port 3307) expires on 2027-01-02
     fix_restarts: true
   unreplicated-tables:
-    critical: 10.77.244.11, 10.77.244.12, 10.77.244.13
+    critical: 10.77.22.11, 10.77.22.12, 10.77.22.13
     evidence:
     - the table weak.stock uses MyISAM
     refuses: restart, partition
     blocks_restarts: true
   memory-tables:
-    critical: 10.77.244.11, 10.77.244.12, 10.77.244.13
+    critical: 10.77.22.11, 10.77.22.12, 10.77.22.13
     evidence:
     - the table weak.carts uses MEMORY
     refuses: restart
     blocks_restarts: true
   weight-on-one-node:
-    critical: 10.77.244.11
+    critical: 10.77.22.11
     evidence:
     - its pc.weight is 2 of a total of 4
   weight-in-one-zone:
-    critical: 10.77.244.11, 10.77.244.12
+    critical: 10.77.22.11, 10.77.22.12
     evidence:
     - segment 0 has a weight of 3 of a total of 4
   pending-changes:
-    warning: 10.77.244.11
+    warning: 10.77.22.11
     evidence:
     - pc.weight is 1 in the option files, but 2 in the running process
     fix_restarts: true
   settings-differ:
-    warning: 10.77.244.11, 10.77.244.12, 10.77.244.13
+    warning: 10.77.22.11, 10.77.22.12, 10.77.22.13
     evidence:
-    - gcache.size is 16M on 10.77.244.11, 10.77.244.12; 1M on 10.77.244.13
-    - innodb_flush_log_at_trx_commit is 1 on 10.77.244.11, 10.77.244.12; 2 on 10.77.244.13
+    - gcache.size is 16M on 10.77.22.11, 10.77.22.12; 1M on 10.77.22.13
+    - innodb_flush_log_at_trx_commit is 1 on 10.77.22.11, 10.77.22.12; 2 on 10.77.22.13
     fix_restarts: true
   disk-space:
-    warning: 10.77.244.12
+    warning: 10.77.22.12
     evidence:
     - /var/lib has 92.47 MB free of 973.42 MB
   table-without-primary-key:
-    warning: 10.77.244.11, 10.77.244.12, 10.77.244.13
+    warning: 10.77.22.11, 10.77.22.12, 10.77.22.13
     evidence:
     - the table weak.log has no primary key
   quorum-ignored:
-    warning: 10.77.244.13
+    warning: 10.77.22.13
     evidence:
     - pc.ignore_sb is on
     refuses: partition
   no-automatic-recovery:
-    warning: 10.77.244.13
+    warning: 10.77.22.13
     evidence:
     - pc.recovery is off
     fix_restarts: true
   commits-not-synced:
-    warning: 10.77.244.13
+    warning: 10.77.22.13
     evidence:
     - innodb_flush_log_at_trx_commit is 2
   small-gcache:
-    warning: 10.77.244.13
+    warning: 10.77.22.13
     evidence:
     - gcache.size is 1.00 MB, which holds about 9 s of writes
     fix_restarts: true
