@@ -22,7 +22,10 @@ if TYPE_CHECKING:
 
 __all__ = ["compare_definitions"]
 
-_LEASED: Final = re.compile(r"v[-_].+[-_].+[-_].+|.+-[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}")
+_LEASED: Final = re.compile(
+    r"v[-_].+[-_].+[-_]((?![a-z]+$)[A-Za-z\d]{8,20}|[A-Za-z\d]{20}[-_]\d*)"
+    r"|.+-[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}"
+)
 """The default names of the accounts that Vault creates for a lease, and drops at its end."""
 
 

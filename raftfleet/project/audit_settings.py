@@ -32,9 +32,10 @@ def is_audit_enabled(fleet: Fleet) -> bool:
 
 
 def application_hosts(fleet: Fleet) -> list[Host]:
-    """Return the hosts that the cluster's endpoints name as `via`. Only drills validate endpoints."""
-    endpoints = fleet.variables(next(iter(fleet.hosts.values()))).get("raft_endpoints")
-    entries = endpoints.values() if isinstance(endpoints, dict) else ()
+    """Return the hosts that the cluster's clients name as `via`. Only drills validate these settings."""
+    variables = fleet.variables(next(iter(fleet.hosts.values())))
+    endpoints, standard = variables.get("raft_endpoints"), variables.get("raft_standard_client")
+    entries = [standard, *(endpoints.values() if isinstance(endpoints, dict) else ())]
     names = [entry.get("via") for entry in entries if isinstance(entry, dict)]
     hosts = {**fleet.inventory.hosts, **fleet.hosts}.values()
     return [replace(host, variables=fleet.variables(host)) for host in hosts if host.name in names]

@@ -12,6 +12,7 @@ from raftfleet.claims import Holds
 from raftfleet.journal import codec
 from raftfleet.journal.history_events import StateRecorded
 from raftfleet.journal.user_data import Activity, DataState
+from raftfleet.products.redis.state import databases
 
 from .test_data_changes import DENIED, damage, state
 
@@ -47,6 +48,8 @@ def sequence(value, **others):
         ([SHOP], [SHOP | {"privileges": None}], {}, "not compared"),
         ([SHOP | {"temporary": True}], [], {}, "changed"),
         ([{"name": "v-token-readonly-x1Yz8Qw3Er5Ty7Ui9Op0-1700000000"}], [], {}, "changed"),
+        ([{"name": "v-kubernetes-readonly-x1Yz8Qw3Er@%"}], [], {}, "changed"),
+        ([{"name": "v_shop_sales_readonly"}], [], {}, "lost"),
         ([SHOP], DENIED, {}, "unreadable"),
         (DENIED, [SHOP], {}, "not compared"),
         ([{"nmae": "shop"}], [SHOP], {}, "not compared"),
@@ -118,3 +121,11 @@ def test_a_procedure_must_not_empty_a_database_before_its_keys_expire(
     after = state(sessions | {"count": remaining}) if remaining else state()
     assert bool(damage(before, after, strict=True)) == is_lost
     assert damage(before, after, strict=True, expected=["db2"]) == []
+
+
+@pytest.mark.parametrize(("keys", "is_lost"), [(3000, True), (50, False)])
+def test_eviction_explains_only_the_disappearance_of_a_small_database(keys, is_lost) -> None:
+    info = dict.fromkeys(("maxmemory", "used_memory", "evicted_keys"), "9")
+    keyspace = f"$1\n# Keyspace\ndb2:keys={keys},expires={keys},avg_ttl=28800000"
+    before = state(*databases(keyspace, info | {"maxmemory_policy": "allkeys-lru"}))
+    assert bool(damage(before, state(), strict=True)) == is_lost

@@ -283,7 +283,7 @@ class Kafka(System):
         return read_objects(exchange, at.node.identity.id, time.time())
 
     def _accounts(self, at: Access, timeout: float) -> object:
-        """Send DescribeUserScramCredentials, which returns no secrets, and DescribeAcls to each broker."""
+        """Send ApiVersions, DescribeUserScramCredentials (which returns no secrets) and DescribeAcls to each broker."""
         return read_accounts(self._view(at).client.until(time.monotonic() + timeout))
 
     def _address(self, at: Access, timeout: float) -> object:

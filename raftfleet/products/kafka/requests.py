@@ -60,6 +60,7 @@ _LIST_OFFSETS: Final = (2, 4)
 _METADATA: Final = (3, 7)
 _OFFSET_FETCH: Final = (9, 8)
 _LIST_GROUPS: Final = (16, 2)
+_API_VERSIONS: Final = (18, 0)
 _DESCRIBE_ACLS: Final = (29, 1)
 _DESCRIBE_CONFIGS: Final = (32, 1)
 _DESCRIBE_LOG_DIRS: Final = (35, 1)
@@ -441,7 +442,13 @@ def acls(exchange: Exchange) -> dict[str, list[str]]:
 
 
 def scram_users(exchange: Exchange) -> dict[str, list[int]]:
-    """Return the numbers of each user's SCRAM mechanisms. A KRaft cluster needs Kafka 3.5 for that."""
+    """Return the numbers of each user's SCRAM mechanisms. KRaft has no such users before Kafka 3.5."""
+    # A broker closes the connection after a request that it does not support.
+    versions = call(exchange, _API_VERSIONS, b"")
+    if error := versions.unpack("h")[0]:
+        raise AccessError(f"ApiVersions failed with {error_name(error)}")
+    if _DESCRIBE_SCRAM[0] not in versions.array(lambda: versions.unpack("hhh")[0]):
+        return {}
     reader = call(exchange, _DESCRIBE_SCRAM, compact_size(-1) + _NO_TAGS)
     (_, error), _ = reader.unpack("ih"), reader.string()
     if error:

@@ -75,7 +75,7 @@ def databases(response: str, info: Mapping[str, str]) -> list[dict[str, Any]]:
                     "count": count,
                     "unit": "keys",
                     "durable": durable,
-                    "lifetime": None if evicts else int(ttl) // 1000 or None,
+                    "lifetime": None if evicts and count < _MANY_KEYS else int(ttl) // 1000 or None,
                     "temporary": not (durable or lasts),
                 }
             )

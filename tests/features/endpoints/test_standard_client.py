@@ -19,6 +19,7 @@ from raftfleet.errors import UsageError
 from raftfleet.features.endpoints import events as ev
 from raftfleet.features.endpoints.workload.standard_traffic import StandardTraffic
 from raftfleet.journal import Recorder
+from raftfleet.project.audit_settings import application_hosts
 from raftfleet.session import RunOptions, Session
 from raftfleet.systems.client import StandardSettings
 from raftfleet.testing.journal import Story
@@ -88,6 +89,11 @@ def test_invalid_settings_are_rejected(configured, value):
 
 def test_an_inventory_without_the_variable_has_no_standard_client(configured):
     assert configured("redis", raft_standard_client=None)[0].standard_client() is None
+
+
+def test_the_audit_probes_client_addresses_from_its_via_host(configured):
+    feature, _ = configured("redis", raft_standard_client={"via": "n2"})
+    assert [host.name for host in application_hosts(feature.run.fleet)] == ["n2"]
 
 
 @contextmanager

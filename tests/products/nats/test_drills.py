@@ -89,4 +89,5 @@ def test_a_stream_in_memory_loses_writes_when_all_servers_restart(cluster: Clust
     passes(cluster, FILES / "restart-all.yml")
     cluster.delete_streams("raftfleet")
     cluster.api("STREAM.CREATE.raftfleet", DRILL_STREAM | {"storage": "memory"})
-    assert violated(cluster.fleet, str(FILES / "restart-all.yml")) == {"writes-survive"}
+    checks = violated(cluster.fleet, str(FILES / "restart-all.yml"))
+    assert checks - {"endpoints"} == {"writes-survive"}  # the standard client loses its writes too

@@ -18,6 +18,7 @@ import yaml
 from raftfleet.cluster.api.connections import NodeAccess
 from raftfleet.errors import AuthenticationError, UsageError
 from raftfleet.journal.values import GroupStatus, NodeIdentity, Role
+from raftfleet.products.kafka.requests import scram_users
 from raftfleet.products.kafka.variables import Variables
 from raftfleet.shipped import shipped
 from raftfleet.systems import AccessError, Node, UnsentError, system_named
@@ -339,3 +340,12 @@ def test_passwords_are_masked(kafka: System) -> None:
     assert kafka.redact(text) == (
         b'ssl.key.password=********\nx=Module required username="a" password="********" user_b=***;'
     )
+
+
+@pytest.mark.parametrize(("supported", "expected"), [("0032", {"u": [2]}), ("0003", {})])
+def test_scram_users_are_requested_only_if_the_broker_supports_them(supported, expected) -> None:
+    responses = {
+        "0012": f"00000000 0000 00000001 {supported} 0000 0000",
+        supported: "00000000 00 00000000 0000 00 02 0275 0000 00 02 02 00001000 00 00 00",
+    }
+    assert scram_users(lambda request: bytes.fromhex(responses[request[:2].hex()])) == expected
