@@ -39,7 +39,7 @@ ROUNDS, MAX_RATIO = 9, 1.1
 def add_login(cluster):
     """Give both clients the SQL login that raftfleet's direct writes do not need."""
     if cluster.SYSTEM == "patroni":
-        cluster.psql("CREATE TABLE bench AS SELECT 0 AS n")
+        cluster.sql(cluster.leader(), "CREATE TABLE bench AS SELECT 0 AS n")
         login = {"user": "postgres"}
     elif cluster.SYSTEM == "galera":
         cluster.sql("n1", "CREATE TABLE shop.bench (id INT AUTO_INCREMENT PRIMARY KEY)")
