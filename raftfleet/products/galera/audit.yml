@@ -204,6 +204,16 @@ facts:
     needs: *tables
     ask: {sql: {file: scripts/objects.sql}}
     value: Galera.objects(answer, readiness, saved_counts)
+  state_accounts:
+    about: The users and roles, with checksums of their grants. Only drills and `observe` read them.
+    needs: *tables
+    ask: {sql: {file: scripts/accounts.sql}}
+    value: Galera.accounts(answer)
+  state_schema:
+    about: The columns and indexes of up to 1,000 tables, and the sequences. Only drills and `observe` read them.
+    needs: *tables
+    ask: {sql: {file: scripts/schema.sql}}
+    value: Galera.schema(answer)
 
 rules:
   unreplicated-tables:
