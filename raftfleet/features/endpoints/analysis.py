@@ -251,7 +251,9 @@ class _Endpoint:
         gaps = {connection: list(self._gaps(connection)) for connection in self._connections}
         every_gap = [gap for connection in gaps.values() for gap in connection]
         counted = longest_of(gap.counted for gap in every_gap)
-        if counted and not all(gaps.values()):  # the other writer was not measured
+        stalled_on = tuple(event.without for event in self._of(ev.EndpointStalled))
+        # There is no upper bound if only the undo ended the outage, or a writer was not measured.
+        if counted and (stalled_on or not all(gaps.values())):
             counted = Interval(counted.lo, math.inf)
         waits = self._of(ev.EndpointAwaited)
         failed = tuple(filter(None, map(self._failed_recovery, waits)))
@@ -291,7 +293,7 @@ class _Endpoint:
             standard=described.standard,
             usual_error=error,
             advice=next(advice, ""),
-            stalled_on=tuple(event.without for event in self._of(ev.EndpointStalled)),
+            stalled_on=stalled_on,
         )
 
     def _gaps(self, connection: str) -> Iterator[EndpointOutage]:

@@ -165,6 +165,11 @@ def _outage(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
                 "it is unknown whether the outage exceeded the limit"
             )
             hint = _hint_via(endpoint) or "run the drill again"
+            if endpoint.stalled_on:
+                hint = (
+                    "the client stayed on the faulty node. If your application reconnects sooner, "
+                    "add it to `raft_endpoints` and set `raft_standard_client: false`"
+                )
             yield _finding(endpoint, Severity.GAP, text, hint)
     if endpoint.standard:  # a deposed leader can keep acknowledging its writes
         return

@@ -174,6 +174,13 @@ def test_a_client_that_stays_on_a_partitioned_node_is_a_warning(ask):
     assert "recovery during a lasting fault" in rows(journal)["unknown"]
 
 
+@pytest.mark.parametrize(("limit", "verdict"), [(60, Severity.GAP), (3, Severity.VIOLATION)])
+def test_an_outage_that_only_the_undo_ended_meets_no_limit(ask, limit, verdict):
+    story = started(outage=limit).run(5, *BOTH).record(ev.EndpointStalled, without="n1")
+    journal = story.wait().end()
+    assert {f.severity for f in ask("endpoints", journal)} == {Severity.WARNING, verdict}
+
+
 def test_a_skipped_client_is_named_and_not_judged(ask):
     journal = started(outage=1).run(2, *BOTH).record(ev.EndpointSkipped, reason="no login").end()
     assert ask("endpoints", journal) == []
