@@ -5,7 +5,8 @@
 
 One cluster of each product serves all faults. Both clients start on the leader, unless the library
 chooses a server at random. Both bounds of the reported outage have to be within 1 s or 10 % of the
-independent client's longest time between two acknowledged writes.
+independent client's longest time between two acknowledged writes. On Kafka and RabbitMQ, the reported
+outage is that of the drill's producers.
 """
 
 # ruff: noqa: T201
@@ -29,7 +30,7 @@ from .released import RAFTFLEET
 
 DRILLS = ("crash", "isolate-leader", "switchover")
 OTHER_DRILLS = {
-    "zookeeper": ("crash", "isolate-leader", "a-remove"),
+    **dict.fromkeys(("kafka", "rabbitmq", "zookeeper"), ("crash", "isolate-leader", "a-remove")),
     "galera": ("crash", "isolate-follower", "a-remove"),
 }
 """These products have no switchover, so a graceful stop stands for it."""
@@ -71,8 +72,9 @@ def compare(cluster, drill) -> bool:
         eventually(lambda: acknowledged[-1] > ended, 60)
     independent = max(after - before for before, after in pairwise(acknowledged))
     (result,) = cluster.fleet.summary()["drills"]
-    (client,) = result["endpoints"]
-    lo, hi = client["outage"][0], client["outage"][1] or math.inf
+    (client,) = result["endpoints"] or result["messaging"]
+    outage = client["outage" if result["endpoints"] else "producer_stall"]
+    lo, hi = outage[0], outage[1] or math.inf
     is_close = max(independent - lo, hi - independent) <= max(1, independent / 10)
     print(
         f"| {cluster.SYSTEM} | `{drill}` | {lo:.1f}-{hi:.1f} s | {independent:.1f} s "

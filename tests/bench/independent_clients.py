@@ -6,18 +6,23 @@ Each function takes a test cluster and its addresses, and yields a function that
 from __future__ import annotations
 
 import asyncio
+import os
 import threading
 from contextlib import closing, contextmanager, suppress
 from itertools import cycle
 
 import nats
+import pika
 import psycopg
 import pymysql
 import requests
+from confluent_kafka import Producer
 from kazoo.client import KazooClient
 from redis import Sentinel
 
 from tests.products.galera.cluster import PORT as GALERA_PORT
+from tests.products.kafka.cluster import await_in_sync, create_topics
+from tests.products.rabbitmq.cluster import QUORUM
 from tests.products.vault.cluster import PORT as VAULT_PORT
 
 TIMEOUT = 2
@@ -119,7 +124,44 @@ def _nats(cluster, addresses):
         run(client.close())
 
 
+def _kafka(cluster, _):
+    """Write to one partition on each broker, with the socket timeout of the cluster's inventory."""
+    await_in_sync(cluster.config)
+    topics = {os.urandom(4).hex(): (brokers, {}) for brokers in ([1, 2, 3], [2, 3, 1], [3, 1, 2])}
+    create_topics(cluster.config, topics)
+    producer = Producer(cluster.config)
+
+    def write():
+        errors = []
+        for topic in topics:
+            producer.produce(topic, b"1", partition=0, callback=lambda e, _: errors.append(e))
+        producer.flush()
+        assert not any(errors)
+
+    yield write
+
+
+def _rabbitmq(cluster, addresses):
+    """Write to one queue on each node. pika has no timeout for a confirm, so it avoids the target."""
+    queues = {host: os.urandom(4).hex() for host in cluster.hosts}
+    for host, queue in queues.items():
+        with cluster.channel(host) as channel:
+            channel.queue_declare(queue, durable=True, arguments=QUORUM)
+
+    def connect(host):
+        url = pika.URLParameters(f"amqp://drills:sandbox-password@{host}")
+        channel = pika.BlockingConnection(url).channel()
+        channel.confirm_delivery()
+        return channel
+
+    yield from _reconnecting(
+        addresses[1:],
+        connect,
+        lambda channel: [channel.basic_publish("", queue, b"1") for queue in queues.values()],
+    )
+
+
 CLIENTS = {
     client.__name__[1:]: contextmanager(client)
-    for client in (_etcd, _redis, _nats, _zookeeper, _vault, _patroni, _galera)
+    for client in (_etcd, _redis, _nats, _zookeeper, _vault, _patroni, _galera, _kafka, _rabbitmq)
 }
