@@ -99,6 +99,7 @@ def churning(hosts: Hosts, run: Callable[[str, str], object]) -> Iterator[None]:
     yield
     run("n2", "systemctl is-active application && systemctl stop application")
     until("for p in jobs/ sessions/ export-; do etcdctl del --prefix $p; done")
+    until("etcdctl lease list | grep -q found.0")  # or the next test would see them expire
 
 
 class Cluster(ProductCluster):

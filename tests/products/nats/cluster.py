@@ -303,12 +303,13 @@ class Cluster(ProductCluster):
         return "300 replicated streams with one consumer each"
 
     def snapshot(self) -> object:
-        """Only n1 receives this method's requests, so the other servers count no connection."""
-        reports = [self.monitor(host, "varz") for host in ("n2", "n3")]
+        """An audit connects to the advertised addresses, but must not count as a failed login."""
+        closed = [self.monitor(host, "connz?state=closed")["connections"] for host in self.hosts]
         return (
             [self.api(f"STREAM.INFO.{name}")["state"] for name in ("orders", "raftfleet")],
             self.api("STREAM.NAMES"),
-            [(varz["total_connections"], varz["config_load_time"]) for varz in reports],
+            [sum("Auth" in client["reason"] for client in clients) for clients in closed],
+            [self.monitor(host, "varz")["config_load_time"] for host in self.hosts],
             self.on_each(lambda host: self.hosts.on(host, "ls /var/lib/nats")),
         )
 
