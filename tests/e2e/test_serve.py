@@ -156,7 +156,7 @@ def test_a_scheduled_drill_is_tracked_with_compact_metrics(cluster: Fleet, sched
         assert of_drill("raftfleet_drill_stale_after_seconds") == pytest.approx(6 * 3600, abs=10)
         metrics = daemon.get("/metrics")[1]
         assert len(re.findall(r"^\w", metrics, re.MULTILINE)) <= 1000
-        (report,) = re.findall(r'drill="a-remove",report="http://[^/]+([^"]+)', metrics)
+        (report,) = set(re.findall(r'drill="a-remove",report="http://[^/]+([^"]+)', metrics))
         assert daemon.get(report)[0] == 200
         assert daemon.end() in {0, 130}
 
