@@ -58,9 +58,9 @@ test: packages-test $(VENV)/.dev
 quick:
 	@$(PYTEST) -n 3 -m quick --dist each --split-files --max-worker-restart 0 -o console_output_style=classic
 
-# apt, pip and npm run in parallel.
-set-up: python
-	@$(MAKE) --no-print-directory --jobs 3 packages-all $(VENV)/.dev $(PANELS)/node_modules/.evaluate
+# pip and npm run in parallel. apt runs first, because it can replace their libraries and certificates.
+set-up: packages-all
+	@$(MAKE) --no-print-directory --jobs 2 $(VENV)/.dev $(PANELS)/node_modules/.evaluate
 
 test-rest: set-up
 	@$(BIN)/python -m tests.products.download
@@ -163,7 +163,7 @@ $(VENV)/.dev: pyproject.toml constraints.txt | $(VENV)/.pip
 	@touch $@ $(VENV)/.run
 
 # Without npm, the tests of the panels are skipped.
-$(PANELS)/node_modules/.evaluate: $(PANELS)/package-lock.json | $(if $(shell command -v npm),,packages-all)
+$(PANELS)/node_modules/.evaluate: $(PANELS)/package-lock.json
 	@if command -v npm >/dev/null; then npm ci --prefix $(PANELS) --loglevel error --omit dev && touch $@; fi
 
 $(PANELS)/node_modules/.draw: $(PANELS)/package-lock.json | packages-all

@@ -22,7 +22,8 @@ def from_conda_forge(name: str, *packages: str, program: str, cache: Path | None
     prefix = (cache or cache_folder()) / name
     binary = prefix / "bin" / program
     prefix.parent.mkdir(parents=True, exist_ok=True)
-    with (prefix.parent / f"{name}.lock").open("w") as lock:
+    # Installations share micromamba's package cache, so they run one at a time.
+    with (prefix.parent / "conda-forge.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if binary.exists():
             return binary
