@@ -1,5 +1,7 @@
 -- Lists the accounts, and checksums of their grants, as one JSON array per line. It selects no password hashes.
 -- A state snapshot transfer replaces the default accounts that are named after the node's host.
+-- The first SELECT of the union names its columns.
+-- noqa: disable=AL03
 SET STATEMENT max_statement_time = 3 FOR
 SELECT JSON_ARRAY(
     'account', CONVERT(user USING utf8mb4), CONVERT(host USING utf8mb4), MAX(is_role), SUM(CRC32(privileges)),
