@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from raftfleet.cluster.api.routes import is_loopback
 from raftfleet.cluster.api.settings import api_settings_of, certified_name, tls_context
 from raftfleet.products import product_module
 from raftfleet.record import Record
@@ -31,7 +31,6 @@ __all__ = ["Declared", "StandardClient"]
 _VARIABLE: Final = "raft_standard_client"
 _WRITE_RATE: Final = 5.0
 _WRITES_PER_LIMIT: Final = 5
-_LOOPBACK: Final = re.compile(r"localhost|127\..*|::1")
 
 
 class Declared(Record, frozen=True):
@@ -107,7 +106,7 @@ class StandardClient:
         if needs_certificate and "cert_file" not in given.options:
             yield "it needs a client certificate: set `api_cert_file` and `api_key_file`"
         # On the controller, such an address could lead to an unrelated server.
-        is_local = any(_LOOPBACK.fullmatch(self.server(node)[0]) for node in nodes)
+        is_local = any(is_loopback(self.server(node)[0]) for node in nodes)
         if not self._via and (is_local or any(api.via == "ssh" for api in apis)):
             yield f"it needs a host that reaches all nodes: set `{_VARIABLE}: {{via: HOST}}`"
 
