@@ -154,7 +154,7 @@ class _Comparison:
 
     def _loss(self, subject: str, text: str, *names: str, is_explained: bool) -> DataChange:
         """Return a loss, unless it is harmless or the user has declared one of ``names``."""
-        if is_explained or is_named_temporary(names[0]):
+        if is_explained or (subject == SEQUENCES and is_named_temporary(names[0])):
             return DataChange(Effect.CHANGED, text)
         if self._given.wiped:
             return _gap(subject, "the drill wiped every node")

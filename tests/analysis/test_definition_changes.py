@@ -50,6 +50,7 @@ def sequence(value, **others):
         ([{"name": "v-token-readonly-x1Yz8Qw3Er5Ty7Ui9Op0-1700000000"}], [], {}, "changed"),
         ([{"name": "v-kubernetes-readonly-x1Yz8Qw3Er@%"}], [], {}, "changed"),
         ([{"name": "v_shop_sales_readonly"}], [], {}, "lost"),
+        ([{"name": "scratch_cards"}], [], {}, "lost"),
         ([SHOP], DENIED, {}, "unreadable"),
         (DENIED, [SHOP], {}, "not compared"),
         ([{"nmae": "shop"}], [SHOP], {}, "not compared"),
