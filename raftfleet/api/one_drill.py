@@ -6,6 +6,7 @@ import io
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from raftfleet.drill_names import drill_id
 from raftfleet.drills.time_limits import named_limit
 from raftfleet.project.ansible_cfg import ansible_settings
 from raftfleet.project.passwords import read_passwords
@@ -74,7 +75,13 @@ def drill(
         "max_latency": max_latency,
     }
     options = run_options(
-        Path(name).stem, inventory, cluster, runs, limits, vault_password_file, variables
+        Path(drill_id(str(name))).stem,
+        inventory,
+        cluster,
+        runs,
+        limits,
+        vault_password_file,
+        variables,
     )
     with Session(options) as session:
         return result_of(session.drill(str(name)))

@@ -150,13 +150,28 @@ class CommandTable(click.Group):
         formatter.write(_EXIT_CODES)
 
 
+def _print_share_dir(context: click.Context, _: click.Parameter, wanted: object) -> None:
+    if wanted and not context.resilient_parsing:
+        from raftfleet.shipped import shipped
+
+        click.echo(shipped("playbooks").parent)
+        context.exit()
+
+
 @click.group(
     cls=CommandTable,
-    options_metavar="[--version] [--debug]",
+    options_metavar="[--version|--share-dir] [--debug]",
     subcommand_metavar="COMMAND [--help] [ARGS]...",
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
 )
 @click.version_option(__version__, prog_name="raftfleet")
+@click.option(
+    "--share-dir",
+    is_flag=True,
+    expose_value=False,
+    callback=_print_share_dir,
+    help="Print the directory of the bundled playbooks, roles and dashboards.",
+)
 def root() -> None:
     """Run failover drills on replicated systems over SSH, and check the results."""
 

@@ -40,9 +40,9 @@ def _with_prefix(words: Iterable[str], typed: str) -> list[str]:
 
 def drill_names(_: click.Context, __: click.Parameter, typed: str) -> list[str]:
     """Return the names of the built-in drills that start with the typed text."""
-    from raftfleet.project.shipped_drills import SEQUENCES, drills
+    from raftfleet.project.shipped_drills import accepted_names
 
-    return _with_prefix([*drills(), *SEQUENCES], typed)
+    return _with_prefix(accepted_names(), typed)
 
 
 def run_names(context: click.Context, _: click.Parameter, typed: str) -> list[str]:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from raftfleet.drill_names import drill_id
 from raftfleet.errors import ExitCode, JournalError, TaskError, UsageError, worst
 
 from .audit_options import ignore_finding_option, no_audit_option
@@ -101,7 +102,7 @@ def command(
     """Run drills in sequence against a running cluster.
 
     DRILL is the name of a built-in drill (see --list), the path of your own playbook, `full` for
-    the drills A, B, D, E, C and F, or `build-check` to check a RobustMQ build for regressions.
+    six drills of graceful restarts, or `build-check` to check a RobustMQ build for regressions.
 
     Ctrl-C undoes the faults before raftfleet exits. If raftfleet is killed, each host undoes them
     after 15 s. To undo them immediately, run `raftfleet heal`.
@@ -135,7 +136,7 @@ def command(
             "--clean restarts the whole cluster with empty data, so --limit cannot be used with it",
             hint="leave out either --clean or --limit",
         )
-    name = "+".join(Path(name).stem for name in names)
+    name = "+".join(Path(drill_id(name)).stem for name in names)
     if plan:
         options = shared.for_session(name, keep=False, read_only=True, limits=limits)
     else:

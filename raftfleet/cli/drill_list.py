@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
-import click
+from typing import TYPE_CHECKING, Final
 
 from raftfleet.commands.applicability import assess
+from raftfleet.drill_names import DRILL_ALIASES, drill_id, listed_name
 from raftfleet.errors import ExitCode
 from raftfleet.project.shipped_drills import SEQUENCES, UPGRADE, drills, playbook_of
 from raftfleet.report import Terminal
@@ -16,11 +15,33 @@ from raftfleet.session import Session, Step
 from .json_option import print_json
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from raftfleet.session import RunOptions
 
     from .options import SharedOptions
 
 __all__ = ["list_drills"]
+
+_COLUMNS: Final = 80
+_INDENT: Final = 23
+_KINDS: Final = {
+    "Graceful stops and restarts": "stop-node rejoin-node stop-data-leader fast-restart "
+    "rolling-restart restart-stress restart-durability snapshot-rejoin quorum-loss shutdown-cluster",
+    "Crashes": "crash crash-restart crash-process crash-data-leader crash-new-leader "
+    "crash-in-snapshot mqtt-recovery storage-replication",
+    "Pauses, load and clocks": "freeze-leader pause-main-process busy-leader clock-jump",
+    "Network": "isolate-leader isolate-follower one-way-partition flapping-link slow-link "
+    "silent-host host-partition zone-partition",
+    "Disks and power": "slow-disk hanging-disk disk-errors disk-full disk-full-leader power-loss "
+    "power-loss-all",
+    "Hosts and zones": "reboot rolling-reboot cold-start host-reset host-reset-all host-loss "
+    "zone-loss control-plane",
+    "Coordinator (DCS)": "lose-store store-outage store-quorum-loss",
+    "Planned operations": "switchover maintenance member-change replace-member upgrade",
+    "Combinations": "mix full build-check",
+}
+"""The drills under each heading of the list."""
 
 
 def list_drills(shared: SharedOptions) -> int:
@@ -28,33 +49,56 @@ def list_drills(shared: SharedOptions) -> int:
     if shared.inventories or shared.cluster:
         _list_applicability(shared.for_session("list", keep=False, read_only=True))
         return ExitCode.PASSED
-    known = drills() | SEQUENCES
-    print_json({"drills": known})
-    width = max(map(len, known))
-    for name, line in known.items():
-        click.echo(f"{name:<{width}}  {line}")
+    print_json({"drills": drills() | SEQUENCES, "aliases": DRILL_ALIASES})
+    _print_by_kind({drill: _description(drill) for drill in drills()} | SEQUENCES)
+    Terminal().line("Add -i INVENTORY to see which drills apply to a cluster.")
     return ExitCode.PASSED
 
 
 def _list_applicability(options: RunOptions) -> None:
-    """Print whether each built-in drill applies to the selected cluster, and if not, why."""
+    """Print the drills that apply to the selected cluster, and why the other drills do not."""
     names = [name for name in drills() if name != UPGRADE]
     with Session(options) as session:
         prepared = session.prepare([Step(playbook_of(name)) for name in names])
         for error in session.control().look_at_reachable().values():
             raise error
         assessed = dict(zip(names, assess(session, prepared), strict=True))
-        statuses = {
-            name: f"not applicable: {found.reason}"
-            if found.reason
-            else f"applies, about {found.seconds:.0f} s"
-            for name, found in assessed.items()
-        }
+    reasons = {name: result.reason for name, result in assessed.items() if result.reason}
+    statuses = {
+        name: f"not applicable: {result.reason}"
+        if result.reason
+        else f"applies, about {result.seconds:.0f} s"
+        for name, result in assessed.items()
+    }
     statuses[UPGRADE] = "depends on the new version; see `raftfleet drill upgrade --plan`"
-    print_json({"drills": statuses})
-    terminal, width = Terminal(), max(map(len, statuses))
-    for name, status in statuses.items():
-        lines = wrapped(one_line(status), max(terminal.width - width - 2, 20), most=6)
-        for number, line in enumerate(lines):
-            style = "dim" if name in assessed and assessed[name].reason else ""
-            terminal.line(f"{'' if number else name:<{width}}  {line}", style)
+    print_json({"drills": statuses, "aliases": DRILL_ALIASES})
+    _print_by_kind({name: status for name, status in statuses.items() if name not in reasons})
+    _print_section("Not applicable to this cluster", reasons, "dim")
+
+
+def _description(drill: str) -> str:
+    """Return a drill's summary without the title that repeats its name."""
+    text = drills()[drill].split(": ", 1)[-1]
+    note = "" if listed_name(drill) == drill else f" (id: {drill})"
+    return text[:1].upper() + text[1:] + note
+
+
+def _print_by_kind(texts: Mapping[str, str]) -> None:
+    remaining = dict(texts)
+    for heading, names in _KINDS.items():
+        ids = map(drill_id, names.split())
+        _print_section(heading, {drill: remaining.pop(drill) for drill in ids if drill in texts})
+    _print_section("Other", remaining)
+
+
+def _print_section(heading: str, texts: Mapping[str, str], style: str = "") -> None:
+    if not texts:
+        return
+    terminal = Terminal()
+    width = max(min(terminal.width, _COLUMNS) - _INDENT, 20)
+    terminal.line(f"{heading}:", "bold")
+    for drill, text in texts.items():
+        for number, line in enumerate(wrapped(one_line(text), width, most=20)):
+            label = "" if number else f"  {listed_name(drill)} "
+            terminal.line(label.ljust(_INDENT) + line, style)
+    terminal.line()

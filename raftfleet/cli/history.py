@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from raftfleet.drill_names import drill_id
 from raftfleet.errors import ExitCode, UsageError
 
 from .options import RUNS
@@ -107,7 +108,10 @@ def _read(cluster: str | None, drill: str | None) -> History:
     history = read_history(history_path())
     clusters = {name for known in history.clusters for name in (known.label, known.identity.name)}
     drills = {run.drill for run in history.runs}
-    for noun, name, names in (("cluster", cluster, clusters), ("drill", drill, drills)):
+    for noun, name, names in (
+        ("cluster", cluster, clusters),
+        ("drill", drill and drill_id(drill, drills), drills),
+    ):
         if name is not None and name not in names:
             raise UsageError(
                 f"the history {history_path()} has no {noun} {name!r}",

@@ -30,9 +30,9 @@ class DrillCommand(click.Command):
 
 
 def _is_drill(word: str) -> bool:
-    from raftfleet.project.shipped_drills import SEQUENCES, drills
+    from raftfleet.project.shipped_drills import accepted_names
 
-    return word in {*drills(), *SEQUENCES} or word.endswith((".yml", ".yaml"))
+    return word in accepted_names() or word.endswith((".yml", ".yaml"))
 
 
 def messaging_options(function: Callable[..., int]) -> Callable[..., int]:

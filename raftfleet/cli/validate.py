@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from raftfleet.drill_names import drill_id
 from raftfleet.drills.suite import LEVELS, OPT_INS
 from raftfleet.errors import ExitCode, UsageError, nearest_hint
 
@@ -181,7 +182,7 @@ def command(
     request = Request(
         level=level,
         allowed=allowed,
-        only=only,
+        only=tuple(map(drill_id, only)),
         skipped=skipped,
         parallel=parallel,
         fail_fast=fail_fast,

@@ -11,6 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from raftfleet.analysis.settings_state import Difference, State, causes_text
+from raftfleet.drill_names import drill_id
 from raftfleet.journal.run_order import RunTime
 
 from .identity import Identity
@@ -271,6 +272,7 @@ class History(msgspec.Struct, frozen=True):
         A regression from before ``since`` is kept if it is still open.
         """
         clusters = tuple(c for c in self.clusters if cluster in {None, c.label, c.identity.name})
+        drill = drill and drill_id(drill, {run.drill for run in self.runs})
         labels = {selected.label for selected in clusters}
         start, end = -math.inf if since is None else since, math.inf if until is None else until
 

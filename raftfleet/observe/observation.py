@@ -97,7 +97,7 @@ def _check(session: Session, settings: ObservationSettings) -> None:
     if exit_limit := session.limits[0].get("max_exit"):
         raise UsageError(
             f"{exit_limit.source}: `observe` cannot measure exit latency, because it does not see when your procedure signals a node",
-            hint="check this limit in a drill that stops nodes, such as d-rolling",
+            hint="check this limit in a drill that stops nodes, such as rolling-restart",
         )
     if settings.max_recovery_time and not settings.read_from:
         raise UsageError(

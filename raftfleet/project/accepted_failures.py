@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, Any, Final
 from msgspec.structs import replace
 
 from raftfleet.checks import ALIASES, CHECKS, canonical_names
+from raftfleet.drill_names import DRILL_ALIASES, drill_id
 from raftfleet.errors import UsageError
-from raftfleet.journal.events import FailuresAccepted
+from raftfleet.journal.events import DrillStarted, FailuresAccepted
 from raftfleet.journal.events.drills import Acceptance
 from raftfleet.messages import warn
 
@@ -43,13 +44,16 @@ def parse_acceptances(
 ) -> Iterator[Acceptance]:
     """Parse the entries of `accepted_failures`, and raise `SourceError` if one is invalid.
 
-    Each entry has to name one of ``drills``, unless that is empty. ``mark`` is the file position to
-    show in an error if ``entries`` carries no position of its own.
+    Each entry has to name one of ``drills``, or its alias. Without ``drills``, any name is kept as
+    it is. ``mark`` is the file position to show in an error if ``entries`` carries no position.
     """
-    choices = ({"drill": drills} if drills else {}) | {"check": [*CHECKS, *ALIASES]}
+    choices = ({"drill": [*drills, *DRILL_ALIASES]} if drills else {}) | {
+        "check": [*CHECKS, *ALIASES]
+    }
     for entry in _FAILURES.entries(entries, choices, mark):
+        name = str(entry["drill"])
         yield Acceptance(
-            drill=str(entry["drill"]),
+            drill=drill_id(name, drills) if drills else name,
             reason=str(entry["reason"]),
             expires=entry["expires"],
             check=canonical_names([str(entry.get("check") or "")])[0],
@@ -69,5 +73,7 @@ def record_accepted_failures(
         warn(f"no failure is treated as accepted: {error}")
         return
     if entries:
-        by_id = (replace(entry, drill=drill_ids.get(entry.drill, entry.drill)) for entry in entries)
+        started = {event.drill: event.drill for event in recorder.journal().of(DrillStarted)}
+        ids = {**DRILL_ALIASES, **started, **drill_ids}
+        by_id = (replace(entry, drill=ids.get(entry.drill, entry.drill)) for entry in entries)
         recorder.record(FailuresAccepted(entries=tuple(by_id)))

@@ -10,6 +10,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
 
+from raftfleet.drill_names import DRILL_ALIASES, drill_id
 from raftfleet.errors import UsageError, nearest_hint
 from raftfleet.shipped import shipped
 
@@ -21,6 +22,7 @@ __all__ = [
     "FULL",
     "SEQUENCES",
     "Step",
+    "accepted_names",
     "drills",
     "full_run",
     "playbook_of",
@@ -31,7 +33,7 @@ __all__ = [
 FULL = "full"
 BUILD_CHECK = "build-check"
 SEQUENCES = {
-    FULL: "Run drills A, B, D, E, C and F in that sequence, as a single run.",
+    FULL: "Run stop-node, rejoin-node, rolling-restart, restart-stress, shutdown-cluster and restart-durability as a single run.",
     BUILD_CHECK: "Check a build for regressions: `full` with stricter checks, then a snapshot transfer.",
 }
 """The description of each name that stands for several drills."""
@@ -50,6 +52,11 @@ class Step:
 def drills() -> dict[str, str]:
     """Return the one-line description of every built-in drill, by name."""
     return dict(_drills_in(shipped("playbooks")))
+
+
+def accepted_names() -> list[str]:
+    """Return the ids and aliases of the built-in drills, and the names of their sequences."""
+    return [*drills(), *DRILL_ALIASES, *SEQUENCES]
 
 
 @cache
@@ -76,13 +83,11 @@ def playbook_of(name: str) -> Path:
     path = Path(name)
     if path.suffix in {".yml", ".yaml"}:
         return path
-    known = drills()
-    if name in known:
-        return shipped("playbooks", f"{name}.yml")
-    words = [*known, *SEQUENCES]
+    if drill_id(name) in drills():
+        return shipped("playbooks", f"{drill_id(name)}.yml")
     raise UsageError(
         f"there is no drill {name!r}",
-        hint=nearest_hint(name, words, f"drills: {', '.join(words)}"),
+        hint=nearest_hint(name, accepted_names(), "`raftfleet drill --list` shows the drills"),
     )
 
 

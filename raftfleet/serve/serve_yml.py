@@ -8,6 +8,7 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError, available_timezones
 
 from msgspec import field
 
+from raftfleet.drill_names import drill_id
 from raftfleet.errors import SourceError, nearest_hint
 from raftfleet.inventory import load_yaml
 from raftfleet.inventory.marked import MarkedList
@@ -141,7 +142,7 @@ class _Reader(SettingsReader):
         names = [given] if isinstance(given, str) else given
         if not isinstance(names, list) or not names or not all(isinstance(n, str) for n in names):
             raise self.wrong("drill", "the name of a drill, or a list of names")
-        return tuple(str(name) for name in names)
+        return tuple(drill_id(str(name)) for name in names)
 
     def name(self, drills: tuple[str, ...]) -> str:
         """Return the schedule's name, which defaults to the names of its drills."""

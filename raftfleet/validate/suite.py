@@ -96,7 +96,8 @@ def select_drills(
         for name in LEVELS[LEVELS.index(level) + 1 :]:
             higher[name] = tuple(drill.name for drill in members if drill.suite.level == name)
         candidates = [drill for drill in members if drill.suite.level not in higher]
-    left_out = {playbook_of(name).stem for name in skipped}
+    names = {drill.name for drill in candidates}
+    left_out = {name if name in names else playbook_of(name).stem for name in skipped}
     candidates = [drill for drill in candidates if drill.name not in left_out]
     needs_opt_in = {
         drill.name: missing

@@ -129,9 +129,9 @@ def test_the_list_of_drills_shows_which_apply(staging: Fleet) -> None:
     for expected in (
         "isolate-leader applies, about",
         "replace-member applies, about",
-        "crash-process not applicable: a node of etcd has only one process",
-        "busy-leader not applicable: n1 runs on the controller",
-        "snapshot-rejoin not applicable: count is too small",
+        "crash-process a node of etcd has only one process",
+        "busy-leader n1 runs on the controller",
+        "snapshot-rejoin count is too small",
     ):
         assert expected in output.unwrapped
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -10,6 +11,7 @@ import yaml
 from raftfleet.checks import canonical_names
 from raftfleet.checks.selection import SAFETY
 from raftfleet.cli import run
+from raftfleet.drill_names import listed_name
 from raftfleet.errors import UsageError
 from raftfleet.project.shipped_drills import drills, full_run, playbook_of, steps_of
 from raftfleet.session.playbooks import check_syntax
@@ -73,19 +75,15 @@ def test_an_unknown_drill_is_refused_with_the_nearest_name() -> None:
     assert playbook_of("own/drill.yml") == Path("own/drill.yml")
 
 
-def test_the_list_needs_no_inventory(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run(["drill", "--list"]) == 0
-    printed = capsys.readouterr().out
-    assert {line.split()[0] for line in printed.splitlines()} >= NAMED
-
-
-def test_the_list_describes_every_drill_in_complete_sentences(
+def test_the_list_has_every_drill_under_its_kind_of_fault_in_80_columns(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     assert run(["drill", "--list"]) == 0
-    lines = capsys.readouterr().out.splitlines()
-    assert [line.split()[0] for line in lines] == [*drills(), "full", "build-check"]
-    assert [line for line in lines if not line.endswith(".")] == []
+    printed = capsys.readouterr().out
+    listed = re.findall(r"^  (\S+)", printed, re.MULTILINE)
+    assert sorted(listed) == sorted([*map(listed_name, drills()), "full", "build-check"])
+    assert "Other:" not in printed, "add the new drill to raftfleet/cli/drill_list.py"
+    assert max(map(len, printed.splitlines())) <= 80
 
 
 @pytest.mark.parametrize("details", ["", "#\n#   -e victim=n1   target node\n"])

@@ -21,6 +21,7 @@ from raftfleet.checks.selection import SAFETY, STANDARD
 from raftfleet.cli import ALIASES as COMMAND_ALIASES
 from raftfleet.cli import root
 from raftfleet.cli.option_sections import by_section
+from raftfleet.drill_names import listed_name
 from raftfleet.drills import known_variables
 from raftfleet.drills.declaration import parse_declaration
 from raftfleet.features import provided
@@ -144,7 +145,7 @@ def commands() -> Iterator[str]:
     counts = collections.Counter(itertools.chain(*options.values()))
     shared = [option for option, count in counts.items() if count >= _SHARED_BY]
     yield "# Commands"
-    yield "`raftfleet COMMAND --help` prints the same text, and `raftfleet --version` the version. See also [exit codes](exit-codes.md)."
+    yield "`raftfleet COMMAND --help` prints the same text, and `raftfleet --version` the version. `raftfleet --share-dir` prints the directory of the bundled playbooks, roles and dashboards. See also [exit codes](exit-codes.md)."
     yield _index("command", {path: _summary(text) for path, text in texts.items()})
     yield "## Shared options"
     yield "Each command lists which of these options it accepts."
@@ -207,10 +208,12 @@ def _drill_variables(
 
 
 def drills() -> Iterator[str]:
-    summaries = shipped_drills.drills()
+    summaries = dict(
+        sorted((listed_name(drill), text) for drill, text in shipped_drills.drills().items())
+    )
     yield "# Drills"
     yield "Run a drill with `raftfleet drill NAME`, and set its variables with `-e`. Every drill also reads the [limits](inventory-variables.md#limits) and the [workload variables](inventory-variables.md#the-workload-of-every-drill). `raftfleet drill --list -i INVENTORY` shows which drills apply to a cluster."
-    steps = dict.fromkeys(step.path.stem for step in shipped_drills.full_run())
+    steps = dict.fromkeys(listed_name(step.path.stem) for step in shipped_drills.full_run())
     yield f"`raftfleet drill full` runs {names(step for step in steps if step in summaries)} in this order. [`build-check`](../guides/robustmq.md#check-a-build) adds stricter checks and `snapshot-rejoin`."
     yield _index(
         "drill",
@@ -225,6 +228,8 @@ def drills() -> Iterator[str]:
         (play,) = (play for play in load_yaml(path=path) if "drill" in play)
         declaration = parse_declaration(play["drill"], None)
         yield f"## {name}"
+        if name != path.stem:
+            yield f'<a id="{path.stem}"></a>Results, metrics and the history use its id, `{path.stem}`. Commands and settings accept both names.'
         yield from prose(re.sub(r"^  -e \S.*?  +.+(\n    +.+)*", "", header, flags=re.MULTILINE))
         if rows := list(_drill_variables(name, header, play.get("vars", {}))):
             yield table(("variable", "default", "example", "description"), rows)

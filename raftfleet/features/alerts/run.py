@@ -5,13 +5,14 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from raftfleet.drill_names import DRILL_ALIASES, listed_name
 from raftfleet.errors import ExitCode, nearest
 from raftfleet.report.text import one_line
 from raftfleet.session.feature_run import FeatureRun
 from raftfleet.shipped import shipped
 
 from .plan import PlannedAlerts
-from .settings import DEFAULT_DRILLS, VARIABLE, read_alerts
+from .settings import VARIABLE, read_alerts
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -46,7 +47,7 @@ class AlertsRun(FeatureRun):
     def survey(self, warn: Callable[[str], None]) -> tuple[()]:
         """Warn of a name under `drills` that is not a shipped drill, because it can be misspelt."""
         for alert in self._alerts:
-            known = [*DEFAULT_DRILLS, *(file.stem for file in shipped("playbooks").glob("*.yml"))]
+            known = [*DRILL_ALIASES, *(file.stem for file in shipped("playbooks").glob("*.yml"))]
             for drill in (drill for drill in alert.drills if drill not in known):
                 if close := nearest(drill, known):
                     warn(
@@ -80,7 +81,8 @@ class AlertsRun(FeatureRun):
         return [
             alert
             for alert in self._alerts
-            if drill.id in alert.drills and drill.run_kind.controls_faults
+            if {drill.id, listed_name(drill.id)} & {*alert.drills}
+            and drill.run_kind.controls_faults
         ]
 
     def _obstacle(self, alert: Alert) -> str:

@@ -1,0 +1,36 @@
+"""The descriptive names of the drills A to F.
+
+They are aliases. Runs are stored and exported under the drills' ids, so that each drill remains one
+series in Prometheus and in the history.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from collections.abc import Container
+
+__all__ = ["DRILL_ALIASES", "drill_id", "listed_name"]
+
+DRILL_ALIASES: Final = {
+    "stop-node": "a-remove",
+    "rejoin-node": "b-rejoin",
+    "shutdown-cluster": "c-shutdown",
+    "rolling-restart": "d-rolling",
+    "restart-stress": "e-stress",
+    "restart-durability": "f-state-machine",
+}
+
+
+def drill_id(name: str, existing: Container[str] = ()) -> str:
+    """Return the id for an alias, and any other name unchanged.
+
+    A name in ``existing``, such as that of a user's own drill, is not treated as an alias.
+    """
+    return name if name in existing else DRILL_ALIASES.get(name, name)
+
+
+def listed_name(drill: str) -> str:
+    """Return the alias of a built-in drill, or its id if it has no alias."""
+    return next((alias for alias, target in DRILL_ALIASES.items() if target == drill), drill)
