@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from .log_evidence import LogEvidence, LogGap
     from .processes import NodeProcess, Signal
 
-__all__ = ["Exit", "ExitClass", "exits_of", "plain_signal"]
+__all__ = ["Exit", "ExitClass", "describe_status", "exits_of", "plain_signal"]
 
 _SHUTDOWN_LINES = ("shutdown_requested", "terminating")
 
@@ -194,6 +194,15 @@ def _ended(
     )
 
 
+def describe_status(status: int | None) -> str:
+    """Return a journal's exit status as text: "status 1", or the signal's name if it is negative."""
+    if status is None:
+        return "an unknown status"
+    if status >= 0:
+        return f"status {status}"
+    return next((signal.name for signal in LinuxSignal if signal == -status), f"signal {-status}")
+
+
 def _came_early(process: NodeProcess, signalled: ev.NodeSignalled) -> bool:
     return process.started is not None and not process.ready_before(signalled)
 
@@ -224,7 +233,7 @@ class _Case(Record, frozen=True):
         if self.process.supervisor_kill:
             return _Class(ExitClass.KILLED, self.process.supervisor_kill)
         if not self.signal:
-            shown = "with an unknown status" if status is None else f"with status {status}"
+            shown = f"with {describe_status(status)}"
             if self.process.ended_by_removal:
                 kind = ExitClass.CRASHED if status else ExitClass.GRACEFUL
                 return _Class(kind, f"it had been removed from its cluster, and exited {shown}")
@@ -232,13 +241,15 @@ class _Case(Record, frozen=True):
         if self.signal == "KILL" and status in (None, -_number("KILL")):
             return _Class(ExitClass.KILLED, "terminated by SIGKILL from raftfleet")
         if status and status < 0 and not (self._by_sent_signal or status == self._graceful_status):
-            why = f"terminated by signal {-status}, which raftfleet did not send"
+            why = f"terminated by {describe_status(status)}, which raftfleet did not send"
             return _Class(ExitClass.CRASHED, why)
         return self._asked_to_stop(status)
 
     def _asked_to_stop(self, status: int | None) -> _Class:
         markers = self._markers()
-        status_text = "its exit status was not recorded" if status is None else f"status {status}"
+        status_text = (
+            "its exit status was not recorded" if status is None else describe_status(status)
+        )
         if "forced" in markers:
             return _Class(ExitClass.FORCED, f"its log shows a forced exit ({status_text})")
         watchdog = self.cluster.watchdog if self.cluster else None
@@ -283,7 +294,7 @@ class _Case(Record, frozen=True):
             return _Class(ExitClass.UNKNOWN, f"{status_text}, and {SILENT}", HINT_SILENT)
         missing_marker = next(name for name in self._wanted if name not in self._markers())
         kind = ExitClass.FORCED if self._may_force else ExitClass.CRASHED
-        text = f"status {status}, but its log does not contain {self.cluster.markers[missing_marker]!r}"
+        text = f"{describe_status(status)}, but its log does not contain {self.cluster.markers[missing_marker]!r}"
         return _Class(kind, text)
 
     def _proves(self, status: int | None, *, contradicts: bool) -> bool:

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 __all__ = ["OUTCOMES", "WriteHistory"]
 
-OUTCOMES = ("recovered", "overwritten", "vanished", "still unknown")
+OUTCOMES = ("applied", "overwritten", "not applied", "still unknown")
 
 
 class WriteHistory:
@@ -113,9 +113,7 @@ class WriteHistory:
         ``last`` holds the last value read for each key, and the time of that read.
         """
         return [
-            write
-            for write in self._unknown
-            if self._outcome(write, last, frozenset()) == "recovered"
+            write for write in self._unknown if self._outcome(write, last, frozenset()) == "applied"
         ]
 
     def count_unknown_outcomes(
@@ -123,8 +121,8 @@ class WriteHistory:
     ) -> Mapping[str, int]:
         """Count the writes that got no definite response, by their fate according to later reads.
 
-        The categories are "recovered" (the write was applied), "overwritten" (a later write
-        replaced it), "vanished" (it was not applied) and "still unknown".
+        The categories are "applied", "overwritten" (a later write replaced it), "not applied"
+        and "still unknown".
 
         ``last`` holds the last value read for each key and the time of that read. ``listed`` holds
         keys that are known to exist.
@@ -142,13 +140,13 @@ class WriteHistory:
     ) -> str:
         key = write.key
         if key in listed:
-            return "recovered"
+            return "applied"
         if key not in last or last[key][1] < write.t:
             return "still unknown"
         have, position = self.position(key, last[key][0]), self.position(key, write.value) or 0
         if have is None or have < position:
-            return "vanished"
-        return "recovered" if have == position else "overwritten"
+            return "not applied"
+        return "applied" if have == position else "overwritten"
 
 
 def _sent(write: ev.WriteEnded) -> tuple[float, float]:

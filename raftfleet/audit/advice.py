@@ -9,7 +9,7 @@ from msgspec.structs import replace
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
-    from raftfleet.journal.audit import AuditFinding
+    from raftfleet.journal.audit import AuditFinding, ClusterFacts
 
     from .rules import RuleSet
 
@@ -17,7 +17,10 @@ __all__ = ["with_safe_restarts"]
 
 
 def with_safe_restarts(
-    findings: Sequence[AuditFinding], unchecked: Collection[str], rules: RuleSet
+    findings: Sequence[AuditFinding],
+    unchecked: Collection[str],
+    rules: RuleSet,
+    facts: ClusterFacts,
 ) -> Iterator[AuditFinding]:
     """Add the restart procedure to each fix that needs one, or withhold the fix if it is unsafe.
 
@@ -25,6 +28,8 @@ def with_safe_restarts(
     like any other, because accepting it does not prevent the damage.
     """
     procedure = f"{_caution(unchecked, rules)}How to restart: {rules.restart_procedure}"
+    if any(node.values.get("supervisor") == "pod" for node in facts.nodes.values()):
+        procedure = f"{procedure.removesuffix('.')}. Editing the manifest of a static pod restarts it immediately"
     for finding in findings:
         if not finding.fix_restarts:
             yield finding
@@ -37,7 +42,7 @@ def with_safe_restarts(
             fix = f"do not apply this fix yet, because it restarts nodes. Resolve {_names(first)} first, and repeat the audit to get this fix"
         elif blockers:
             fix = f"first prepare the fix for {_names(blockers)}, and apply them together: {fix}"
-        yield replace(finding, fix=fix)
+        yield replace(finding, fix=fix, restart_advice="" if first else procedure)
 
 
 def _names(findings: Sequence[AuditFinding]) -> str:

@@ -478,7 +478,7 @@ rules:
     applies: not deployed and running
     when: replaced_binary
     evidence: "{{ replaced_binary }} is no longer the file that the node runs"
-    consequence: the next crash or restart runs another binary, at a time that nobody chose
+    consequence: the next crash or restart runs another binary, possibly in the middle of an incident
     fix: >-
       check in the release notes that the installed version supports a rolling upgrade from the running version, and restore the earlier
       binary if it does not. Otherwise take a backup, because an upgrade can be irreversible, and restart the nodes
@@ -544,7 +544,7 @@ rules:
     evidence: >-
       {{ item }} is {{ next_settings.get(item, 'not set') }} in {{ settings_source }},
       but {{ running_settings.get(item, 'not set') }} in the running process
-    consequence: the next crash or restart changes the node's behaviour, at a time that nobody chose
+    consequence: the next crash or restart changes the node's behaviour, possibly in the middle of an incident
     fix: >-
       make the configuration match the running process, which needs no restart. Apply the change with a restart only if it is intended,
       and affects neither the node's identity and addresses nor the location and format of its data

@@ -37,7 +37,7 @@ def evaluate(facts: ClusterFacts, rules: RuleSet) -> Audit:
     recommended = shared.values.get("recommendations", ())
     findings += _from_recommendations(recommended, rules)
     unchecked += _unchecked_recommendations(facts, rules)
-    findings = [*with_safe_restarts(findings, {entry.rule for entry in unchecked}, rules)]
+    findings = [*with_safe_restarts(findings, {entry.rule for entry in unchecked}, rules, facts)]
     today = dt.datetime.fromtimestamp(facts.collected, tz=dt.UTC).date()
     findings = [_with_acceptance(finding, facts.accepted, today) for finding in findings]
     findings.sort(key=lambda finding: (finding.accepted is not None, not finding.critical))

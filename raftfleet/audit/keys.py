@@ -11,7 +11,7 @@ TOP: Final = {
     "format": "The syntax of the product's configuration files: `lines`, `yaml`, `toml` (with dotted keys) or `blocks`. The default is `discovery.format` of the description.",
     "facts": "The facts to read, by name. A fact is a mapping, or only the expression for its `value`.",
     "rules": "The rules, by name.",
-    "restart_procedure": "How to restart the product's nodes safely: the precondition, the order, what to wait for, and the side effects. It is added to every fix with `fix_restarts`.",
+    "restart_procedure": "How to restart the product's nodes safely: the precondition, the order, what to wait for, and the side effects. A report prints it once, and every fix with `fix_restarts` refers to it.",
     "recommendations_with_restart": "The names of the recommendations that take effect only after a restart. They are treated like rules with `fix_restarts`.",
 }
 
@@ -122,7 +122,7 @@ RULE: Final = {
     "evidence": "A template for the observation. Required.",
     "consequence": "A template that describes what would happen. Required.",
     "fix": "A template that describes the fix. Required.",
-    "fix_restarts": "`true`, or a condition under which the fix stops or restarts nodes. The fix then ends with `restart_procedure`. It is withheld while another finding blocks restarts.",
+    "fix_restarts": "`true`, or a condition under which the fix stops or restarts nodes. The fix then refers to `restart_procedure`, or ends with it in JSON and JUnit. It is withheld while another finding blocks restarts.",
     "blocks_restarts": "A condition under which no other fix is allowed to restart a node. It refuses no drill, so prefer `refuses`. By default it is true if the finding refuses `restart`, `quick-restart`, `failover` or `node-loss`.",
     "extends": "`true` to replace only the given keys of the earlier rule with this name.",
     "refuses": "The [events](../concepts/safety.md#drills-that-would-cause-lasting-damage) that the finding makes harmful, as a list, or as a mapping from each event to a condition. The audit advises against them, and refuses drills that can cause them. A condition that cannot be evaluated counts as true.",

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.exits import describe_status
 from raftfleet.journal import events as ev
 
 from .finding import Check, Examines, Finding, Severity
@@ -136,7 +137,7 @@ def _end(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
     is_target = any(process.node in fault.targets for fault in attempts)
     although = "" if is_target else ", although the drill did not target it"
     if process.exited is not None and window.inside(process.exited_index):
-        text = f"{process.node} exited unexpectedly (status {process.exited.status}){although}"
+        text = f"{process.node} exited unexpectedly ({describe_status(process.exited.status)}){although}"
         yield Finding(_NAME, Severity.VIOLATION, text, process.node, t=process.exited.at.hi)
     elif process.rebooted and window.inside(process.vanished_index):
         text = f"the host of {process.node} rebooted unexpectedly, which ended the node's process"

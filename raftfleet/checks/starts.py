@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from raftfleet.analysis.exits import describe_status
 from raftfleet.analysis.readiness import abandoned_wait, expired_wait
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
@@ -93,7 +94,7 @@ def _process(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
     elif process.exited is not None and not stop_wanted and window.inside(process.exited_index):
         at = process.exited.at.hi
         if not window.without_power(process.node, at):
-            text = f"exited after it became ready (status {process.exited.status})"
+            text = f"exited after it became ready ({describe_status(process.exited.status)})"
             yield _ended(window, process, text, at)
 
 
@@ -108,7 +109,7 @@ def _never_ready(
             process.node,
         )
     elif process.exited is not None:
-        text = f"exited before it was ready (status {process.exited.status})"
+        text = f"exited before it was ready ({describe_status(process.exited.status)})"
         yield _ended(window, process, text, process.exited.at.hi)
     elif process.rebooted:
         text = f"the host of {process.node} rebooted before the node was ready"

@@ -14,7 +14,7 @@ from raftfleet.analysis.replica_reads import ReadRound, keys_known_to_exist, las
 from raftfleet.analysis.write_rate import generated_writes
 
 from .data_loss_limit import exceeded_loss_limit
-from .finding import Check, Examines, Finding, Severity
+from .finding import Check, Examines, Finding, Severity, count_of
 from .missing_evidence import HINT_RERUN
 from .unread_data import unverified_writes
 
@@ -105,7 +105,7 @@ def _followed_up(history: WriteHistory, read: list[ReadRound]) -> Iterator[Findi
     total = sum(outcomes.values())
     if total:
         parts = ", ".join(f"{count} {outcome}" for outcome, count in outcomes.items() if count)
-        text = f"{total} writes had an unknown outcome. Reading them back showed: {parts}"
+        text = f"{count_of(total, 'unacknowledged write')} had an unknown outcome, which is not data loss. Reading back showed: {parts}"
         yield Finding(_NAME, Severity.NOTE, text)
 
 

@@ -236,8 +236,11 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
         items: The names of all affected objects, such as topics or files.
         evidence: The observations. For a long list of ``items``, only the first are described.
         consequence: What would happen.
+        fix: The complete instructions, including ``restart_advice``.
         refuses: The events that the finding makes harmful. Advice and refusals derive from them.
         fix_restarts: Whether the fix stops or restarts nodes.
+        restart_advice: The end of ``fix`` that explains how to restart nodes safely, or "". It is
+            the same for all findings of a cluster.
         blocks_restarts: Whether a restart is unsafe until this finding is resolved.
         accepted: The valid entry of `accepted_findings` that covers this finding, if any.
         note: A remark about an entry of `accepted_findings` that does not cover it.
@@ -253,6 +256,7 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
     fix: str
     refuses: tuple[Hazard, ...] = ()
     fix_restarts: bool = False
+    restart_advice: str = ""
     blocks_restarts: bool = False
     accepted: AcceptedFinding | None = None
     note: str = ""
@@ -266,6 +270,11 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
     def fails(self) -> bool:
         """Whether the finding is critical and has not been accepted."""
         return self.critical and self.accepted is None
+
+    @property
+    def steps(self) -> str:
+        """The fix without ``restart_advice``. Show it only together with that advice."""
+        return self.fix.removesuffix(f". {self.restart_advice}")
 
     @property
     def short_fix(self) -> str:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from msgspec.structs import replace
+
 from .audit_file import audit_json, read_audits
 from .junit import Suite, suites_xml
 from .junit_cases import Case
@@ -11,7 +13,7 @@ from .markdown import escaped
 from .text import one_line, wrapped
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from raftfleet.journal.audit import Audit, AuditFinding
 
@@ -23,18 +25,18 @@ __all__ = [
     "audit_junit",
     "audit_markdown",
     "finding_line",
+    "finding_rows",
     "markdown_lines",
     "read_audits",
+    "restart_advice",
     "show_audit",
     "show_finding",
+    "show_restart_advice",
     "unchecked_line",
     "unchecked_lines",
 ]
 
 _WIDEST: Final = 120
-_MOST_LINES: Final = 12
-_NEVER_SHORTENED: Final = ("fix", "unchecked", "passed", "n/a")
-"""Half of a procedure is dangerous, and a shortened list would hide rules or their reason."""
 _LABEL: Final = 10
 _LISTED: Final = 6
 
@@ -60,6 +62,20 @@ def finding_line(finding: AuditFinding) -> str:
     return one_line(f"{_label(finding)}: {_title(finding)}: {first}{also}")
 
 
+def finding_rows(finding: AuditFinding) -> list[tuple[str, str]]:
+    """Return a finding's (label, text) rows for a report that prints `restart_advice` below them."""
+    if not finding.restart_advice:
+        return finding.details
+    # The reference precedes the steps, because a reader may carry them out while reading.
+    fix = f'this fix restarts nodes, so FIRST read "restarts" below. Steps: {finding.steps}'
+    return replace(finding, fix=fix).details
+
+
+def restart_advice(findings: Iterable[AuditFinding]) -> str:
+    """Return the advice to which the `finding_rows` of one cluster refer, or "" if none does."""
+    return next(filter(None, (finding.restart_advice for finding in findings)), "")
+
+
 def unchecked_line(audit: Audit) -> str:
     """Return one line that names the unchecked rules and the privileges they need, or ""."""
     rules = [*dict.fromkeys(entry.rule for entry in audit.unchecked)]
@@ -81,20 +97,27 @@ def unchecked_lines(audit: Audit) -> list[str]:
 
 def _show_row(terminal: Terminal, label: str, text: str, indent: int, style: str = "") -> None:
     width = max(min(terminal.width, _WIDEST) - indent - _LABEL, 20)
-    most = len(text) if label in _NEVER_SHORTENED else _MOST_LINES
-    for number, line in enumerate(wrapped(one_line(text), width, most=most)):
+    for number, line in enumerate(wrapped(one_line(text), width)):
         head = " " * indent + ("" if number else label).ljust(_LABEL)
         terminal.parts((head, style), (line, ""))
 
 
 def show_finding(terminal: Terminal, finding: AuditFinding, indent: int = 0) -> None:
-    """Print a finding with its evidence, its effect and its fix."""
+    """Print a finding with its evidence, its effect and its fix. `show_restart_advice` has to follow."""
     style = "dim" if finding.accepted else "bold red" if finding.critical else "yellow"
     _show_row(terminal, _label(finding), _title(finding), indent, style)
     previous = ""
-    for label, text in finding.details:
+    for label, text in finding_rows(finding):
         _show_row(terminal, "" if label == previous else label, text, indent + 2, "dim")
         previous = label
+
+
+def show_restart_advice(
+    terminal: Terminal, findings: Iterable[AuditFinding], indent: int = 0
+) -> None:
+    """Print how to restart nodes safely, if the fix of one of these findings needs that."""
+    if advice := restart_advice(findings):
+        _show_row(terminal, "restarts", advice, indent, "bold yellow")
 
 
 def show_audit(terminal: Terminal, audit: Audit, *, verbose: bool = False) -> None:
@@ -106,6 +129,7 @@ def show_audit(terminal: Terminal, audit: Audit, *, verbose: bool = False) -> No
         _show_row(terminal, "no login", denial, 0, "bold red")
     for finding in audit.findings:
         show_finding(terminal, finding)
+    show_restart_advice(terminal, audit.findings)
     for error in audit.errors:
         _show_row(terminal, "error", error, 0, "red")
     for line in unchecked_lines(audit):
@@ -122,7 +146,9 @@ def markdown_lines(audit: Audit) -> Iterator[str]:
     yield from (f"- **no login** {escaped(denial)}" for denial in audit.facts.denials)
     for finding in audit.findings:
         yield f"- **{_label(finding)}** {escaped(_title(finding))}"
-        yield from (f"  - {label}: {escaped(text)}" for label, text in finding.details)
+        yield from (f"  - {label}: {escaped(text)}" for label, text in finding_rows(finding))
+    if advice := restart_advice(audit.findings):
+        yield f"- **restarts** {escaped(advice)}"
     yield from (f"- **error** {escaped(error)}" for error in audit.errors)
     yield from (f"- **not checked** {escaped(line)}" for line in unchecked_lines(audit))
 

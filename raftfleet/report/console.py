@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final, Self
 
+from raftfleet.analysis.exits import describe_status
 from raftfleet.journal import events as ev
 from raftfleet.journal.cleanup_events import SetupReplaced
 from raftfleet.journal.feature_events import Alert
@@ -302,15 +303,18 @@ class ClusterLines:
         self._terminal.line(f"  {event.node} is up (pid {event.incarnation.pid}){seen}", "dim")
 
     def _exited(self, event: ev.NodeExited) -> None:
-        status = "an unknown status" if event.status is None else f"status {event.status}"
+        status = describe_status(event.status)
         if event.latency is None:
             self._terminal.line(f"  {event.node} exited unexpectedly with {status}", "red")
             return
         if event.signal == REBOOT:
             self._terminal.line(f"  the host of {event.node} has rebooted", "dim")
             return
-        after = f"{seconds(event.latency)} after SIG{event.signal.removeprefix('SIG')}"
-        self._terminal.line(f"  {event.node} exited with {status}, {after}", "dim")
+        signal = f"SIG{event.signal.removeprefix('SIG')}"
+        how = "" if status == signal else f" with {status},"
+        self._terminal.line(
+            f"  {event.node} exited{how} {seconds(event.latency)} after {signal}", "dim"
+        )
 
     def _not_exited(self, event: ev.NodeNotExited) -> None:
         self._terminal.line(f"  {event.node} is still running after {event.waited:.1f} s", "red")

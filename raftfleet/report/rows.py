@@ -25,7 +25,7 @@ class ResultRow(NamedTuple):
     ``minor`` line after a run with several drills, to leave room for the table of drills. A
     ``routine`` line is left to the reports, unless it shows a problem. An ``urgent`` line reports
     lasting damage or qualifies the verdict. It precedes even the cause of a failure, and is not
-    shortened for other lines. The terminal shows ``brief``, if it is set, instead of a truncated text.
+    shortened for other lines. The terminal shows ``brief``, if it is set, if space is short.
     """
 
     about: str

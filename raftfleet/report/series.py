@@ -63,11 +63,11 @@ def show_series(series: Series, folder: Path, out: Terminal) -> None:
             out.parts((f"{'' if number else what:<10}", "dim"), (line, ""))
     for about, text, verdict, *_ in (row for row in series_rows(series) if not row.is_unremarkable):
         colour = "" if verdict is Verdict.PASS else _COLOURS[verdict]
-        for more, line in enumerate(wrapped(one_line(text), _TEXT, most=4)):
+        for more, line in enumerate(wrapped(one_line(text), _TEXT)):
             out.parts((f"{'' if more else about:<10}", "dim"), (line, colour))
     for severity, text in problems(series):
         colour = "red" if severity is Severity.VIOLATION else "yellow"
-        for more, line in enumerate(wrapped(text, _TEXT, most=4)):
+        for more, line in enumerate(wrapped(text, _TEXT)):
             out.parts((f"{'' if more else FINDING_LABELS[severity]:<10}", "dim"), (line, colour))
     page = folder / "report.html"
     out.parts((f"{'report':<10}", "dim"), (str(page if page.exists() else folder), ""))

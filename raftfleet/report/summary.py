@@ -5,6 +5,7 @@ from __future__ import annotations
 import shlex
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.exits import describe_status
 from raftfleet.checks import Outcome, Severity, Verdict, cause_first
 from raftfleet.checks.finding import count_of
 from raftfleet.claims import unknowns
@@ -19,7 +20,7 @@ from .scope_text import scope_text
 from .summary_footer import show_closing
 from .terminal import Terminal
 from .text import aligned, duration_range, one_line, seconds
-from .unknown_claims import describe_unknowns
+from .unknown_claims import by_reason, describe_unknowns
 from .verdict_lines import format_verdict
 from .verdict_summary import summarize_verdict
 
@@ -105,8 +106,8 @@ def _show_drill(
         for line in report.details(drill):
             out.line(f"  {line}")
     _show_findings(out, [f for f in findings if f.severity is not Severity.VIOLATION], argv)
-    for claim in unknowns(drill.claims):
-        out.line(f"  {describe_unknowns([claim])}", "dim" if claim.minor else "yellow")
+    for claims in by_reason(unknowns(drill.claims)):
+        out.line(f"  {describe_unknowns(claims)}", "dim" if claims[0].minor else "yellow")
     out.line(f"  evidence: {_evidence(drill)}", "dim")
 
 
@@ -190,7 +191,7 @@ def _timeline_row(timeline: Timeline) -> tuple[str, ...]:
 def _show_exits(out: Terminal, exits: Sequence[Exit]) -> None:
     if not exits:
         return
-    head = ("node", "class", "latency", "signal", "status")
+    head = ("node", "class", "latency", "signal sent", "exited with")
     rows = [head, *(_exit_row(exit_) for exit_ in exits)]
     out.line("  exits")
     for row, line in zip(rows, aligned(rows), strict=True):
@@ -203,7 +204,7 @@ def _exit_row(exit_: Exit) -> tuple[str, ...]:
         f"{exit_.kind}{' (late)' if exit_.late else ''}",
         seconds(exit_.latency),
         f"SIG{exit_.signal}" if exit_.signal else "none",
-        "?" if exit_.status is None else str(exit_.status),
+        describe_status(exit_.status),
     )
 
 

@@ -47,5 +47,7 @@ def _show_cluster(out: Terminal, journal: Journal) -> None:
     described = journal.of(ClusterDescribed)
     if described:
         cluster = described[-1]
-        nodes = ", ".join(f"{node.name} ({node.address})" for node in cluster.nodes)
+        nodes = ", ".join(
+            node.name + f" ({node.address})" * (node.address != node.name) for node in cluster.nodes
+        )
         out.line(f"cluster: {cluster.product}, {nodes}")

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 __all__ = [
     "aligned",
     "cells",
+    "command_lines",
     "cut",
     "duration_range",
     "one_line",
@@ -28,6 +29,7 @@ __all__ = [
 
 _JOINED = {"Mn", "Me"}
 _WORD_OR_COMMAND = re.compile(r"[^\s`]*`[^\s`]*raftfleet [^`]*`\S*|\S+")
+_SHELL_WORD = re.compile(r"""(?:'[^']*'|"[^"]*"|\S)+""")
 _MILLISECONDS_BELOW = 0.0995
 
 
@@ -72,16 +74,17 @@ def shortened(text: str, width: int) -> str:
     return f"{cut(text, max(width - 1 - cells(end), 0))}…{end}"
 
 
-def wrapped(text: str, width: int, *, most: int) -> list[str]:
-    """Wrap text to at most ``most`` lines of ``width`` columns, with an ellipsis if truncated.
+def wrapped(text: str, width: int, *, most: int | None = None) -> list[str]:
+    """Wrap text to ``width`` columns. Lines beyond ``most`` are replaced by an ellipsis.
 
-    A raftfleet command in backticks stays on one line if it fits, so that it can be pasted.
+    A raftfleet command in backticks stays on one line, or is continued with backslashes, so that it
+    can be pasted.
     """
     lines = [""]
     units = (" ".join(unit.split()) for unit in _WORD_OR_COMMAND.findall(text))
-    for word in (w for unit in units for w in ([unit] if cells(unit) <= width else unit.split())):
+    for word in (piece for unit in units for piece in _pieces(unit, width)):
         rest = word
-        if lines[-1] and cells(f"{lines[-1]} {rest}") <= width:
+        if lines[-1] and not lines[-1].endswith(" \\") and cells(f"{lines[-1]} {rest}") <= width:
             lines[-1] += f" {rest}"
             continue
         while rest:
@@ -91,9 +94,35 @@ def wrapped(text: str, width: int, *, most: int) -> list[str]:
     lines = lines[1:] if len(lines) > 1 else lines
     return (
         lines
-        if len(lines) <= most
+        if most is None or len(lines) <= most
         else [*lines[: most - 1], shortened(" ".join(lines[most - 1 :]), width)]
     )
+
+
+def _pieces(command: str, width: int) -> list[str]:
+    """Split a command that is too wide into continued lines, or else into words."""
+    if cells(command) <= width:
+        return [command]
+    lines = command_lines(_SHELL_WORD.findall(command), width)
+    return lines if max(map(cells, lines)) <= width else command.split()
+
+
+def command_lines(words: Sequence[str], width: int) -> list[str]:
+    """Wrap the quoted words of a command with backslashes. An option stays with its value."""
+    parts = [words[0]]
+    for word in words[1:]:
+        if parts[-1].startswith("-") and " " not in parts[-1] and not word.startswith("-"):
+            parts[-1] += f" {word}"
+        else:
+            parts.append(word)
+    lines = [parts[0]]
+    for part in parts[1:]:
+        if cells(f"{lines[-1]} {part}") > width - 2:
+            lines[-1] += " \\"
+            lines.append(part)
+        else:
+            lines[-1] += f" {part}"
+    return lines
 
 
 def one_line(text: str) -> str:

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from raftfleet.checks import DrillJudgement
     from raftfleet.claims import Unknown
 
-__all__ = ["UNKNOWN", "describe_unknowns", "unknowns_of_drills"]
+__all__ = ["UNKNOWN", "by_reason", "describe_unknowns", "unknowns_of_drills"]
 
 UNKNOWN: Final = "unknown"
 """The label of the line."""
@@ -36,6 +36,14 @@ def unknowns_of_drills(drills: Sequence[DrillJudgement]) -> Iterator[Unknown]:
         yield claim if len(names) == total else replace(claim, reason=f"in {where}, {claim.reason}")
 
 
+def by_reason(claims: Iterable[Unknown]) -> list[list[Unknown]]:
+    """Group the claims that differ only in their subject."""
+    groups: dict[tuple[str, str, bool], list[Unknown]] = {}
+    for claim in claims:
+        groups.setdefault((claim.label, claim.reason, claim.minor), []).append(claim)
+    return [*groups.values()]
+
+
 def describe_unknowns(claims: Iterable[Unknown], *, with_reasons: bool = True) -> str:
     """Return text such as "not tested: snapshots (none was sent); not compared: hashes (too large)"."""
     by_label: dict[str, dict[str, dict[str, None]]] = {}
@@ -43,7 +51,7 @@ def describe_unknowns(claims: Iterable[Unknown], *, with_reasons: bool = True) -
         reason = f" ({claim.reason})" if with_reasons else ""
         by_label.setdefault(claim.label, {}).setdefault(reason, {})[claim.subject] = None
     parts = []
-    for label, by_reason in by_label.items():
-        listed = (", ".join(subjects) + reason for reason, subjects in by_reason.items())
+    for label, reasons in by_label.items():
+        listed = (", ".join(subjects) + reason for reason, subjects in reasons.items())
         parts.append(f"{label}: {', '.join(listed)}")
     return one_line("; ".join(parts))

@@ -1,13 +1,15 @@
 """The verdict screen that is printed at the end of a run with drills.
 
-It fits a terminal of 80 columns and 24 rows, including the shell prompt, regardless of the
-length of names and the number of drills, nodes and findings.
+It aims to fit a terminal of 80 columns and 24 rows, including the shell prompt. To that end it
+leaves whole findings, results and clauses to the report. It grows rather than cut off a sentence.
 """
 
 from __future__ import annotations
 
 import math
+import re
 import shlex
+import textwrap
 from itertools import groupby
 from typing import TYPE_CHECKING
 
@@ -23,7 +25,7 @@ from .rows import ResultRow
 from .summary import show_judgement
 from .targets import without_role
 from .terminal import Terminal
-from .text import aligned, cells, one_line, shortened, wrapped
+from .text import aligned, cells, command_lines, one_line, shortened, wrapped
 from .unknown_claims import UNKNOWN
 from .verdict_lines import headline, result_rows, table_cells
 from .verdict_summary import summarize_verdict
@@ -60,8 +62,11 @@ _ALWAYS_SHOWN = (
     *("procedure", "simulated", "stopped", "assisted", "measured"),
 )
 """The labels of the main results, and of the lines that state the scope of a verdict."""
-_LINES_PER_RESULT = ((4, 4), (3, 4), (2, 4), (1, 4), (1, 3), (1, 2), (1, 1))
-"""The maximum lines of (a passed result, any other result). The first pair that fits is used."""
+_LINES_PER_RESULT = (4, 3, 2, 1)
+"""The lengths above which a result is abridged. The first with which all results fit is used."""
+_LONGEST_MESSAGE = 8
+"""The maximum lines of a finding's message, which can quote any amount of a node's output."""
+_LAST_CLAUSE = re.compile(r"(?<=\S)(?:; (?:[^;()]|\([^()]*\))+| \([^()]*\))$")
 
 
 def show_end(
@@ -87,16 +92,24 @@ def show_end(
         _show_refusal(terminal or Terminal(), summary, judgement.drills[0].findings[0])
 
 
+def _headline(summary: VerdictSummary) -> list[str]:
+    indent = " " * _LABEL
+    return textwrap.wrap(
+        headline(summary), _WIDTH, subsequent_indent=indent, break_on_hyphens=False
+    )
+
+
+def _show_headline(out: Terminal, summary: VerdictSummary) -> None:
+    out.line()
+    for line in _headline(summary):
+        out.line(line, f"bold {_COLOURS[summary.whole.verdict]}")
+
+
 def _show_refusal(out: Terminal, summary: VerdictSummary, reason: Finding) -> None:
     """Print the verdict of a run in which no drill could start, together with the reason."""
-    out.line()
-    out.line(shortened(headline(summary), _WIDTH), f"bold {_COLOURS[summary.whole.verdict]}")
-    lines = _lines(ResultRow("reason", reason.message), most=_HEIGHT - 5)
-    lines += (
-        _lines(ResultRow("next", runnable(reason.hint, summary.argv)), most=3)
-        if reason.hint
-        else []
-    )
+    _show_headline(out, summary)
+    lines = _lines(ResultRow("reason", reason.message))
+    lines += _lines(ResultRow("next", runnable(reason.hint, summary.argv))) if reason.hint else []
     for about, text, *_ in lines:
         out.parts((f"{about:<{_LABEL}}", "dim"), (text, ""))
 
@@ -109,40 +122,48 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
     details = runnable("`raftfleet report --details`", summary.argv).strip("`")
     if several or summary.failed_fast:  # the table or the cause needs the space
         answers = [answer for answer in answers if not answer.minor]
-    below = [ResultRow("report", str(_report(folder)))] if folder else []
-    below += _again(summary.argv, details)
-    room = _HEIGHT - 2 - sum(math.ceil((_LABEL + cells(line.text)) / _WIDTH) for line in below)
+    report = [ResultRow("report", str(_report(folder)))] if folder else []
+    again = _again(summary.argv, details, _COMMAND)
+    room = _HEIGHT - 1 - len(_headline(summary)) - _height([*report, *again])
     cause = next((finding for finding in summary.whole.look_at[:2] if finding.explains), None)
     quoted = _lines(ResultRow("log", cause.message), most=3) if cause else []
-    room -= bool(summary.recommendations) + len(quoted)
-    has_defect = summary.whole.has_failed or any(f.effects for f in summary.whole.look_at[:1])
-    reserved = _LOOK_AT_FAILURE if has_defect else _LOOK_AT
-    for_results = room - max(reserved, _LOOK_AT + 2 * bool(cause))
-    above = _result_lines(answers, for_results, can_omit=summary.whole.has_failed)
-    room -= len(above)
+    for_advice = len(_recommended(summary.recommendations, 0, details))
+    room -= for_advice + len(quoted)
     others = [
         replace(finding, hint=runnable(finding.hint, summary.argv))
         for finding in summary.whole.look_at
         if finding is not cause
     ]
+    wanted = len(_look_at(others, 0, details))
+    has_defect = summary.whole.has_failed or any(f.effects for f in summary.whole.look_at[:1])
+    reserved = max(wanted, _LOOK_AT_FAILURE if has_defect or cause else _LOOK_AT)
+    above = _result_lines(answers, room - reserved, can_omit=summary.whole.has_failed)
+    room -= len(above)
     if cause:  # the quotation gives way to the failure that it explains
-        wanted = len(_look_at(others[:1], _HEIGHT, details)) + (len(others) > 1)
         room += len(quoted)
-        quoted = _lines(ResultRow("log", cause.message), most=max(1, min(3, room - wanted)))
+        quoted = _lines(ResultRow("log", cause.message), most=max(2, min(3, room - wanted)))
         room -= len(quoted)
-    for_table = max(room - reserved, min(room - _LOOK_AT, _TABLE))
+    for_table = max(room - reserved, min(room - wanted, _TABLE))
     table = _table(summary.drills, for_table, details) if several and for_table >= _TABLE else []
     findings = _look_at(others, room - len(table), details, quoted)
-    room += len(quoted)
-    advice = _recommended(summary.recommendations, room + 1 - len(table) - len(findings), details)
+    room += len(quoted) + for_advice - len(table) - len(findings)
+    advice = _recommended(summary.recommendations, room, details)
+    if 0 < len(advice) - room < _height(again):  # the screen fits without the command
+        again = _again(summary.argv, details, 0)
 
-    out.line()
-    out.line(shortened(headline(summary), _WIDTH), f"bold {_COLOURS[summary.whole.verdict]}")
+    _show_headline(out, summary)
     leading, trailing = (findings, []) if summary.whole.has_failed else ([], findings)
     _show_rows(out, [*(line for line in above if line.urgent), *leading])
     for line, verdict in table[-1:] + table[:-1] if leading else table:  # the empty line separates
         out.line(line, _style(verdict))
-    _show_rows(out, [*(line for line in above if not line.urgent), *trailing, *advice, *below])
+    _show_rows(
+        out, [*(line for line in above if not line.urgent), *trailing, *advice, *report, *again]
+    )
+
+
+def _height(rows: Sequence[ResultRow]) -> int:
+    """Return the number of screen rows for lines that the terminal wraps itself."""
+    return sum(math.ceil((_LABEL + cells(row.text)) / _WIDTH) for row in rows)
 
 
 def _result_lines(rows: Sequence[ResultRow], room: int, *, can_omit: bool) -> list[ResultRow]:
@@ -150,8 +171,8 @@ def _result_lines(rows: Sequence[ResultRow], room: int, *, can_omit: bool) -> li
 
     With ``can_omit``, further results that show no problem are omitted if shortening is not enough.
     """
-    for passed, other in _LINES_PER_RESULT:
-        lines = [line for row in rows for line in _lines(row, most=_most(row, passed, other))]
+    for most in _LINES_PER_RESULT:
+        lines = [line for row in rows for line in _lines(_abridged(row, most))]
         if len(lines) <= room:
             return lines
     optional = [
@@ -167,11 +188,17 @@ def _result_lines(rows: Sequence[ResultRow], room: int, *, can_omit: bool) -> li
     return _result_lines([row for row in rows if row is not omitted], room, can_omit=True)
 
 
-def _most(row: ResultRow, passed: int, other: int) -> int:
-    """Return a result's maximum number of lines. One with a brief form is shortened early."""
-    if row.verdict is Verdict.PASS:
-        return passed
-    return min(other, max(2, passed)) if row.brief else other
+def _abridged(row: ResultRow, most: int) -> ResultRow:
+    """Shorten a result towards ``most`` lines. Only one that shows no problem loses its last clauses."""
+    if row.brief:
+        return row._replace(text=row.brief) if len(_lines(row)) > max(2, most) else row
+    text = row.text
+    while row.verdict is Verdict.PASS and not row.urgent and (last := _LAST_CLAUSE.search(text)):
+        text = text[: last.start()]
+        shorter = row._replace(text=f"{text} …")
+        if len(_lines(row)) > max(most, len(_lines(shorter))):
+            row = shorter
+    return row
 
 
 def _show_rows(out: Terminal, rows: Sequence[ResultRow]) -> None:
@@ -202,12 +229,9 @@ def _style(verdict: Verdict) -> str:
     return "" if verdict is Verdict.PASS else _COLOURS[verdict]
 
 
-def _lines(answer: ResultRow, *, most: int = 2) -> list[ResultRow]:
+def _lines(answer: ResultRow, *, most: int | None = None) -> list[ResultRow]:
     """Wrap a labelled result line to the screen width, without repeating the label."""
-    text, most = one_line(answer.text), 4 if answer.urgent else most
-    if answer.brief and len(wrapped(text, _TEXT, most=most + 1)) > most:
-        text = answer.brief
-    lines = wrapped(text, _TEXT, most=most)
+    lines = wrapped(one_line(answer.text), _TEXT, most=most)
     return [
         answer._replace(about="" if number else answer.about, text=line)
         for number, line in enumerate(lines)
@@ -217,7 +241,7 @@ def _lines(answer: ResultRow, *, most: int = 2) -> list[ResultRow]:
 def _look_at(
     findings: Sequence[Finding], room: int, details: str, quoted: Sequence[ResultRow] = ()
 ) -> list[ResultRow]:
-    """Return the lines that show the most important findings, at most ``room`` of them.
+    """Return the lines that show the most important finding, and others that fit into ``room``.
 
     The label of a finding states its effect on the verdict. At most one finding per check is shown.
     ``details`` is the command that shows all of them. The ``quoted`` log line follows the first
@@ -236,16 +260,10 @@ def _look_at(
     for finding in _one_per_check(wanted)[:_FINDINGS]:
         left = room - len(lines) - (len(findings) > shown + 1)
         verdict = Verdict.FAIL if finding.severity is Severity.VIOLATION else Verdict.INCONCLUSIVE
-        advice = ResultRow("", f"next: {finding.hint}")
-        hint = (
-            _lines(advice, most=2 + (left > 5) + (left > 8))
-            if finding.hint and not finding.is_effect
-            else []
-        )
-        most = 2 if shown else max(1, min(3, left - len(hint)))
         label = "  effect" if finding.is_effect else FINDING_LABELS[finding.severity]
-        text = ResultRow(label, _shorten_finding(finding, most), verdict)
-        more = _lines(text, most=most) + hint
+        more = _lines(ResultRow(label, _shorten_finding(finding, _LONGEST_MESSAGE), verdict))
+        if finding.hint and not finding.is_effect:
+            more += _lines(ResultRow("", f"next: {finding.hint}"))
         if shown and len(more) > left:
             break
         lines += more
@@ -274,7 +292,7 @@ def _one_per_check(findings: Sequence[Finding]) -> list[Finding]:
 def _recommended(
     recommendations: Sequence[Recommendation], room: int, details: str
 ) -> list[ResultRow]:
-    """Return the lines that recommend changes of settings, shortened to fit into ``room`` lines."""
+    """Return the lines that recommend changes of settings, with the details that fit into ``room``."""
     if not recommendations:
         return []
     for shown in (3, 2, 0):
@@ -282,7 +300,7 @@ def _recommended(
         for advice in recommendations:
             lines += _lines(ResultRow("recommend", advice.change))
             for label, text in advice.details[:shown]:
-                lines += _lines(ResultRow("", f"{label}: {text}"), most=len(text))
+                lines += _lines(ResultRow("", f"{label}: {text}"))
         if any(
             label != "nodes" for advice in recommendations for label, _ in advice.details[shown:]
         ):
@@ -290,9 +308,8 @@ def _recommended(
         if len(lines) <= room:
             return lines
     more = f" and {len(recommendations) - 1} more" * (len(recommendations) > 1)
-    suffix = f"{more}: {details}"
-    change = shortened(one_line(recommendations[0].change), max(_TEXT - len(suffix), _MIN_NAME))
-    return [ResultRow("recommend", change + suffix)]
+    text = f"{recommendations[0].change}{more}; first read `{details}`"
+    return _lines(ResultRow("recommend", text))
 
 
 def _shorten_finding(finding: Finding, most: int) -> str:
@@ -304,30 +321,18 @@ def _shorten_finding(finding: Finding, most: int) -> str:
     text = f"{message} {check_tag(finding)}"
     for kept, least in ((one_line(finding.during), _TEXT // 2), ("", 1)):
         for room in range(most * _TEXT, least, -1):
-            if len(wrapped(text, _TEXT, most=most + 1)) <= most:
+            if len(wrapped(text, _TEXT)) <= most:
                 return text
             text = f"{shortened(message.removesuffix(kept), room)} {kept} {check_tag(finding)}"
     return text
 
 
-def _again(argv: Sequence[str], details: str) -> list[ResultRow]:
+def _again(argv: Sequence[str], details: str, most: int) -> list[ResultRow]:
     """Return the run's command line, wrapped so that it can be pasted into a shell."""
     if not argv:
         return []
-    parts = [program()]
-    for word in (one_line(shlex.quote(word)) for word in argv[1:]):
-        if parts[-1].startswith("-") and " " not in parts[-1] and not word.startswith("-"):
-            parts[-1] += f" {word}"  # an option and its value stay together
-        else:
-            parts.append(word)
-    lines = [parts[0]]
-    for part in parts[1:]:
-        if cells(f"{lines[-1]} {part}") > _TEXT - 2:
-            lines[-1] += " \\"
-            lines.append(part)
-        else:
-            lines[-1] += f" {part}"
-    if len(lines) > _COMMAND:
+    lines = command_lines([program(), *(one_line(shlex.quote(word)) for word in argv[1:])], _TEXT)
+    if len(lines) > most:
         return [ResultRow("again", f"too long to show here; `{details}` prints it")]
     return [ResultRow("" if number else "again", line) for number, line in enumerate(lines)]
 

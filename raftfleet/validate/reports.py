@@ -11,7 +11,13 @@ from raftfleet.checks import Severity, judge
 from raftfleet.errors import UsageError
 from raftfleet.journal import read_journal, write_file
 from raftfleet.journal.run_folder import REPORT
-from raftfleet.report.audit import audit_cases, markdown_lines, unchecked_lines
+from raftfleet.report.audit import (
+    audit_cases,
+    finding_rows,
+    markdown_lines,
+    restart_advice,
+    unchecked_lines,
+)
 from raftfleet.report.junit import Suite, suites_xml
 from raftfleet.report.junit_cases import Case
 from raftfleet.report.markdown import escaped
@@ -63,9 +69,14 @@ def as_json(result: Result) -> str:
 
 
 def _matrix(result: Result) -> dict[str, list[DrillResult | None]]:
-    """Map each drill's name to its result on each cluster, or None where it is not in the suite."""
+    """Map each drill that applies somewhere to its result on each cluster whose suite has it."""
     by_cluster = [{drill.drill: drill for drill in cluster.drills} for cluster in result.clusters]
-    names = dict.fromkeys(name for drills in by_cluster for name in drills)
+    names = dict.fromkeys(
+        name
+        for drills in by_cluster
+        for name, drill in drills.items()
+        if drill.outcome is not Outcome.NOT_APPLICABLE
+    )
     return {name: [drills.get(name) for drills in by_cluster] for name in names}
 
 
@@ -82,6 +93,8 @@ def as_html(result: Result) -> str:
         started=dt.datetime.fromtimestamp(result.started, tz=dt.UTC).strftime("%Y-%m-%d %H:%M UTC"),
         regressed=wording.regressed_drills(result),
         wording=wording,
+        finding_rows=finding_rows,
+        restart_advice=restart_advice,
         unchecked_lines=unchecked_lines,
     )
 
@@ -143,9 +156,8 @@ def _details(cluster: ClusterResult) -> Iterator[str]:
     for drill in cluster.drills:
         yield from (f"{drill.drill}, {label}: {text}" for label, text in wording.remarks(drill))
     yield from (recommendation.sentence for recommendation in wording.recommendations(cluster))
-    for drill in cluster.drills:
-        if drill.outcome is Outcome.NOT_APPLICABLE and not drill.irrelevant:
-            yield f"{drill.drill}, {drill.outcome}: {drill.reason}"
+    for (outcome, reason), names in wording.omitted_drills(cluster).items():
+        yield f"{', '.join(names)}, {outcome}: {reason}"
 
 
 # --- JUnit -------------------------------------------------------------------------------------

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from raftfleet.checks import Verdict
 from raftfleet.journal.run_folder import REPORT
 from raftfleet.report import Terminal
-from raftfleet.report.text import aligned, one_line
+from raftfleet.report.text import aligned, cells, one_line
 from raftfleet.suggestions import program
 
 from . import wording
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 __all__ = ["show_result"]
 
 _HEIGHT: Final = 25
+_TEXT: Final = 76
 _FEWEST_ROWS: Final = 3
 
 
@@ -170,10 +171,17 @@ def _show_remarks_briefly(terminal: Terminal, cluster: ClusterResult) -> None:
     _show_names(terminal, "recommended changes", settings, "bold")
     if cluster.audit:
         rules = dict.fromkeys(finding.rule for finding in wording.audit_findings(cluster))
-        text = f"audit: {cluster.audit.tally}" + f" ({', '.join(rules)})" * bool(rules)
-        show_wrapped(terminal, text, 2, most=1)
+        text = f"audit: {cluster.audit.tally}"
+        named = f"{text} ({', '.join(rules)})"
+        show_wrapped(terminal, named if rules and cells(named) <= _TEXT else text, 2)
 
 
 def _show_names(terminal: Terminal, label: str, names: Iterable[str], style: str = "") -> None:
-    if text := ", ".join(names):
-        show_wrapped(terminal, f"{label}: {text}", 2, style, most=1)
+    """Print as many whole names as fit on one line, and count the others."""
+    listed = [*names]
+    for count in range(len(listed), 0, -1):
+        more = f" and {len(listed) - count} more" * (count < len(listed))
+        text = f"{label}: {', '.join(listed[:count])}{more}"
+        if count == 1 or cells(text) <= _TEXT:
+            show_wrapped(terminal, text, 2, style)
+            return

@@ -8,7 +8,7 @@ import msgspec
 
 from raftfleet.checks import Verdict
 from raftfleet.messages import say
-from raftfleet.report.audit import finding_line, show_finding, unchecked_line
+from raftfleet.report.audit import finding_line, show_finding, show_restart_advice, unchecked_line
 from raftfleet.report.text import aligned, one_line, wrapped
 
 from .baseline import REGRESSED
@@ -45,7 +45,6 @@ __all__ = [
 ]
 
 _WIDEST: Final = 120
-_MOST_LINES: Final = 8
 STYLES: Final[dict[str, str]] = {
     Outcome.PASSED: "green",
     Outcome.FAILED: "red",
@@ -59,12 +58,10 @@ STYLES: Final[dict[str, str]] = {
 }
 
 
-def show_wrapped(
-    terminal: Terminal, text: str, indent: int = 0, style: str = "", *, most: int = _MOST_LINES
-) -> None:
-    """Print a text on at most ``most`` lines of the terminal, with its further lines indented more."""
+def show_wrapped(terminal: Terminal, text: str, indent: int = 0, style: str = "") -> None:
+    """Print a text wrapped to the width of the terminal, with its further lines indented more."""
     width = max(min(terminal.width, _WIDEST) - indent - 2, 20)
-    for number, line in enumerate(wrapped(one_line(text), width, most=most)):
+    for number, line in enumerate(wrapped(one_line(text), width)):
         terminal.line(" " * (indent + 2 * bool(number)) + line, style)
 
 
@@ -83,10 +80,10 @@ def show_recommendations(terminal: Terminal, advice: Iterable[Recommendation]) -
     for recommendation in advice:
         show_wrapped(terminal, f"recommended: {recommendation.change}", 2, "bold")
         for label, text in recommendation.details:
-            show_wrapped(terminal, f"{label}: {text}", 4, most=len(text))
+            show_wrapped(terminal, f"{label}: {text}", 4)
 
 
-def show_cluster_audit(terminal: Terminal, audit: Audit, findings: Iterable[AuditFinding]) -> None:
+def show_cluster_audit(terminal: Terminal, audit: Audit, findings: Sequence[AuditFinding]) -> None:
     """Print the findings that fail a validation in full, and the others briefly."""
     show_wrapped(terminal, f"audit: {audit.tally}", 2, "red" if audit.fails else "")
     for finding in findings:
@@ -96,7 +93,8 @@ def show_cluster_audit(terminal: Terminal, audit: Audit, findings: Iterable[Audi
         entry = finding.accepted
         remark = f"Until {entry.expires}: {entry.reason}" if entry else f"Fix: {finding.short_fix}"
         text = f"{finding_line(finding)}. {remark}"
-        show_wrapped(terminal, text, 4, "dim" if entry else "", most=len(text))
+        show_wrapped(terminal, text, 4, "dim" if entry else "")
+    show_restart_advice(terminal, (finding for finding in findings if finding.fails), 4)
     if unchecked := unchecked_line(audit):
         show_wrapped(terminal, unchecked, 4, "yellow")
 

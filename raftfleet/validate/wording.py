@@ -46,6 +46,7 @@ __all__ = [
     "limit_text",
     "measured",
     "objective_text",
+    "omitted_drills",
     "opt_in_lines",
     "recommendations",
     "regressed_drills",
@@ -177,6 +178,19 @@ def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:
         yield "note", drill.note
     if drill.outcome is Outcome.PASSED:
         yield from (("warning", message) for message in _first_per_check(drill, Severity.WARNING))
+
+
+def omitted_drills(cluster: ClusterResult) -> dict[tuple[Outcome, str], list[str]]:
+    """Return the names of the drills that did not run, by outcome and reason.
+
+    Drills that can never apply are left out, unless they may explain a problem of the cluster.
+    """
+    names: dict[tuple[Outcome, str], list[str]] = {}
+    for drill in cluster.drills:
+        is_relevant = cluster.problem or not drill.irrelevant
+        if is_relevant and not drill.final and drill.reason != cluster.problem:
+            names.setdefault((drill.outcome, drill.reason), []).append(drill.drill)
+    return names
 
 
 def regressions(drill: DrillResult) -> list[str]:

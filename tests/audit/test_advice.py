@@ -6,11 +6,16 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 import yaml
+from msgspec.structs import replace
 
 from raftfleet.audit import evaluate, load_rules
+from raftfleet.audit.advice import with_safe_restarts
 from raftfleet.cli import run
 from raftfleet.errors import SourceError
-from raftfleet.report.audit import audit_json
+from raftfleet.features.audit.refusal import refusal
+from raftfleet.journal.audit import Hazard
+from raftfleet.plan.hazards import PlannedHazard
+from raftfleet.report.audit import audit_cases, audit_json, audit_markdown
 from raftfleet.systems import system_named
 
 from .helpers import cluster_facts, findings_of, rules_of
@@ -60,6 +65,7 @@ def test_no_restart_is_advised_while_it_would_cause_damage(
     assert findings["change"].fix.startswith(
         "do not apply this fix yet, because it restarts nodes. Resolve broken (n2) first"
     )
+    assert not findings["change"].restart_advice
     assert "set it" not in findings["change"].fix
     assert "do not apply this fix yet" not in findings["broken"].fix
 
@@ -79,6 +85,40 @@ def test_a_long_fix_is_printed_whole(
     run(["audit", "--from", "stored.json"])
     assert "precaution" in capsys.readouterr().out
     assert "step step" not in findings_of(audit)["long"].short_fix
+
+
+def test_reports_print_the_restart_advice_once_and_each_fix_begins_with_a_reference(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    audit = audited(tmp_path, first=RESTARTS, second=RESTARTS, other={})
+    (tmp_path / "stored.json").write_text(audit_json([audit]))
+    monkeypatch.chdir(tmp_path)
+    run(["audit", "--from", "stored.json"])
+    for text in (" ".join(capsys.readouterr().out.split()), audit_markdown([audit])):
+        assert text.count("one by one") == text.count("Before you stop a node") == 1
+        assert text.partition("one by one")[0].count('"restarts" below. Steps: set it') == 2
+    assert sum("one by one" in case.text for case in audit_cases(audit)) == 2, (
+        "a case is read alone"
+    )
+
+
+def test_a_refusal_has_the_restart_advice_once(tmp_path: Path) -> None:
+    rule = RESTARTS | {"refuses": ["reboot"]}
+    audit = audited(tmp_path, first=rule, second=rule | {"fix": "move it"})
+    error = refusal(
+        {"": audit.findings}, [PlannedHazard(event=Hazard.REBOOT, node="n2", cluster="")]
+    )
+    assert error
+    assert error.hint.startswith("set it. move it. Before you stop a node")
+    assert error.hint.count("one by one") == 1
+
+
+@pytest.mark.parametrize("supervisor", ["systemd", "pod"])
+def test_static_pods_are_mentioned_only_if_a_node_is_one(tmp_path: Path, supervisor: str) -> None:
+    finding = replace(findings_of(audited(tmp_path, change=RESTARTS))["change"], fix="set it")
+    facts = cluster_facts("etcd", {"supervisor": supervisor}, {"supervisor": "systemd"})
+    (finding,) = with_safe_restarts([finding], (), rules_of("etcd"), facts)
+    assert ("static pod" in finding.restart_advice) == (supervisor == "pod")
 
 
 def test_a_rule_can_replace_only_the_fix_of_another(tmp_path: Path) -> None:

@@ -163,7 +163,7 @@ def test_s7_an_unknown_write_that_took_effect_is_no_failure_and_is_told() -> Non
         store["j"] = "1"
     judged = judge(cluster.read().end().journal())
     assert judged.verdict is Verdict.PASS
-    assert any("1 recovered" in text for text in messages(judged, Severity.NOTE))
+    assert any("1 applied" in text for text in messages(judged, Severity.NOTE))
 
 
 def test_s8_the_exit_of_another_process_is_not_the_nodes() -> None:

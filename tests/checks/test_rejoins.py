@@ -331,7 +331,7 @@ def test_a_bystander_that_is_gone_is_found(ask: Ask) -> None:
     assert [f.node for f in ask("bystanders-alive", cluster.end().journal())] == ["n2"]
     cluster = story("bystanders-alive").stop("n3").let(1).gone("n2", status=-9)
     (finding,) = ask("bystanders-alive", cluster.end().journal())
-    assert "unexpectedly (status -9)" in finding.message
+    assert "unexpectedly (SIGKILL)" in finding.message
 
 
 def test_when_every_node_was_touched_there_is_no_bystander(ask: Ask) -> None:

@@ -144,7 +144,7 @@ def test_unknown_writes_are_followed_up(ask: Ask) -> None:
     journal = with_changes(cluster.read().end().journal(), hidden)
     (note,) = ask("writes-survive", journal)
     assert note.severity is Severity.NOTE
-    assert note.message.endswith("1 recovered, 1 overwritten, 1 vanished, 1 still unknown")
+    assert note.message.endswith("1 applied, 1 overwritten, 1 not applied, 1 still unknown")
 
 
 def test_a_value_once_read_and_later_gone_is_lost_regardless_of_its_writes_outcome(

@@ -78,7 +78,7 @@ class Output:
     @property
     def unwrapped(self) -> str:
         """The text without its line breaks, which may lie within a sentence."""
-        return " ".join(self.text.split())
+        return " ".join(self.text.replace("\\\n", "").split())
 
 
 @dataclass(frozen=True)

@@ -29,7 +29,7 @@ class Result:
 
     @property
     def unwrapped(self) -> str:
-        return " ".join(self.text.split())
+        return " ".join(self.text.replace("\\\n", "").split())
 
 
 def commands(page: str) -> list[str]:

@@ -55,7 +55,7 @@ def test_a_run_at_a_glance(paper: io.StringIO, terminal: Terminal) -> None:
             "exit)",
         ]
     )
-    assert rows["n1"] == ["n1", "graceful", "0.199-0.201", "s", "SIGINT", "0"]
+    assert rows["n1"] == ["n1", "graceful", "0.199-0.201", "s", "SIGINT", "status", "0"]
     assert "evidence: stops 1 (minimum 1), failovers 1, leader_stops 1" in text
     assert "verdict: PASS" in text
     assert "cluster: told, n1 (127.0.0.1), n2 (127.0.0.1), n3 (127.0.0.1)" in text

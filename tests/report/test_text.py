@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import math
+import shlex
 import sys
 import unicodedata
 
 import pytest
 
 from raftfleet.journal.values import Interval
-from raftfleet.report.text import aligned, one_line, plain, seconds
+from raftfleet.report.text import aligned, one_line, plain, seconds, wrapped
 
 
 @pytest.mark.parametrize(
@@ -60,3 +61,15 @@ def test_intervals_are_written_as_people_read_them(interval: Interval | None, te
 def test_columns_begin_at_the_same_place() -> None:
     assert aligned([("a", "bb", "c"), ("aaa", "b", "c")]) == ["a    bb  c", "aaa  b   c"]
     assert aligned([]) == []
+
+
+@pytest.mark.parametrize("width", [32, 50, 70, 120])
+def test_a_wrapped_command_can_be_pasted(width: int) -> None:
+    command = (
+        "raftfleet history accept --cluster 'orders in eu' --drill isolate-leader --reason TEXT"
+    )
+    lines = wrapped(f"if it is intended, run `{command}`, and repeat", width)
+    pasted = "\n    ".join(lines).split("`")[1].replace("\\\n", "")
+    assert "\n" not in pasted
+    assert shlex.split(pasted) == shlex.split(command)
+    assert max(map(len, lines)) <= width

@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.checks import judge
+from raftfleet.checks import Finding, Severity, judge
+from raftfleet.checks.recommendations import Recommendation
 from raftfleet.journal import Journal
 from raftfleet.journal.events import Event, RunEnded, RunStarted
 from raftfleet.journal.values import Interval
@@ -18,6 +19,7 @@ from raftfleet.reasons import Cause, Reason
 from raftfleet.report import show_end
 from raftfleet.report.text import cells, duration_range
 from raftfleet.report.verdict_lines import result_rows
+from raftfleet.report.verdict_screen import show_verdict_screen
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story, with_changes
 
@@ -37,9 +39,15 @@ Show = Callable[..., str]
 
 @pytest.fixture
 def show(paper: io.StringIO, terminal: Terminal) -> Show:
-    """Print the end of a run; it always fits on the screen, with the prompt."""
+    """Print the end of a run; by default, it has to fit on the screen with the prompt."""
 
-    def show(story: Story | Journal, *argv: str, folder: Path = FOLDER, verbose: int = 0) -> str:
+    def show(
+        story: Story | Journal,
+        *argv: str,
+        folder: Path = FOLDER,
+        verbose: int = 0,
+        height: int = 23,
+    ) -> str:
         def told(event: Event) -> Event:
             return replace(event, argv=argv or COMMAND) if isinstance(event, RunStarted) else event
 
@@ -48,7 +56,7 @@ def show(paper: io.StringIO, terminal: Terminal) -> Show:
         show_end(judge(journal), journal, folder, terminal, verbose=verbose)
         screen = paper.getvalue()
         rows = sum(max(1, -(-cells(line) // 80)) for line in screen.splitlines())
-        assert verbose or rows <= 23, screen
+        assert verbose or rows <= height, screen
         return screen
 
     return show
@@ -211,7 +219,8 @@ def test_long_names_seven_nodes_and_many_groups_fit(show: Show, drills: int) -> 
     extra = [word for n in range(9) for word in ("-e", f"variable_{n}={'value' * 5}")]
     folder = Path("runs") / ("20261220T045747Z-" + "drill-" * 10 + "2378")
     for argv in ((), ("raftfleet", "drill", *extra), ("raftfleet", "drill", "x" * 150)):
-        screen = show(story, *argv, folder=folder)
+        # A single drill has five results that name a node, and each name exceeds a line.
+        screen = show(story, *argv, folder=folder, height=33 if drills == 1 else 23)
         assert str(folder) in screen
         assert "[check: writes-survive]" in answer(screen, "failed")
         assert ("prints it" in screen) == (len(argv) > 3)
@@ -230,10 +239,34 @@ def test_text_in_names_is_harmless(show: Show) -> None:
     assert "\x1b" not in show(story, "raftfleet", "drill", "\x1b[2J\nverdict: PASS")
 
 
-def test_a_shortened_finding_keeps_the_fault_that_explains_it(show: Show) -> None:
+def test_a_long_finding_keeps_the_fault_that_explains_it(show: Show) -> None:
     nodes = [f"n{number}-{'replica' * 7}" for number in range(3)]
     story = Story(nodes).running().everybody_listed().drill("node-list-complete")
     story.fault("clock-jump", nodes[0], clock_ahead=3600).peers(nodes[1], *nodes[1:]).let(60)
     screen = answer(show(story.undo("clock-jump", nodes[0]).end()), "failed")
-    assert "…" in screen
+    assert "…" not in screen
     assert f"while the clock of {nodes[0]} was an hour ahead" in screen
+
+
+@pytest.mark.parametrize("repeats", [1, 12, 30])
+def test_a_warning_its_command_and_a_setting_are_never_cut_off(
+    paper: io.StringIO, terminal: Terminal, repeats: int
+) -> None:
+    journal = failover(Story().running().drill("leader-moves", **STATED)).journal()
+    summary = summarize_verdict(judge(journal), journal)
+    message, hint = "it is slower, " * repeats + "again", "check this, " * repeats + "then accept"
+    warning = Finding("no-regression", Severity.WARNING, message, hint=hint)
+    texts = dict.fromkeys(Recommendation.__struct_fields__, "on")
+    advice = Recommendation(**texts | {"setting": "synchronous_mode_strict"})
+    whole = replace(summary.whole, look_at=(warning,))
+    show_verdict_screen(
+        terminal, replace(summary, whole=whole, recommendations=(advice,) * 9), FOLDER
+    )
+    assert answer(paper.getvalue(), "warning") == f"{message} [check: no-regression] next: {hint}"
+    assert answer(paper.getvalue(), "recommend").startswith(advice.change)
+
+
+def test_an_exit_by_a_signal_has_no_negative_status(show: Show) -> None:
+    screen = show(failover(Story().running().drill(), stop={"status": -2}), verbose=1)
+    assert "SIGINT SIGINT" in " ".join(screen.split())
+    assert " -2" not in screen

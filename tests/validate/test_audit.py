@@ -149,3 +149,16 @@ def test_changes_of_findings(old: Any, new: Any, expected: tuple[str, str] | Non
         assert changes == []
     else:
         assert [(c.kind, c.text.endswith(expected[1])) for c in changes] == [(expected[0], True)]
+
+
+def test_every_report_has_the_restart_advice_once(project: Project) -> None:
+    finding = replace(CRITICAL, fix="set it. leader-last", restart_advice="leader-last")
+    plant(project, audit_with(finding, replace(finding, rule="other")))
+    assert project.validate("--cluster", "east") == 3
+    page, markdown = (
+        (project.folder / "runs/latest" / name).read_text()
+        for name in ("report.html", "summary.md")
+    )
+    for text in (project.text.rpartition("audit: ")[2], page, markdown):
+        assert (text.count("FIRST"), text.count("leader-last")) == (2, 1)
+    assert (page.count('href="#restarts-1"'), page.count('id="restarts-1"')) == (2, 1)

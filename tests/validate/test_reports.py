@@ -256,3 +256,14 @@ def test_a_terminal_shows_the_running_drills_and_the_remaining_time(
         "western  checking recovery",
         "3 of 14 drills done, about 2 min 10 s left",
     ]
+
+
+def test_an_inapplicable_drill_is_listed_once_and_only_if_it_could_apply(project: Project) -> None:
+    def change(plan) -> None:
+        plan.drills[1].inapplicable, plan.drills[1].irrelevant = "it has no DCS", True
+
+    project.workers.change_plan, project.workers.inapplicable = change, {"east isolate-leader"}
+    project.validate("--cluster", "east")
+    for name in ("report.html", "summary.md"):
+        text = (project.folder / "runs/latest" / name).read_text()
+        assert [text.count(word) for word in ("crash", "no DCS", "isolate-leader")] == [0, 0, 1]

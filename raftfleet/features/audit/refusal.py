@@ -38,7 +38,10 @@ def refusal(
                 )
     if not refusing:
         return None
-    fixes = ". ".join(dict.fromkeys(finding.fix for finding in refusing))
+    steps: dict[str, dict[str, None]] = {}
+    for finding in refusing:
+        steps.setdefault(finding.restart_advice, {})[finding.steps] = None
+    fixes = ". ".join(text for advice, texts in steps.items() for text in (*texts, advice) if text)
     options = " ".join(dict.fromkeys(f"--ignore-finding {finding.rule}" for finding in refusing))
     return TaskError(
         Reason(

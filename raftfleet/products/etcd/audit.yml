@@ -3,8 +3,7 @@ format: yaml
 restart_procedure: >-
   begin only if all members are running and at least three of them vote. Change and restart one member at a time, the leader last.
   After each member, wait until `etcdctl endpoint status --cluster` shows all members with about the same applied index, and do not
-  continue if it does not. The member's clients have to reconnect, and writes pause while the leadership moves. Editing the manifest
-  of a static pod restarts it immediately
+  continue if it does not. The member's clients have to reconnect, and writes pause while the leadership moves
 recommendations_with_restart: [pre-vote, election-timeout, fsync]
 
 facts:
@@ -246,7 +245,7 @@ rules:
     applies: config_file_status
     when: config_file_status.changed
     evidence: "{{ config_file }} is newer than the running process"
-    consequence: the next crash or restart applies the changes, at a time that nobody chose
+    consequence: the next crash or restart applies the changes, possibly in the middle of an incident
     fix: >-
       review the changes. Undo those that are not intended, and those that affect the member's URLs, its use of TLS or the location of
       its data. Restart the members to apply the rest

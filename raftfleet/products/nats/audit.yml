@@ -264,7 +264,7 @@ rules:
       reason: &no_file the audit cannot locate the server's configuration file
     for_each: changed_files
     evidence: "{{ item }} was modified after the server loaded it"
-    consequence: the next crash or restart changes the server's behaviour, at a time that nobody chose
+    consequence: the next crash or restart changes the server's behaviour, possibly in the middle of an incident
     fix: >-
       review the change, and undo it unless it is intended. Then reload one server at a time with SIGHUP, and check its log for a rejected
       setting. A reload disconnects the clients that the new configuration does not authorize

@@ -229,7 +229,7 @@ rules:
     item: item.path
     when: item.changed
     evidence: "{{ item.path }} was changed after the node started"
-    consequence: the next crash or restart applies an untested configuration, at a time that nobody chose
+    consequence: the next crash or restart applies an untested configuration, possibly in the middle of an incident
     fix: >-
       review the change, and undo it unless it is intended. Then restart the node
     fix_restarts: true

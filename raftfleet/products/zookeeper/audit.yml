@@ -274,7 +274,7 @@ rules:
       reason: the file's age is no evidence in this set-up, and `4lw.commands.whitelist` does not have `conf`
     when: config_file_status.changed and running_settings in [none, next_settings]
     evidence: "{{ settings_source }} is newer than the running process"
-    consequence: the next crash or restart applies the changes, at a time that nobody chose
+    consequence: the next crash or restart applies the changes, possibly in the middle of an incident
     fix: >-
       review the changes, undo those that are not intended, and restart the servers. TLS and SASL between the servers have to be
       switched in stages, as ZooKeeper's administrator's guide describes

@@ -6,7 +6,7 @@ import math
 from typing import TYPE_CHECKING
 
 from raftfleet.analysis.absences import fault_spans
-from raftfleet.analysis.exits import plain_signal
+from raftfleet.analysis.exits import describe_status, plain_signal
 from raftfleet.analysis.operations import SWITCHOVER, operations_in
 from raftfleet.analysis.processes import processes_of
 from raftfleet.analysis.rejoins import ready_at
@@ -110,7 +110,7 @@ def _life(process: NodeProcess, following: NodeProcess | None, over: Interval) -
     if following and following.found and not following.started:  # raftfleet did not start it
         back = Interval(following.found[0].t, following.found[0].t)
     status = process.exited.status if process.exited else None
-    how = "" if status is None else f", exit status {status}"
+    how = "" if status is None else f" after it exited with {describe_status(status)}"
     yield Mark("down", gone, back, f"{node} is down{how}", "down")
 
 

@@ -12,6 +12,7 @@ import msgspec
 from jinja2 import Environment, FunctionLoader, MemcachedBytecodeCache
 from markupsafe import Markup, escape
 
+from raftfleet.analysis.exits import describe_status
 from raftfleet.disk_cache import DiskCache
 from raftfleet.report.finding_labels import check_name
 from raftfleet.report.text import seconds
@@ -47,6 +48,7 @@ def _environment() -> Environment:
         "allowed": _allowed,
         "check_name": check_name,
         "code": _code,
+        "describe_status": describe_status,
         "runnable": runnable,
         "seconds": seconds,
     }

@@ -213,7 +213,7 @@ class TestRestricted:
         for options in (["--limit", "n1,n2"], []):
             output = kafka.run("down", "-i", kafka.inventory, *options)
             assert output.code == 0, output.text
-        assert "n3 is still running after 30.0 s n3 exited with status -9" in output.unwrapped
+        assert "n3 is still running after 30.0 s n3 exited " in output.unwrapped
 
 
 def test_the_public_layout(tmp_path) -> None:

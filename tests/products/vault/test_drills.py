@@ -139,7 +139,7 @@ def test_no_node_is_stopped_without_enough_key_shares(cluster: Cluster) -> None:
 def test_heal_unseals_a_node_that_its_host_restarted(cluster: Cluster) -> None:
     fleet, active = cluster.fleet, cluster.leader()
     with fleet.start("drill", "crash", "-i", fleet.inventory, "-e", "victim=leader") as drill:
-        assert any(" exited with " in line for line in drill.stdout)
+        assert any(" exited " in line and " after SIG" in line for line in drill.stdout)
         drill.send_signal(signal.SIGKILL)
     cluster.hosts.until(active, "systemctl is-active vault", 90)
     assert cluster.is_sealed(active)

@@ -67,6 +67,8 @@ def test_each_timing_is_plotted_with_its_limit_and_changes(project: Path, open_p
     assert page.locator("#runs a[href]").count() == 110, "pruned runs have no link"
     page.set_viewport_size({"width": 380, "height": 700})
     expect(page.locator("html")).to_have_js_property("scrollWidth", 380)
+    beyond = "cells => cells.filter(cell => cell.getBoundingClientRect().right > 380).length"
+    assert page.locator("td").evaluate_all(beyond) == 0, "a phone shows every column"
 
 
 def test_a_dot_opens_the_report_of_its_run(project: Path, browser: Browser) -> None:

@@ -95,7 +95,10 @@ def test_failovers_of_an_isolated_leader_are_measured(name: str, cause: str) -> 
 
 def test_unknown_writes_that_were_applied_count_as_recovered() -> None:
     notes = [f["message"] for f in real("quorum-loss")["findings"]]
-    assert "8 writes had an unknown outcome. Reading them back showed: 8 recovered" in notes
+    assert (
+        "8 unacknowledged writes had an unknown outcome, which is not data loss. Reading back showed: 8 applied"
+        in notes
+    )
 
 
 @pytest.mark.parametrize(
