@@ -8,7 +8,7 @@
   drill:
     id: power-loss-all
     suite: {level: thorough, opt_in: [damage-data]}
-    evidence: {watched_percent: 80}
+    evidence: {watched_percent: 80, acknowledged_writes: 10}
     allow_quorum_loss: true
   tasks:
     - name: Cut the power of every node

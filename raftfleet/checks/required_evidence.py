@@ -39,7 +39,11 @@ _LONG: Final = 5.0
 def required_evidence(window: DrillFacts) -> dict[str, int]:
     """Return the minimum for each counter of `EVIDENCE` that has one."""
     usual = window.derived(_usual) if window.drill.standard else {}
-    return {name: count for name, count in (usual | window.drill.evidence).items() if count}
+    skipped = ("acknowledged",) if window.of(ev.WritesSkipped) else ()
+    required = usual | window.drill.evidence
+    return {
+        name: count for name, count in required.items() if count and not name.startswith(skipped)
+    }
 
 
 def _usual(window: DrillFacts) -> dict[str, int]:

@@ -129,7 +129,7 @@ class Declaration(Record, frozen=True):
 
     @property
     def writes(self) -> bool:
-        """Whether the drill requests a write workload, and so cannot pass without one."""
+        """Whether the drill requests a write workload."""
         return (
             (self.standard and not self.why_unverified)
             or any(
@@ -137,6 +137,17 @@ class Declaration(Record, frozen=True):
             )
             or bool(self.budget.keys() & {"outage", "latency"})
             or bool(_CHECKS_OF_WRITES.intersection((*self.expects, *self.forbids)))
+        )
+
+    @property
+    def depends_on_writes(self) -> bool:
+        """Whether the drill has a limit, a listed check or a total number that concerns its writes."""
+        if not self.standard:
+            return self.writes
+        return bool(
+            self.evidence.get("acknowledged_writes")
+            or self.budget.keys() & {"outage", "latency", "data_loss", LOST_WRITES}
+            or _CHECKS_OF_WRITES.intersection((*self.expects, *self.forbids))
         )
 
     @property

@@ -203,7 +203,9 @@ def _with_standard_client(cluster: FoundCluster) -> FoundCluster:
     """Enable the product's standard client, unless the user's inventory already has the cluster."""
     known = {"raft_system", "raft_standard_client"}
     is_new = not any(known & member.host.variables.keys() for member in cluster.nodes)
-    if is_new and cluster.system.name in product_sections("standard_client"):
+    system = cluster.system
+    only_messages = system.messaging and not system.writes
+    if is_new and (only_messages or system.name in product_sections("standard_client")):
         return with_added(cluster, raft_standard_client=True)
     return cluster
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from .fleet import Fleet
 
-__all__ = ["cluster_names", "cluster_switch", "cluster_variable"]
+__all__ = ["cluster_names", "cluster_switch", "cluster_variable", "has_standard_client"]
 
 
 def cluster_variable(fleet: Fleet, name: str) -> tuple[object, Mark | None]:
@@ -54,3 +54,10 @@ def cluster_names(fleet: Fleet, name: str) -> tuple[str, ...]:
     value, _ = cluster_variable(fleet, name)
     entries = value if isinstance(value, list) else str(value or "").split(",")
     return tuple(filter(None, (str(entry).strip() for entry in entries)))
+
+
+def has_standard_client(fleet: Fleet) -> bool:
+    """Return whether `raft_standard_client` is true, or holds the client's settings."""
+    name = "raft_standard_client"
+    value, _ = cluster_variable(fleet, name)
+    return isinstance(value, dict) or cluster_switch(fleet, name, default=False)

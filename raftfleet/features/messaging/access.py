@@ -31,6 +31,7 @@ def check_access(workload: Workload, cluster: Cluster) -> None:
     prefix = f"raftfleet-{os.urandom(3).hex()}-m1-"
     context = Context(workload, prefix, cluster.recorder, cluster.clock)
     user = "`validate`" if workload.optional else "every drill"
+    client = workload.name if workload.standard else f"{workload.name}, which {user} needs,"
 
     def check(node: str) -> None:
         with closing(context.connection(node, _LOGIN_TIMEOUT)) as connection:
@@ -38,7 +39,7 @@ def check_access(workload: Workload, cluster: Cluster) -> None:
                 connection.check_permissions()
             except ClientError as error:
                 raise UnreachableError(
-                    f"{node or cluster.name}: the messaging client {workload.name}, which {user} needs, failed: {error}",
+                    f"{node or cluster.name}: the messaging client {client} failed: {error}",
                     hint=context.hint(node, str(error)) or "check its settings in `raft_messaging`",
                 ) from None
 

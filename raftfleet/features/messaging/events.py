@@ -110,11 +110,13 @@ class MessagingOmitted(Event, frozen=True, kw_only=True, tag="messaging.omitted"
     ``reason`` is "" if they were not selected. Otherwise it explains why they could not run. If this
     event follows a workload's `MessagingDescribed`, the drill gave that workload up before any fault.
     ``covered`` names the part of the product that the drill's key-value writes reach, if known.
+    ``standard`` marks a standard client without its library or login, which a drill can pass without.
     """
 
     workloads: tuple[str, ...]
     reason: str = ""
     covered: str = ""
+    standard: bool = False
 
 
 class DeliveryChecked(Event, frozen=True, kw_only=True, tag="messaging.checked"):

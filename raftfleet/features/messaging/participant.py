@@ -47,6 +47,7 @@ class DrillMessaging(Producer):
         self._stop = stop
         self._token = os.urandom(3).hex()
         self._started = 0
+        self._skipped: dict[str, str] = {}
         self._traffic: dict[str, MessagingTraffic] = {}
 
     @property
@@ -63,13 +64,16 @@ class DrillMessaging(Producer):
 
         Unless the drill or the user requests them, they start only in place of direct writes.
         Returns a description of the problem if no requested message was acknowledged and there are
-        no direct writes.
+        no direct writes. A drill that does not depend on messages runs without a standard client
+        whose library or login is missing.
         """
         problem = self._start()
         if self.is_running:
             self._control.waits.raise_if_interrupted()
             self._control.waits.agreement(None)  # the new partitions can be Raft groups
-        if problem and not self._is_requested:
+        is_skipped = self._skipped and not self.is_running
+        problem = _joined(self._skipped) if is_skipped else problem
+        if problem and not (self._drill.depends_on_writes if is_skipped else self._is_requested):
             self._cluster.recorder.record(WritesSkipped(reason=problem))
             return ""
         return problem if self._control.writes.traffic is None else ""
@@ -79,7 +83,7 @@ class DrillMessaging(Producer):
         if not selection.runs_in(self._drill, cluster.system):
             return ""
         for omitted in selection.omitted:
-            cluster.recorder.record(omitted)
+            self._omit(omitted)
         if selection.workloads and cluster.simulated():
             names = tuple(workload.name for workload in selection.workloads)
             reason, covered = _SIMULATED * selection.requested, cluster.system.writes_cover
@@ -95,17 +99,23 @@ class DrillMessaging(Producer):
         usable = any(traffic.can_send for traffic in self._traffic.values())
         for name, problem in problems.items():
             traffic = self._traffic[name]
-            optional = traffic.workload.optional or not self._is_requested
+            standard = traffic.workload.is_skipped_for(problem)
+            optional = standard or traffic.workload.optional or not self._is_requested
             if optional and not (traffic.can_send or self._stop.is_set()):
                 traffic.disconnect()
                 traffic.remove(has_quorum=True)
-                cluster.recorder.record(MessagingOmitted(workloads=(name,), reason=problem))
+                self._omit(MessagingOmitted(workloads=(name,), reason=problem, standard=standard))
                 del self._traffic[name]
         for traffic in self._traffic.values():
             if traffic.can_send and (limits := self._retention_limits(traffic)):
                 name = traffic.workload.name
                 cluster.recorder.record(RetentionLimited(workload=name, limits=tuple(limits)))
         return "" if usable else _joined(problems)
+
+    def _omit(self, omitted: MessagingOmitted) -> None:
+        self._cluster.recorder.record(omitted)
+        if omitted.standard:
+            self._skipped |= dict.fromkeys(omitted.workloads, omitted.reason)
 
     def _retention_limits(self, traffic: MessagingTraffic) -> Sequence[RetentionLimit]:
         """Return the limits that the broker imposes on a workload's partitions, such as policies."""

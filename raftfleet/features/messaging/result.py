@@ -153,11 +153,13 @@ def _scope(window: DrillFacts) -> MessagingScope:
     )
     cannot_write = cluster is not None and "writes" in cluster.inapplicable
     did_not_write = bool(events) and not window.writes_via
+    tried = [event.workload for event in events]
+    tried += (name for event in omitted if event.standard for name in event.workloads)
     return MessagingScope(
         tested=tested,
         untested=tuple(name for event in omitted for name in event.workloads if name not in tested),
         only_messages=did_not_write or (cannot_write and bool(tested or omitted)),
         covered=next((event.covered for event in omitted), ""),
         simulated=bool(omitted and cluster and cluster.simulated),
-        given_up=tuple(dict.fromkeys(e.workload for e in events if e.workload not in tested)),
+        given_up=tuple(dict.fromkeys(name for name in tried if name not in tested)),
     )

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.api.settings import api_settings_of
-from raftfleet.errors import ExitCode, UsageError
+from raftfleet.errors import ExitCode, UnreachableError, UsageError
 from raftfleet.messages import say
-from raftfleet.project.cluster_variables import cluster_variable
+from raftfleet.project.cluster_variables import cluster_variable, has_standard_client
 from raftfleet.session.feature_run import FeatureRun
+from raftfleet.systems.drivers import MissingLibraryError
 
 from .access import check_access
 from .participant import DrillMessaging
@@ -38,6 +40,8 @@ _TLS_SETTINGS: Final = ("ca", "ca_file", "cert_file", "key_file", "server_name")
 class MessagingRun(FeatureRun):
     """The messaging workloads of a session's cluster."""
 
+    _rejection = ""
+
     def selection(self, nodes: Sequence[Node] = ()) -> Selection:
         """Return the messaging workloads that drills run. Raises `UsageError` for invalid settings.
 
@@ -57,6 +61,7 @@ class MessagingRun(FeatureRun):
             settings=self._variable(_SETTINGS),
             wanted=wanted,
             everything=everything,
+            standard=has_standard_client(fleet),
             base=fleet.system_folders[0],
         )
 
@@ -92,11 +97,24 @@ class MessagingRun(FeatureRun):
         self.selection()
 
     def check_access(self, control: Control) -> bool:
-        """Log in with each messaging client that drills run, and return whether there is any."""
+        """Log in with each messaging client that drills run, and return whether one has access."""
         workloads = self.selection(control.cluster.settings.nodes).workloads
         for workload in workloads:
-            check_access(workload, control.cluster)
-        return bool(workloads)
+            try:
+                check_access(workload, control.cluster)
+            except UnreachableError as error:
+                if not workload.is_skipped_for(error.message):
+                    raise
+                self._rejection = f"{error.message}. {error.hint}"
+        return bool(workloads) and not self._rejection
+
+    def omissions(self, control: Control) -> Iterator[str]:
+        """Yield the library or, after `check_access`, the login that the standard client is missing."""
+        del control
+        with suppress(MissingLibraryError):  # `check_access` reports that of a required client
+            reasons = [omitted.reason for omitted in self.selection().omitted if omitted.standard]
+            for reason in filter(None, [*reasons, self._rejection]):
+                yield f"drills will measure neither the outage nor the loss of messages: {reason}"
 
     def join(self, control: Control, drill: Declaration) -> Participant:
         """Return the drill's producers and consumers, which its tasks can also start."""

@@ -18,7 +18,7 @@ from raftfleet.systems.drivers import MissingLibraryError, built_in_drivers, loa
 from raftfleet.systems.messaging import Guarantees, Listener
 from raftfleet.systems.setting_errors import mark_at
 from raftfleet.workload.connection import describe_error
-from raftfleet.workload.connection_hints import ENDPOINT_SETTINGS
+from raftfleet.workload.connection_hints import ENDPOINT_SETTINGS, is_rejection
 from raftfleet.workload.credentials import conceal_passwords, secret_setting_error
 
 from .events import MessagingOmitted
@@ -80,6 +80,7 @@ class Workload:
         recovery_timeout: How long a drill waits for delivery to work, in seconds. None means the
             cluster's default timeout for waits.
         optional: Whether the drill skips this client and continues if the client cannot send.
+        standard: Whether it runs only as the product's standard client.
     """
 
     name: str
@@ -88,6 +89,14 @@ class Workload:
     rate: float | None = None
     recovery_timeout: float | None = None
     optional: bool = False
+    standard: bool = False
+
+    def is_skipped_for(self, error: str) -> bool:
+        """Return whether this is a standard client without a valid login.
+
+        Any other error can be a defect of the cluster, which must not lead to a pass.
+        """
+        return self.standard and (is_rejection(error) or "SASL authentication" in error)
 
     @property
     def timeout(self) -> float:
@@ -141,6 +150,7 @@ def select_workloads(
     settings: object = None,
     wanted: object = None,
     everything: bool = False,
+    standard: bool = False,
     base: Path = Path(),
 ) -> Selection:
     """Return the messaging workloads of a cluster, without connecting to it.
@@ -154,6 +164,8 @@ def select_workloads(
         settings: The value of the variable `raft_messaging`.
         wanted: The value of `raft_messaging_clients`: a boolean, client names, or None if unset.
         everything: Whether to also select, as optional, the clients that are off by default.
+        standard: Whether `raft_standard_client` is set. Without key-value writes, the product's
+            default messaging client is its standard client.
         base: The directory of a client's file, unless the file that names the client is known.
     """
     clients = _clients(system, settings, base)
@@ -163,16 +175,26 @@ def select_workloads(
     optional = [name for name in clients if everything and wanted is None and name not in names]
     workloads, omitted = [], []
     for name in (*names, *optional):
+        is_default = wanted is None and name in names and name in system.messaging
+        is_standard = standard and is_default and not system.writes
         try:
-            workloads.append(clients[name].workload(nodes, route, optional=name in optional))
+            workload = clients[name].workload(nodes, route, optional=name in optional)
+            workloads.append(replace(workload, standard=is_standard))
         except UsageError as error:
-            # A mistake in the user's own settings is an error even for an optional client.
-            is_mistake = clients[name].overrides and not isinstance(error, MissingLibraryError)
-            if name not in optional or is_mistake:
+            if isinstance(error, MissingLibraryError):
+                is_skipped = is_standard or name in optional
+            else:  # a mistake in the user's own settings is an error even for an optional client
+                is_skipped = name in optional and not clients[name].overrides
+            if not is_skipped:
                 raise
             reason = "; ".join(filter(None, (error.message, error.hint)))
             omitted.append(
-                MessagingOmitted(workloads=(name,), reason=reason, covered=system.writes_cover)
+                MessagingOmitted(
+                    workloads=(name,),
+                    reason=reason,
+                    covered=system.writes_cover,
+                    standard=is_standard,
+                )
             )
     if unselected := tuple(name for name in clients if name not in (*names, *optional)):
         omitted.append(MessagingOmitted(workloads=unselected, covered=system.writes_cover))

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from raftfleet.checks import CHECKS, Severity, Verdict, judge
 from raftfleet.features.messaging import events as ev
 from raftfleet.features.messaging.checks.findings import INTEGRITY_CHECKS
-from raftfleet.journal.events import ClusterDescribed, CoverageSampled
+from raftfleet.journal.events import ClusterDescribed, CoverageSampled, WritesSkipped
 from raftfleet.journal.values import MayLose
 from raftfleet.testing.journal import Story, with_changes
 from tests.features.messaging.story import ACKS_1, ERROR, MessagingStory, drill
@@ -56,6 +56,13 @@ def test_a_product_whose_only_workload_could_not_run_is_inconclusive() -> None:
     story.record(ev.MessagingOmitted(workloads=("bus",), reason="its library is not installed"))
     severity, message = problems(story.end().journal())["message-flow"]
     assert (severity, "not installed" in message) == (Severity.GAP, True)
+
+
+def test_a_skipped_standard_client_is_a_warning() -> None:
+    story = drill()
+    story.record(ev.MessagingOmitted(workloads=("bus",), reason="no login", standard=True))
+    story.record(WritesSkipped(reason="no login"))
+    assert "no login" in only(story.end().journal(), "message-flow", Severity.WARNING)
 
 
 # --- loss ----------------------------------------------------------------------------------------

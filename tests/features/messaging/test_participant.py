@@ -56,7 +56,17 @@ def test_a_client_that_cannot_connect(*, optional: bool) -> None:
     assert "could not be created" in skipped.reason
 
 
-def test_a_rejected_login_is_not_retried() -> None:
+@pytest.mark.parametrize(
+    ("standard", "declared", "continues"),
+    [
+        (False, {}, False),
+        (True, {"evidence": {"acknowledged_during": 5}}, True),
+        (True, {"evidence": {"acknowledged_writes": 20}}, False),
+        (True, {"expects": ("writes-survive",)}, False),
+        (True, {"budget": {"data_loss": 0}}, False),
+    ],
+)
+def test_a_rejected_login_is_not_retried(*, standard: bool, declared: Any, continues: bool) -> None:
     logins = []
 
     class RejectedClient(RoutingClient):
@@ -79,7 +89,10 @@ def test_a_rejected_login_is_not_retried() -> None:
         waits=SimpleNamespace(raise_if_interrupted=lambda: None, agreement=lambda _: None),
         writes=SimpleNamespace(traffic=None, has_quorum=lambda: True),
     )
-    selection = Selection((workload_of(Broker(), RejectedClient),))
-    drill = Declaration(id="d", expects=("writes-survive",))
-    assert "ACCESS_REFUSED" in DrillMessaging(selection, control, drill, threading.Event()).begin()
+    selection = Selection((replace(workload_of(Broker(), RejectedClient), standard=standard),))
+    drill = Declaration(id="d", standard=True, **{"expects": ()} | declared)
+    problem = DrillMessaging(selection, control, drill, threading.Event()).begin()
+    assert ("ACCESS_REFUSED" in problem) is not continues
+    assert len(cluster.recorder.journal().of(WritesSkipped)) == continues
+    assert not selection.workloads[0].is_skipped_for("connection refused")
     assert len(logins) == 1

@@ -104,6 +104,21 @@ def test_a_missing_extra_stops_a_drill_but_not_a_validation(
         session.prepare([CRASH])
 
 
+def test_a_broker_needs_no_library_for_its_standard_client_unless_it_is_requested(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(sys.modules, "pika", None)
+    attached: Any = {"raft_system": "rabbitmq", "raft_standard_client": True}
+    with session_with(tmp_path, **attached) as session:
+        session.prepare([CRASH])
+        (note,) = messaging_of(session).omissions(session.control())
+    assert "pip install 'raftfleet[" in note
+    for change in ({"raft_messaging_clients": True}, {"raft_standard_client": None}):
+        session = session_with(tmp_path, **attached | change)
+        with session, pytest.raises(UsageError, match="needs the Python library pika"):
+            session.prepare([CRASH])
+
+
 def test_the_plan_lists_the_workload_and_its_password_is_concealed(tmp_path: Path) -> None:
     settings = {"jetstream": {"user": "u", "password": "hunter22", "partitions": 2, "rate": 5}}
     lines: list[str] = []

@@ -33,21 +33,21 @@ def test_a_cluster_with_tls_other_names_and_a_restricted_user(tmp_path: Path) ->
     with empty_hosts(tmp_path, "rabbitmq") as hosts:
         start_customized(hosts)
 
-        def refusal() -> str:
+        def note() -> str:
             output = hosts.init()
-            assert output.code == 4, output.text
-            assert not hosts.fleet.inventory.exists()
+            assert output.code == 0, output.text
+            hosts.fleet.inventory.unlink()
             return " ".join(output.text.split())
 
         def permit(write: str) -> None:
             permissions = f"'^raftfleet' '{write}' '^raftfleet'"
             hosts.on("n1", command_line(f"rabbitmqctl set_permissions raftfleet {permissions}"))
 
-        assert "set `rabbitmq_user` and `rabbitmq_password`" in refusal()
+        assert "set `rabbitmq_user` and `rabbitmq_password`" in note()
         hosts.on("n1", command_line("rabbitmqctl add_user raftfleet secret"))
         hosts.credentials(rabbitmq_user="raftfleet", rabbitmq_password="secret")
         permit("^raftfleet")
-        assert "write access to exchange 'amq.default'" in refusal()
+        assert "write access to exchange 'amq.default'" in note()
         permit(r"^(raftfleet|amq\.default$)")
 
         def leader() -> str:

@@ -66,7 +66,7 @@ def _omitted(window: DrillFacts) -> Iterator[Finding]:
             hint = "run the drill with `--messaging`"
             if omitted.reason:
                 hint = "fix that cause, or correct the client's settings in `raft_messaging`"
-            severity = Severity.GAP if untested else Severity.WARNING
+            severity = Severity.GAP if untested and not omitted.standard else Severity.WARNING
             yield Finding(_NAME, severity, text, stated=True, hint=hint, untested=omitted.reason)
 
 
