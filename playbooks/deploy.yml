@@ -7,7 +7,7 @@
   roles:
     - node
   tasks:
-    - name: Install RobustMQ's certificates
+    - name: Install certificates if the product requires them
       include_role:
         name: robustmq
         tasks_from: certificates

@@ -92,6 +92,11 @@ def command(
         else:
             _show_environment(attached, path)
             first = "validate"
+        if shared.private_key and "ansible_ssh_private_key_file" in attached.text:
+            click.echo(
+                f"{path} names a key file on this machine. Before you share the inventory or use it "
+                "in CI, remove `ansible_ssh_private_key_file`, which overrides --key-file"
+            )
         _show_next_steps(attached, path, secrets, first)
     for reason in attached.left_out:
         click.echo(f"error: {reason}", err=True)

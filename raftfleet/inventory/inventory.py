@@ -38,7 +38,7 @@ class Inventory:
     groups: Mapping[str, Group]
     warnings: tuple[str, ...] = ()
     implicit: Callable[[str], Host] = field(repr=False, compare=False, kw_only=True)
-    reload: Callable[[Path], Inventory] = field(repr=False, compare=False, kw_only=True)
+    reload: Callable[[Sequence[Path]], Inventory] = field(repr=False, compare=False, kw_only=True)
     joined: Joined = field(repr=False, compare=False, kw_only=True)
     adjusted: Callable[..., Inventory] = field(repr=False, compare=False, kw_only=True)
 
@@ -72,9 +72,9 @@ class Inventory:
         """Return the parts of a pattern or limit that match no host and no group."""
         return patterns.unmatched(self, split_limit(pattern))
 
-    def with_playbook_variables(self, playbook_dir: Path) -> Inventory:
-        """Return this inventory extended with the `group_vars` and `host_vars` of a playbook."""
-        return self.reload(playbook_dir)
+    def with_playbook_variables(self, playbook_dir: Path, *imported: Path) -> Inventory:
+        """Return this inventory with the `group_vars` and `host_vars` of a playbook and its imports."""
+        return self.reload((playbook_dir, *imported))
 
     def without_group_variables(self, hosts: Iterable[str], groups: Iterable[str]) -> Inventory:
         """Return a copy of the inventory in which ``hosts`` do not inherit variables from ``groups``.

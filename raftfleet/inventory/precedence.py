@@ -61,9 +61,9 @@ class InventorySources(Record, frozen=True):
         """Build the inventory, merging each host's variables by Ansible's precedence rules."""
         return _Assembly(self).inventory()
 
-    def with_playbook_variables(self, playbook_dir: Path) -> Inventory:
-        """Return the inventory including a playbook's `group_vars` and `host_vars`."""
-        folders = (VarsFolder(playbook_dir, self.tree.combine),)
+    def with_playbook_variables(self, directories: Sequence[Path]) -> Inventory:
+        """Return the inventory including the `group_vars` and `host_vars` next to playbooks."""
+        folders = tuple(VarsFolder(directory, self.tree.combine) for directory in directories)
         return self.adjusted(playbook_folders=folders)
 
     def adjusted(self, **changes: Any) -> Inventory:

@@ -280,7 +280,7 @@ _NOT_FOLLOWED: Final[tuple[tuple[str, str, str, str], ...]] = (
         "defaults playbook_vars_root",
         "ANSIBLE_PLAYBOOK_VARS_ROOT",
         "top",
-        "group_vars and host_vars are read from the top-level playbook's directory",
+        "group_vars and host_vars are read from the playbooks' directories",
     ),
     (
         "inventory ignore_patterns",

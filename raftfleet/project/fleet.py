@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import difflib
-from contextlib import suppress
+import os
+from contextlib import contextmanager, suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
@@ -331,11 +332,23 @@ class Fleet:
             variables |= self._find_setups(self, foreign)
             for node_variables in variables.values():
                 register_secrets(node_variables)
-        nodes = make_nodes(self.system, variables)
-        self.system.check(nodes)
+        with self._naming_assumed_system():
+            nodes = make_nodes(self.system, variables)
+            self.system.check(nodes)
         for warning in check_api_settings(self.system, nodes):
             warn(warning)
         return nodes
+
+    @contextmanager
+    def _naming_assumed_system(self) -> Iterator[None]:
+        """Add `raft_system` to the hint of an error, if the user did not choose the product."""
+        try:
+            yield
+        except UsageError as error:
+            if self.assumes_system:
+                advice = f"if the product is not {self.system.name}, set `raft_system` instead"
+                error.hint = f"{error.hint}; {advice}" if error.hint else advice
+            raise
 
     def _warn_about_assumptions(self) -> None:
         if self._joins_groups:
@@ -409,9 +422,23 @@ class Fleet:
                 key: value for key, value in known.items() if not isinstance(value, Unavailable)
             }
             known = add_defaults(known, self._options.connection)
+            warnings |= dict.fromkeys(self._ignored_key_file(known))
             check_connection(host, known, PROJECT / "knownhosts")
         for warning in warnings:
             warn(warning)
+
+    def _ignored_key_file(self, variables: Mapping[str, object]) -> Iterator[str]:
+        """Yield a warning if a host's variables override `--key-file`, as they do in Ansible."""
+        given = self._options.connection.get(_KEY_FILE)
+        if not given or given == self._options.ansible.connection.get(_KEY_FILE):
+            return
+        for name in (_KEY_FILE, "ansible_private_key_file"):
+            used = variables.get(name) or given
+            if len({os.path.realpath(os.path.expanduser(str(key))) for key in (used, given)}) > 1:  # noqa: PTH111 - it never raises
+                yield (
+                    f"--key-file is ignored for the hosts that set `{name}: {used}`. "
+                    f"Remove that variable from the inventory, or pass `-e {name}={given}`"
+                )
 
 
 def _value(scope: Scope, name: str) -> Any:
@@ -421,6 +448,7 @@ def _value(scope: Scope, name: str) -> Any:
     return scope.template_or_unavailable(name)
 
 
+_KEY_FILE: Final = "ansible_ssh_private_key_file"
 _SYSTEM: Final = "raft_system"
 _METHOD: Final = "ansible_become_method"
 _UNUSED: Final = {

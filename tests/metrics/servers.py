@@ -39,12 +39,12 @@ def promtool(*words: str | Path, stdin: bytes | None = None) -> str:
     return (done.stdout + done.stderr).decode()
 
 
-def until(look: Callable[[], Any], what: str) -> Any:
+def until(look: Callable[[], Any], what: str, period: float = 0.05) -> Any:
     """Look until something is there."""
     deadline = time.monotonic() + DEADLINE
     while not (seen := look()):
         assert time.monotonic() < deadline, f"{what}: not within {DEADLINE:g} s"
-        time.sleep(0.05)
+        time.sleep(period)
     return seen
 
 

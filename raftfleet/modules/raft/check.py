@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.cluster.nodes import user_to_become
 from raftfleet.errors import TaskError, UnreachableError
-from raftfleet.playbook.module import Result
+from raftfleet.playbook.module import Argument, Result
+from raftfleet.products import product_file
 from raftfleet.systems import needed
 from raftfleet.transport import Lost
 from raftfleet.transport.retry import CONNECTION_HINT
@@ -29,15 +31,27 @@ _TIMEOUT = 20.0
 class RaftCheck(RaftModule):
     """Check the node settings, the product's binary and every host before a deployment.
 
-    The module takes no arguments. The result has the key `nodes` (a list of names). It never
-    changes anything, and behaves the same in check mode.
+    Arguments:
+        system: The product to be deployed. The task fails if `raft_system` selects another
+            built-in product.
+
+    The result has the key `nodes` (a list of names). The module never changes anything, and behaves
+    the same in check mode.
     """
 
     name = "raft_check"
+    arguments = MappingProxyType({"system": Argument()})
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Check the node settings and hosts, and fail the task with a list of any problems."""
-        del arguments
+        wanted, selected = arguments["system"], self.control.system.name
+        # A user's own adapter or description can be a variant of the wanted product.
+        if wanted and wanted != selected and product_file(selected).is_dir():
+            raise TaskError(
+                f"cannot deploy {wanted}, because the inventory does not set `raft_system: {wanted}` for this cluster",
+                hint="set that variable on the nodes' inventory group, not in the play. "
+                "If the inventory has several clusters, select one with `--cluster NAME`",
+            )
         return check_cluster(self.control_for_deployment(context))
 
 

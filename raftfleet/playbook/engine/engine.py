@@ -88,6 +88,8 @@ class Engine:
         options = replace(options or Options(), playbook_dir=playbook.directory)
         fact_cache = fact_cache or FactCache()
         live_inventory = LiveInventory(inventory, playbook.directory, read_inventory)
+        for imported in {play.file.parent for play in playbook.plays} - {playbook.directory}:
+            inventory.with_playbook_variables(imported)  # reject invalid files before any task
         for placement in fact_cache.placements:
             live_inventory.add(placement)
         self._services = Services(
@@ -113,14 +115,17 @@ class Engine:
         Raises `InterruptedRun` if the run is interrupted. Exceptions from the setup or cleanup of a
         `drill:` play are not caught.
         """
-        options = self._services.options
-        self._services.variables.live_inventory.inventory.check_limit(options.limit)
+        options, variables = self._services.options, self._services.variables
+        variables.live_inventory.inventory.check_limit(options.limit)
         index_of_start_playbook([self.playbook], options.start_at_task)
         pool = Pool(options.forks, self._stop)
         run = RunState(self._services, pool, options.start_at_task)
         try:
             for play in self.playbook.plays:
                 raise_if_interrupted(self._stop)
+                variables.live_inventory.begin_play(
+                    play.file.parent, variables.fact_cache.placements
+                )
                 PlayRun(run, play, self._extensions).run()
                 if run.stopped:
                     break

@@ -24,19 +24,30 @@ class LiveInventory:
     def __init__(
         self, inventory: Inventory, playbook_dir: Path, read: Callable[[], Inventory] | None = None
     ) -> None:
-        self._playbook_dir = playbook_dir
+        self._playbook_dir = self._play_dir = playbook_dir
         self._read = read or (lambda: inventory)
-        self._use(inventory)
+        self._use(inventory, ())
 
-    def _use(self, inventory: Inventory) -> None:
-        self.inventory = inventory.with_playbook_variables(self._playbook_dir)
+    def _use(self, inventory: Inventory, placements: Iterable[Placement]) -> None:
+        self._loaded = inventory
+        imported = {self._play_dir} - {self._playbook_dir}
+        self.inventory = inventory.with_playbook_variables(self._playbook_dir, *imported)
         self.groups = _members(self.inventory)
+        for placement in placements:
+            self.add(placement)
+
+    def begin_play(self, directory: Path, placements: Iterable[Placement]) -> None:
+        """Switch to the `group_vars` and `host_vars` in the directory of a play's file.
+
+        Unlike in Ansible, those of the top-level playbook still apply, as they did in 1.2.
+        """
+        if directory != self._play_dir:
+            self._play_dir = directory
+            self._use(self._loaded, placements)
 
     def refresh(self, placements: Iterable[Placement]) -> None:
         """Reload the inventory, then reapply the changes of `add_host` and `group_by`."""
-        self._use(self._read())
-        for placement in placements:
-            self.add(placement)
+        self._use(self._read(), placements)
 
     def host(self, name: str) -> Host:
         """Return the inventory host with this name.

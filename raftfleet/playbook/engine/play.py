@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from raftfleet.errors import RaftfleetError, SourceError
 from raftfleet.inventory.patterns import split
 from raftfleet.inventory.yaml_loader import MarkedDict
+from raftfleet.messages import warn
 from raftfleet.playbook.extension import PlayInfo
 from raftfleet.playbook.syntax.model import Settings, Task
 
@@ -130,15 +131,18 @@ class PlayRun:
     def _read_vars_files(self, state: PlayState, *, facts: bool) -> None:
         """Load the play's `vars_files` for each host in the current `serial` batch.
 
-        A file name can depend on facts. While ``facts`` is false, facts have not been gathered, so
-        a name with an undefined variable is skipped. Once ``facts`` is true, such a name raises
-        `SourceError`.
+        A file name can depend on facts. A name with an undefined variable is therefore skipped, and
+        tried again before each task. With ``facts``, it raises `SourceError` for a host whose facts
+        have been gathered.
         """
         if not self._play.vars_files:
             return
         for host in state.remaining(state.batch):
+            if host.name in state.vars_files and host.name not in state.waiting:
+                continue
             scope = self._variables(state, host.name)
-            if facts and host.name in state.waiting:
+            has_facts = facts and self._services.variables.fact_cache[host.name].gathered
+            if has_facts and host.name in state.waiting:
                 read_vars_files(self._play, scope, self._services.loader)
 
     def _chosen(self, pattern: str) -> list[Host]:
@@ -170,12 +174,19 @@ class PlayRun:
     def _batch(self, state: PlayState, batch: list[Host]) -> None:
         before = self._lost(batch, state)
         self._read_vars_files(state, facts=False)
-        strategy = LinearStrategy(self._run, state)
+        strategy = LinearStrategy(
+            self._run, state, partial(self._read_vars_files, state, facts=False)
+        )
         gathered = self._gather_facts(strategy, state)
         for number, section in enumerate(self._play.sections):
             # Without `gather_facts`, the pre_tasks can still gather facts.
             self._read_vars_files(state, facts=gathered or number > 0)
             strategy.section(section)
+        if unread := [host.name for host in batch if host.name in state.waiting]:
+            warn(
+                f"{self._play.mark}: a file of `vars_files` was not read for {', '.join(unread)}, "
+                "because its name uses an undefined variable. Define the variable, or gather facts"
+            )
         lost = self._lost(batch, state) - before
         self._run.stopped = self._run.stopped or state.ended_by_failure or len(lost) == len(batch)
 

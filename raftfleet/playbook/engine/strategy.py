@@ -20,7 +20,7 @@ from .task import TaskRun, in_check_mode, make_job, record_start
 from .task_selection import starts_at
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Callable, Iterable, Sequence
 
     from raftfleet.inventory import Host
     from raftfleet.playbook.syntax.model import Node, Task
@@ -37,9 +37,10 @@ _ALWAYS: Final = frozenset({"always"})
 class LinearStrategy:
     """Runs the tasks, blocks and roles of one play on one batch of hosts."""
 
-    def __init__(self, run: RunState, state: PlayState) -> None:
+    def __init__(self, run: RunState, state: PlayState, before_task: Callable[[], None]) -> None:
         self.run = run
         self.state = state
+        self._before_task = before_task
         self._includes = Includes(run, state, self.body)
         self._meta = Meta(run, state, self.flush)
 
@@ -119,6 +120,7 @@ class LinearStrategy:
 
     def task(self, task: Task, hosts: Sequence[Host], inherited: Inherited) -> set[str]:
         """Run one task regardless of its tags. Return the names of the hosts that failed."""
+        self._before_task()
         if task.action == "meta":
             return self._meta.run(task, hosts, inherited)
         job = make_job(self.run, self.state, task, inherited.enter(task.settings))

@@ -1,2 +1,3 @@
 # etcd needs no tasks other than those of the generic role `node`.
-dependencies: [node]
+dependencies:
+  - {role: node, node_role_system: etcd}

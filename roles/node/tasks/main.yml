@@ -2,6 +2,7 @@
 # stopped, so a running node picks up the changes at its next restart.
 - name: Check all nodes and hosts before anything is touched
   raft_check:
+    system: "{{ node_role_system | default(omit) }}"    # set by the role of a product
 
 - name: Install the program
   raft_install:

@@ -2,5 +2,6 @@
 # restart.
 - import_role:
     name: node
+  vars: {node_role_system: robustmq}
 
 - include_tasks: certificates.yml

@@ -47,7 +47,7 @@ class Stub:
 
 
 RAFT: dict[str, dict[str, Argument]] = {
-    "raft_check": {},
+    "raft_check": {"system": Argument()},
     "raft_install": {},
     "raft_config": {},
     "raft_unit": {},

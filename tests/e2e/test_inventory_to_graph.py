@@ -1,0 +1,111 @@
+"""The files and commands of docs/guides/inventory-to-graph.md work, as they are read from that page.
+
+Only the hosts' addresses are replaced. Prometheus gets a network namespace, so its ports are free.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shlex
+import sys
+from contextlib import ExitStack
+from functools import partial
+from pathlib import Path
+
+import pytest
+
+from raftfleet import sandbox
+from tests.metrics.servers import until
+from tests.requirements import need, need_hosts
+
+from .conftest import REPOSITORY
+from .pages import execute, start
+
+PAGE = (REPOSITORY / "docs/guides/inventory-to-graph.md").read_text().replace("\\\n", "")
+INSTALL, STACK, PLAY, QUERY, GRAFANA = re.findall(r"^\$ (.*)$", PAGE, re.MULTILINE)
+INVENTORY, PLAYBOOK = re.findall(r"```yaml\n(.*?)```", PAGE, re.DOTALL)
+ISOLATED = """unshare --net sh -c 'ip link set lo up && exec "$@"' sh"""
+
+pytestmark = pytest.mark.hosts
+
+
+def follow_guide(folder: Path, binaries: Path) -> Path:
+    """Run the steps after the installation, and return the directory that Grafana would mount."""
+    need_hosts()
+    for program in ("etcd", "promtool", "prometheus-node-exporter"):
+        need(program)
+    path = f"{binaries}:{os.environ['PATH']}"
+    with ExitStack() as cleanup:
+        stack = cleanup.enter_context(start(f"{ISOLATED} {STACK}", folder, PATH=path))
+        cleanup.callback(stack.terminate)
+        assert stack.stdout
+        assert any("press Ctrl-C" in line for line in stack.stdout)
+        hosts = sandbox.up(f"graph-{os.getpid()}")
+        cleanup.callback(sandbox.down, hosts.name)
+        addresses = [host.address for host in hosts.hosts]
+        inventory = re.sub(r"(?<=ansible_host: )[^}]+", lambda _: addresses.pop(0), INVENTORY)
+        assert not addresses
+        (folder / "hosts.yml").write_text(inventory)
+        (folder / "site.yml").write_text(PLAYBOOK)
+        run = partial(
+            execute, folder=folder, PATH=path, ANSIBLE_PRIVATE_KEY_FILE=str(hosts.key_file)
+        )
+
+        for _ in range(3):  # the guide says to repeat a run that lacks a timing
+            played = run(PLAY).text
+            assert "verdict: PASS  my-drill on etcd" in played
+            assert "robustmq" not in played.lower()
+            metrics = (folder / "metrics/textfile/raftfleet-staging.prom").read_text()
+            exported = timings(r'run_timing_seconds{.*measure="(failover|exit)".*} (\S+)', metrics)
+            if len(exported) == 2:
+                break
+        assert exported.keys() == {"failover", "exit"}
+
+        query = f"nsenter --net --target {stack.pid} {QUERY}"
+        once_ready = f"sh -c {shlex.quote(f'{query} || true')}"
+        until(
+            lambda: timings(r'measure="(\w+)"} => (\S+)', run(once_ready).text) == exported,
+            "Prometheus has both timings",
+            period=1,
+        )
+
+        words = run(f"printf '%s\\n' {GRAFANA}").text.splitlines()
+        mounted = Path(words[words.index("-v") + 1].partition(":")[0])
+        assert all((mounted / name).is_dir() for name in re.findall(r"=/raftfleet/(\S+)", GRAFANA))
+        for title in ("Failover time", "Exit latency"):
+            panel = shlex.join([*shlex.split(query)[:-1], panel_query(mounted, title)])
+            assert 'series="my-drill"' in run(panel).text
+    return mounted
+
+
+def timings(pattern: str, text: str) -> dict[str, float]:
+    return {measure: float(seconds) for measure, seconds in re.findall(pattern, text)}
+
+
+def panel_query(grafana: Path, title: str) -> str:
+    dashboard = json.loads((grafana / "dashboards/raftfleet-cluster.json").read_text())
+    assert f"/d/{dashboard['uid']}`" in PAGE
+    (panel,) = (panel for panel in dashboard["panels"] if panel["title"] == title)
+    query = str(panel["targets"][0]["expr"])
+    return query.replace("$cluster", "staging").replace("$drill", ".*").replace("$__range", "1h")
+
+
+def test_the_guide_leads_to_both_timings_in_prometheus(tmp_path: Path) -> None:
+    follow_guide(tmp_path, Path(sys.executable).parent)
+
+
+@pytest.mark.release_check
+@pytest.mark.parametrize("origin", ["wheel", "git"])
+def test_an_installed_release_runs_the_guide(origin: str, tmp_path: Path) -> None:
+    """The git URL installs the latest commit, without uncommitted changes."""
+    need("pipx")
+    source = f"git+{REPOSITORY.as_uri()}"
+    if origin == "wheel":
+        execute(f"python -m pip wheel --no-deps {shlex.quote(str(REPOSITORY))}", tmp_path)
+        (source,) = map(str, tmp_path.glob("*.whl"))
+    home, binaries = tmp_path / "pipx", tmp_path / "bin"
+    install = INSTALL.removesuffix(".") + shlex.quote(source)
+    execute(install, tmp_path, PIPX_HOME=str(home), PIPX_BIN_DIR=str(binaries))
+    assert follow_guide(tmp_path, binaries).is_relative_to(home)
