@@ -27,6 +27,13 @@ extra:
   generator: false
 extra_css: [site.css]
 
+plugins:
+  - search
+  - redirects:
+      redirect_maps:         # the addresses of pages that were merged into others
+        guides/standard-client.md: "guides/endpoints.md#the-standard-client"
+        concepts/replicas.md: "concepts/cluster-state.md#the-comparison-of-replicas"
+
 markdown_extensions:
   - pymdownx.highlight
   - pymdownx.superfences
@@ -39,7 +46,6 @@ nav:
       - concepts/drills.md
       - concepts/verdicts.md
       - concepts/cluster-state.md
-      - concepts/replicas.md
       - concepts/next-start.md
       - concepts/timing.md
       - concepts/safety.md
@@ -67,7 +73,6 @@ nav:
           - guides/repeat.md
           - guides/history.md
           - guides/history-page.md
-          - guides/standard-client.md
           - guides/endpoints.md
           - guides/messaging.md
           - guides/load.md

@@ -87,7 +87,7 @@ def audit_keys() -> Iterator[str]:
     yield "Each entry under `sequences` in the fact `state_schema` has these keys:"
     yield _meanings("key", keys.SEQUENCE)
     yield "## A replica"
-    yield "Each entry of the fact `replica_data` describes the node's copy of some data, for the [comparison of replicas](../concepts/replicas.md):"
+    yield "Each entry of the fact `replica_data` describes the node's copy of some data, for the [comparison of replicas](../concepts/cluster-state.md#the-comparison-of-replicas):"
     yield _meanings("key", keys.REPLICA)
     yield "## A rule"
     yield inline(

@@ -27,7 +27,7 @@ def inline(text: str) -> str:
     parts = []
     for index, part in enumerate(_CODE.split(" ".join(text.split()))):
         if index % 3 == 0:
-            escaped = re.sub(r"[*\[|]", r"\\\g<0>", part).replace("<", "&lt;")
+            escaped = re.sub(r"[*|]|\[(?![^]]+]\(\.\./)", r"\\\g<0>", part).replace("<", "&lt;")
             parts.append(re.sub(r"\bdocs/([\w/-]+\.md)", r"[\1](../\1)", escaped))
         elif part:
             # In a table, GitHub and MkDocs disagree on how to escape a pipe between backticks.

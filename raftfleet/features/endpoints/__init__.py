@@ -12,7 +12,7 @@ FEATURE = Feature(
         ),
         "raft_standard_client": (
             "`false`",
-            "Whether every drill also writes with the product's standard client. `init` sets it. A mapping holds settings such as `options` and `timeout`. See docs/guides/standard-client.md.",
+            "Whether every drill also writes with the product's standard client. `init` sets it. A mapping holds settings such as `options` and `timeout`. See docs/guides/endpoints.md.",
         ),
     },
 )

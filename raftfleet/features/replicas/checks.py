@@ -1,7 +1,7 @@
 """`replicas-agree`: nodes at the same position must report the same counts of the user's data.
 
 It applies to every drill and procedure, and is checked before each further fault and at the end.
-See [the comparison of replicas](../concepts/replicas.md).
+See [the comparison of replicas](../concepts/cluster-state.md#the-comparison-of-replicas).
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@ FEATURE = Feature(
     variables={
         "raft_compare_state": (
             "`true`",
-            "Whether drills and `observe` read the nodes' health and the user's objects, and compare them with the [state before](../concepts/cluster-state.md) and [between the replicas](../concepts/replicas.md).",
+            "Whether drills and `observe` read the nodes' health and the user's objects, and compare them with the [state before](../concepts/cluster-state.md) and [between the replicas](../concepts/cluster-state.md#the-comparison-of-replicas).",
         ),
         "raft_state_timeout": (
             "60 s or more, by product",

@@ -16,9 +16,9 @@ from raftfleet.systems import system_named
 from tests.audit.replicas import audit_of
 
 DOCS = Path(__file__).parents[3] / "docs"
-EXAMPLE = re.findall(r"(?ms)^state:.*?(?=^```)", (DOCS / "concepts/cluster-state.md").read_text())[
-    0
-]
+EXAMPLE, REPLICA_EXAMPLE = re.findall(
+    r"(?ms)^state:.*?(?=^```)", (DOCS / "concepts/cluster-state.md").read_text()
+)
 
 
 def facts_with(folder, state):
@@ -43,8 +43,7 @@ def test_a_mistake_is_reported_with_its_place(tmp_path, word) -> None:
 
 
 def test_the_example_of_the_manual_compares_replicas(tmp_path) -> None:
-    (example,) = re.findall(r"(?ms)^state:.*?(?=^```)", (DOCS / "concepts/replicas.md").read_text())
-    fact = facts_with(tmp_path, example)["replica_data"]
+    fact = facts_with(tmp_path, REPLICA_EXAMPLE)["replica_data"]
     scopes = [Scope([{"json": {"applied": 3, "orders": 7, "crc": crc}}]) for crc in (5, 5, 6)]
     (finding,) = audit_of("vault", *(value_of(scope, fact.value) for scope in scopes)).findings
     assert finding.nodes == ("n3",)

@@ -256,4 +256,4 @@ class StateSection(Keys, heading="`state`"):
     objects = key(_fact)
     """The fact that lists the user's objects."""
     replica_data = key(_fact)
-    """The fact with the node's positions, counts and digests, for the [comparison of replicas](../concepts/replicas.md)."""
+    """The fact with the node's positions, counts and digests, for the [comparison of replicas](../concepts/cluster-state.md#the-comparison-of-replicas)."""
