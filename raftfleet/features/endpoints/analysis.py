@@ -111,6 +111,7 @@ class EndpointResult(Record, frozen=True):
         usual_error: The most frequent error of the standard client's longest outage.
         advice: What the standard client was waiting for in that outage, and how to shorten it.
         stalled_on: The partitioned or paused nodes that the standard client did not leave in time.
+        write_only: Whether the client cannot read its writes back. Loss limits do not apply to it.
     """
 
     name: str
@@ -136,6 +137,7 @@ class EndpointResult(Record, frozen=True):
     usual_error: str = ""
     advice: str = ""
     stalled_on: tuple[str, ...] = ()
+    write_only: bool = False
 
     @property
     def outage(self) -> Interval | None:
@@ -294,6 +296,7 @@ class _Endpoint:
             usual_error=error,
             advice=next(advice, ""),
             stalled_on=stalled_on,
+            write_only=described.write_only,
         )
 
     def _gaps(self, connection: str) -> Iterator[EndpointOutage]:

@@ -184,7 +184,7 @@ def _losses(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
     enforced = has_loss_limit(drill) or "writes-survive" in enforced_checks(window)
     required = has_loss_limit(drill) or "writes-survive" in required_checks(window)
     required &= not endpoint.standard or has_loss_limit(drill)  # the nodes' data is the evidence
-    if endpoint.lost is None and not _is_cut_off(window):
+    if endpoint.lost is None and not (endpoint.write_only or _is_cut_off(window)):
         text = (
             f"could not be checked for lost writes: {endpoint.read_back_error or 'not read back'}"
         )

@@ -38,6 +38,7 @@ class EndpointDescribed(Event, frozen=True, kw_only=True, tag="endpoint.describe
         standard: Whether it is the product's standard client. That has only a ``pooled`` writer,
             which sends one write at a time and does not read.
         advice: Pairs of an error pattern and the explanation of a long outage with that error.
+        write_only: Whether the client cannot read its writes back.
     """
 
     endpoint: str
@@ -47,6 +48,7 @@ class EndpointDescribed(Event, frozen=True, kw_only=True, tag="endpoint.describe
     via: str = ""
     standard: bool = False
     advice: tuple[tuple[str, str], ...] = ()
+    write_only: bool = False
 
 
 class EndpointSkipped(Event, frozen=True, kw_only=True, tag="endpoint.not_used"):

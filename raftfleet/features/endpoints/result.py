@@ -57,6 +57,8 @@ class Endpoints(WorkloadResult, frozen=True):
         if self.standard and self.standard.stalled_on:
             reason = "it was still failing when the drill stopped waiting"
             claims.append(Unknown("the standard client's recovery during a lasting fault", reason))
+        if self.standard and self.standard.write_only:
+            claims.append(Unknown("loss of the standard client's messages", "it only publishes"))
         return claims
 
     def measurements(self, drill: DrillFacts) -> Iterator[Measurement]:
@@ -64,7 +66,9 @@ class Endpoints(WorkloadResult, frozen=True):
         for endpoint in self.endpoints:
             writes, label = Evidence(endpoint.acknowledged, "write"), endpoint.label
             yield Measurement("outage", "endpoints", endpoint.counted, writes, label)
-            if endpoint.lost is not None or drill.drill.leaves != "down":
+            if endpoint.lost is not None or not (
+                endpoint.write_only or drill.drill.leaves == "down"
+            ):
                 yield from loss_measurements(
                     "endpoints", endpoint.data_loss, endpoint.total_lost, writes, label
                 )

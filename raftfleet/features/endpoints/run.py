@@ -50,7 +50,9 @@ class EndpointsRun(FeatureRun):
         section = product_sections("standard_client").get(fleet.system.name)
         # The client could neither verify nor delete its keys on a cluster that stays down.
         ends_down = drill and (drill.leaves == "down" or "restores" in drill.expects)
-        if ends_down or not (section and fleet.system.driver):
+        if ends_down or not (
+            section and (fleet.system.driver or section.get("publishes") in fleet.system.messaging)
+        ):
             return None
         from .settings import EndpointSettings  # noqa: PLC0415 - only for endpoints
         from .standard_client import Declared, StandardClient  # noqa: PLC0415

@@ -48,6 +48,7 @@ class Endpoint:
         write_rate: The writes per second of each writer. It sets the resolution of an outage.
         transport: The SSH connection to the host ``via``, which is opened on first use.
         advice: For the standard client, the explanation of a long outage by error pattern.
+        write_only: Whether the client cannot read its writes back.
     """
 
     target: Target
@@ -57,6 +58,7 @@ class Endpoint:
     write_rate: float = _WRITE_RATE
     transport: Transport | None = None
     advice: Mapping[str, str] = field(default_factory=dict)
+    write_only: bool = False
 
     @property
     def name(self) -> str:

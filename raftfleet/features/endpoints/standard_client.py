@@ -44,6 +44,7 @@ class Declared(Record, frozen=True):
         login: An example of the options that the user has to set, if raftfleet itself does not use
             the port. Such a port does not have the TLS settings of the API either.
         class_name: The class in the product's `standard_client.py`, if it is not the driver.
+        publishes: The messaging client whose nodes and options it uses, if it only publishes messages.
         uses_any_node: Whether each node in the client's list serves it. The return of a stopped node
             then hides nothing, and a drill does not delay it.
         advice: The explanation of a long outage, by a pattern of the client's usual error.
@@ -55,6 +56,7 @@ class Declared(Record, frozen=True):
     options: Mapping[str, str] = {}
     login: str = ""
     class_name: str = ""
+    publishes: str = ""
     uses_any_node: bool = False
     advice: Mapping[str, str] = {}
 
@@ -78,15 +80,22 @@ class StandardClient:
             settings.reject("client", f"`{_VARIABLE}` cannot have another `client`", hint)
         self.name, self.declared = settings.name, declared
         self._fleet, self._with_transport = fleet, with_transport
+        self._listener = fleet.system.messaging.get(declared.publishes)
         self._via = settings.via(fleet.inventory.hosts)
         self._given = settings.target(settings.string("address").strip())
         self._recovery_timeout = settings.duration("recovery_timeout", None)
         self._write_rate = settings.write_rate(0.0)
-        if settings.given and not self._missing_library():
+        if settings.given and self.serving(fleet.nodes) and not self._missing_library():
             settings.try_out(self._class(), self.endpoint(fleet.nodes).target)
+
+    def serving(self, nodes: Sequence[Node]) -> list[Node]:
+        """Return those of these nodes that accept the client."""
+        return [node for node in nodes if not self._listener or self._listener.accepts(node)]
 
     def obstacle(self, nodes: Sequence[Node]) -> str:
         """Return what the user has to add before the client can run, or "". No host is contacted."""
+        if not (nodes := self.serving(nodes)):
+            return f"no node has the port `{self.declared.port}`"
         return "; ".join(filter(None, [self._missing_library(), *self._missing_settings(nodes)]))
 
     def _missing_library(self) -> str:
@@ -114,6 +123,7 @@ class StandardClient:
         self, nodes: Sequence[Node], leader: str = "", max_outage: float | None = None
     ) -> Endpoint:
         """Return the client's endpoint. It starts on the ``leader``, which most faults target."""
+        nodes = self.serving(nodes)
         declared, first = self.declared, min(nodes, key=lambda node: node.name != leader)
         variables, servers = first.variables, [self.server(node) for node in nodes]
         if isinstance(hosts := variables.get(declared.hosts), list | tuple) and hosts:
@@ -121,6 +131,8 @@ class StandardClient:
         listed = ",".join(f"{f'[{h}]' if ':' in h else h}:{port}" for h, port in servers)
         address = declared.address.format_map(defaultdict(str, variables, servers=listed))
         options = {key: variables[v] for key, v in declared.options.items() if variables.get(v)}
+        if self._listener:
+            options.update(self._listener.options(first, nodes))
         target = replace(
             self._given,
             address=self._given.address or address,
@@ -135,6 +147,7 @@ class StandardClient:
             recovery_timeout=self._recovery_timeout,
             write_rate=self._write_rate or rate,
             advice=declared.advice,
+            write_only=bool(self._listener),
         )
         return self._with_transport(endpoint)
 
@@ -150,7 +163,8 @@ class StandardClient:
 
     def _class(self) -> type[Client]:
         system = self._fleet.system
-        client = load_client(system.driver, self._fleet.system_folders[0])
+        if system.driver:
+            client = load_client(system.driver, self._fleet.system_folders[0])
         if self.declared.class_name:
             module = product_module(system.name, "standard_client")
             client = getattr(module, self.declared.class_name)
@@ -163,7 +177,8 @@ class StandardClient:
         return api_settings_of(node, self._ports(node))
 
     def _uses_tls(self, api: ApiSettings) -> bool:
-        return not self.declared.login and bool(api.tls_ports([self.declared.port]))
+        has_own_settings = self.declared.login or self._listener
+        return not has_own_settings and bool(api.tls_ports([self.declared.port]))
 
     def server(self, node: Node) -> tuple[str, int]:
         """Return the host and the port at which the client reaches a node."""

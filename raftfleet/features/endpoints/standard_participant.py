@@ -48,6 +48,8 @@ class StandardParticipant(Participant):
 
     def _start(self) -> str | None:
         cluster, nodes = self._control.cluster, self._control.nodes
+        if self._client.declared.publishes and cluster.simulated():
+            return "the simulator carries no messages"
         if obstacle := self._client.obstacle(nodes):
             return obstacle
         self._through = StandardTraffic(
@@ -61,10 +63,11 @@ class StandardParticipant(Participant):
         return self._through.begin()
 
     def _leader(self) -> Node:
-        """Return the leader, or else a node that is live."""
+        """Return the leader, or else a node that is live. The node has to accept the client."""
         control, state = self._control, self._control.recorder.cluster_state
         names = (*state.leaders().values(), *state.live(), *control.cluster.names)
-        return control.node(next(name for name in names if name in control.cluster.names))
+        nodes = [control.node(name) for name in names if name in control.cluster.names]
+        return self._client.serving(nodes)[0]
 
     def begin(self) -> str:
         """Wait for the client's first write. If that fails, the drill continues without the client."""

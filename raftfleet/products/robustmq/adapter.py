@@ -15,6 +15,7 @@ from raftfleet.systems.protocol import AccessError, System
 from raftfleet.transport.protocol import Command
 
 from . import logs
+from .accounts import read_accounts
 from .admin import Admin
 from .binary import PROGRAM, SIMULATOR, artifacts_of, release_version
 from .check_cluster import check_cluster
@@ -92,6 +93,7 @@ class RobustMQ(System):
         self.deploy = _Deploy()
         self.discovery = Discovery()
         self.audit_readers = {
+            "accounts": read_accounts,
             "config": self._read_config,
             "health": read_health,
             "objects": read_objects,

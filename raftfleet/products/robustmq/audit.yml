@@ -72,6 +72,11 @@ facts:
   # `/health/ready` always fails in 0.4.11, and the other health endpoints always succeed.
   health: {adapter: health}
   objects: {adapter: objects}
+  state_accounts:
+    about: The users and ACLs, which only the leader lists. Only drills and `observe` read them.
+    once: true
+    applies: not simulated
+    adapter: accounts
 
 rules:
   membership-differs:

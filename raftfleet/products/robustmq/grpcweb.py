@@ -23,17 +23,21 @@ if TYPE_CHECKING:
 __all__ = [
     "HEADERS",
     "SERVICE",
+    "UNIMPLEMENTED",
     "GrpcError",
     "NotGrpcError",
     "bytes_field",
     "encoded",
     "frame",
     "messages",
+    "repeated_field",
     "string_field",
 ]
 
 HEADERS = {"content-type": "application/grpc-web+proto", "x-grpc-web": "1"}
 SERVICE = "/meta.service.common.MetaServiceService/"
+UNIMPLEMENTED = 12
+"""The gRPC status for an unknown method."""
 _TRAILER = 0x80
 _HEAD = struct.Struct(">BI")
 
@@ -139,11 +143,12 @@ def bytes_field(message: bytes, number: int) -> bytes:
 
     Raises `AccessError` if the message is not valid protobuf.
     """
-    content = b""
-    for field, value in _fields(message):
-        if field == number and isinstance(value, bytes):
-            content = value
-    return content
+    return next(reversed(repeated_field(message, number)), b"")
+
+
+def repeated_field(message: bytes, number: int) -> list[bytes]:
+    """Return all values of a length-delimited field. Raises `AccessError` for invalid protobuf."""
+    return [v for field, v in _fields(message) if field == number and isinstance(v, bytes)]
 
 
 def string_field(message: bytes, number: int) -> str:

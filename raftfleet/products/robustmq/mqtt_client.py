@@ -41,6 +41,8 @@ class RobustMqttClient(MqttClient):
         super().__init__(replace(target, options=options))
         if "password" not in options:
             self._settings.password = defaults["password"]
+        self.servers = self._settings.servers
+        """The brokers in the address. The client connects to the first one."""
 
     def set_up(self) -> None:
         """Create the drill's topics, so that the consumers subscribe to topics that already exist.
@@ -48,24 +50,27 @@ class RobustMqttClient(MqttClient):
         The broker handles a subscription to an existing topic differently, and every consumer that
         reconnects makes one. A defect in that case has to show before the first fault.
         """
-        # These are the settings of a topic that the broker creates for a publisher.
-        self._for_each_topic("create", storage_type="EngineRocksDB", source="MQTT")
+        self.create_topics()
+
+    def create_topics(self, **settings: object) -> None:
+        """Create the topics as the broker does for a publisher, except for these settings."""
+        self._for_each_topic("create", storage_type="EngineRocksDB", source="MQTT", **settings)
 
     def clean_up(self, subscriptions: Sequence[str]) -> None:
         """Discard the sessions of these subscriptions, and delete the drill's topics."""
         super().clean_up(subscriptions)
         self._for_each_topic("delete")
 
-    def _for_each_topic(self, action: str, **settings: str) -> None:
+    def _for_each_topic(self, action: str, **settings: object) -> None:
         login = {"username": self._admin["admin_user"], "password": self._admin["admin_password"]}
         token = self._post("/api/v1/login", login)["data"]["token"]
         for topic in self.partitions():
             body = {"tenant": "default", "topic_name": topic, **settings}
             self._post(f"/api/cluster/topic/{action}", body, token)
 
-    def _post(self, path: str, body: Mapping[str, str], token: str = "") -> Any:
+    def _post(self, path: str, body: Mapping[str, object], token: str = "") -> Any:
         """Send a request to the admin API. Repeating a topic's creation or deletion succeeds."""
-        server = self.target.route(self._settings.servers[0][0], int(self._admin["admin_port"]))
+        server = self.target.route(self.servers[0][0], int(self._admin["admin_port"]))
         headers = {"content-type": "application/json", "authorization": f"Bearer {token}"}
         with closing(http.client.HTTPConnection(*server, timeout=_ADMIN_SECONDS)) as connection:
             connection.request("POST", path, json.dumps(body), headers)

@@ -1,4 +1,13 @@
 messaging_driver: {name: mqtt, class_name: MqttClient, library: paho.mqtt}
+standard_client:
+  class_name: MqttPublisher
+  port: mqtt
+  publishes: mqtt
+  advice:
+    cannot connect: It waited for a broker to accept its session, which needs the leaders of the Raft groups
+    "": >-
+      It waited for its topics to get new leaders. That takes `meta_runtime.heartbeat_timeout_ms`, and needs a
+      `runtime.default_topic_replica_num` of at least 2
 compared_settings:
   timeouts: ["*heartbeat*", "*raft*"]
   durability: ["*replica*"]

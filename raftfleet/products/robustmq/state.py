@@ -5,13 +5,13 @@ The admin API is not used, because its cache can stay incomplete after a fault.
 
 from __future__ import annotations
 
-import struct
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.systems.protocol import AccessError
 
-from .grpcweb import HEADERS, GrpcError, bytes_field, frame, messages
+from .bincode import Bincode
+from .grpcweb import HEADERS, UNIMPLEMENTED, GrpcError, bytes_field, frame, messages
 from .store import stored_tenants
 
 if TYPE_CHECKING:
@@ -20,7 +20,6 @@ if TYPE_CHECKING:
 __all__ = ["read_objects", "user_tenants"]
 
 _LIST_TOPIC: Final = "/meta.service.mqtt.MqttService/ListTopic"
-_UNIMPLEMENTED: Final = 12
 _DRILL_PREFIX: Final = "raftfleet-"
 _MQTT, _KAFKA, _AMQP = 1, 4, 5
 """Values of `TopicSource`. Its other values are internal topics, and short-lived subjects."""
@@ -40,10 +39,10 @@ def read_objects(at: Access, timeout: float) -> list[dict[str, Any]]:
             "grpc", "POST", _LIST_TOPIC, timeout=timeout, body=frame(), headers=HEADERS
         )
         return [*tenants, *filter(None, map(_topic, messages(response)))]
-    except (struct.error, ValueError, OverflowError):
+    except ValueError:
         reason = "this version of RobustMQ returns them in an unsupported format"
     except AccessError as error:
-        if isinstance(error, GrpcError) and error.status == _UNIMPLEMENTED:
+        if isinstance(error, GrpcError) and error.status == UNIMPLEMENTED:
             return tenants  # the simulator has no users' topics
         reason = str(error)
     raise UnknownFactError(f"cannot list the topics: {reason}", partial=tenants)
@@ -51,7 +50,7 @@ def read_objects(at: Access, timeout: float) -> list[dict[str, Any]]:
 
 def _topic(message: bytes) -> dict[str, Any] | None:
     """Decode the struct `Topic` of RobustMQ 0.4.11. Return None unless it is a user's topic."""
-    fields = _Bincode(bytes_field(message, 1))
+    fields = Bincode(bytes_field(message, 1))
     _, tenant, name = fields.text(), fields.text(), fields.text()
     _storage, source, partitions, replicas, shards = fields.take("4IQ")
     for _ in range(shards):
@@ -61,8 +60,7 @@ def _topic(message: bytes) -> dict[str, Any] | None:
         if fields.take("?")[0]:
             fields.take("Q")
     _retention, is_deleted, _created = fields.take("Q?Q")
-    if fields.offset != len(fields.data):
-        raise ValueError("the struct has further fields")
+    fields.end()
     if is_deleted or source not in {_MQTT, _KAFKA, _AMQP} or name.startswith(("$", _DRILL_PREFIX)):
         return None
     return {
@@ -73,19 +71,3 @@ def _topic(message: bytes) -> dict[str, Any] | None:
         "unit": "partitions",
         "replicas": replicas,
     }
-
-
-class _Bincode:
-    """Reads consecutive values in Rust's format bincode."""
-
-    def __init__(self, data: bytes) -> None:
-        self.data, self.offset = data, 0
-
-    def take(self, codes: str) -> tuple[Any, ...]:
-        values = struct.unpack_from(f"<{codes}", self.data, self.offset)
-        self.offset += struct.calcsize(f"<{codes}")
-        return values
-
-    def text(self) -> str:
-        (size,) = self.take("Q")
-        return str(self.take(f"{size}s")[0], "utf-8")

@@ -39,7 +39,7 @@ def configured(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
     def load(system, **variables):
-        hosts = {f"n{n}": {"ansible_host": f"127.0.0.{n}"} for n in (1, 2)}
+        hosts = {f"n{n}": {"ansible_host": f"127.0.0.{n}", "raft_node_id": n} for n in (1, 2)}
         variables = {"raft_system": system, "raft_standard_client": True, **variables}
         path = tmp_path / "hosts.yml"
         path.write_text(yaml.safe_dump({"raft": {"hosts": hosts, "vars": variables}}))
@@ -186,3 +186,29 @@ def test_a_skipped_client_is_named_and_not_judged(ask):
     assert ask("endpoints", journal) == []
     assert judge(journal).drills[0].endpoints == ()
     assert "the standard client (no login)" in rows(journal)["unknown"]
+
+
+def test_a_publisher_gets_the_brokers_and_their_login(configured, monkeypatch):
+    # Several hosts with loopback addresses would be rejected.
+    monkeypatch.setattr("raftfleet.products.robustmq.adapter.check_cluster", lambda _: None)
+    config = {"mqtt_runtime": {"auth": {"default_user": "app"}}}
+    feature, (n1, n2) = configured("robustmq", robustmq_config=config)
+    n1 = replace(n1, variables={**n1.variables, "robustmq_config": {"roles": ["meta", "engine"]}})
+    client = feature.standard_client()
+    endpoint = client.endpoint([n1, n2], "n1")
+    target = endpoint.client(endpoint.target).target
+    assert (target.address, target.options["user"]) == ("127.0.0.2:1883", "app")
+    assert endpoint.write_only
+    assert client.obstacle([n1]) == "no node has the port `mqtt`"
+    monkeypatch.setitem(sys.modules, "paho.mqtt", None)
+    for module in ("standard_client", "mqtt_client"):
+        monkeypatch.delitem(sys.modules, f"raftfleet.products.robustmq.{module}")
+    assert "raftfleet[mqtt]" in client.obstacle([n2])
+
+
+def test_the_losses_of_a_publisher_are_unknown_and_no_limit_applies_to_them(ask):
+    story = Story().running().drill("writes-survive", budget={"data_loss": 1})
+    EndpointStory(story, standard=True, write_only=True).wait().writers(ev.EndpointWriterStopped)
+    journal = story.end().journal()
+    assert ask("endpoints", journal) == []
+    assert "loss of the standard client's messages" in rows(journal)["unknown"]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import signal
+import socket
 from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING, Any
 
@@ -10,7 +11,8 @@ import pytest
 
 from raftfleet.errors import UsageError
 from raftfleet.products.robustmq.messaging_driver import MqttClient
-from raftfleet.systems import Refused, UnsentError
+from raftfleet.products.robustmq.standard_client import MqttPublisher
+from raftfleet.systems import Ack, Refused, Unknown, UnsentError
 from raftfleet.systems.client import Target
 from raftfleet.systems.messaging import Confirmed
 from tests.systems.drivers.servers import HERE, PATIENCE, Server, eventually, serving
@@ -170,3 +172,19 @@ def test_only_acknowledged_messages_in_durable_sessions_are_guaranteed() -> None
 def test_a_bad_option_is_named(option: dict[str, object]) -> None:
     with pytest.raises(UsageError, match=f"`{next(iter(option))}`"):
         unconnected(**option)
+
+
+def test_the_standard_client_moves_to_the_next_broker(broker: Server) -> None:
+    def route(host: str, port: int) -> tuple[str, int]:
+        if port == 1:
+            raise ConnectionRefusedError
+        return host, port
+
+    options = {**broker.options, "admin_port": 1, "admin_user": "admin"}
+    address = f"{broker.address},{HERE}:1"
+    target = Target(name="app", address=address, options=options, timeout=PATIENCE, route=route)
+    with closing(MqttPublisher(target)) as client:
+        client.open()
+        assert client.write("k", "v") == Ack()
+        client._mqtt._connection.socket().shutdown(socket.SHUT_RDWR)
+        assert [type(client.write("k", "v")) for _ in range(3)] == [Unknown, Refused, Ack]

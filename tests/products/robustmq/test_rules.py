@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from raftfleet.products.robustmq.accounts import read_accounts
 from raftfleet.products.robustmq.grpcweb import encoded
 from raftfleet.products.robustmq.server_keys import server_keys
 from raftfleet.products.robustmq.state import read_objects
@@ -197,6 +198,35 @@ def test_topics_in_another_format_are_unknown(content: bytes) -> None:
     with pytest.raises(UnknownFactError, match="unsupported format") as raised:
         objects_with(content)
     assert raised.value.partial == [{"kind": "tenant", "name": "shop"}]
+
+
+USER = encoded((strings("shop", "app", "made-up") + struct.pack("<??Q", 0, 0, 9)).decode())
+
+
+def accounts_with(users: bytes, *actions: str) -> dict[str, object]:
+    acl = {"tenant": "shop", "resource_type": "User", "resource_name": "app", "permission": "Deny"}
+    acls = (json.dumps(acl | {"topic": "a", "ip": "*", "action": action}) for action in actions)
+    scram = {"tenant": "default", "user": "etl", "mechanism": 1, "stored_key": "made-up"}
+    node = responding(
+        ListUser=grpc(users),
+        ListAcl=grpc(b"".join(encoded("", text) for text in acls)),
+        ListScramCredential=grpc(encoded(json.dumps(scram))),
+    )
+    return {f"{a['kind']} {a['name']}": a["privileges"] for a in read_accounts(node, 1)}
+
+
+def test_accounts_have_their_acls_and_no_passwords() -> None:
+    accounts = accounts_with(USER, "Publish", "Retain")
+    assert [*accounts] == ["user shop/app", "SCRAM user default/etl"]
+    assert "made-up" not in str(accounts)
+    assert accounts_with(USER, "Retain", "Publish") == accounts != accounts_with(USER, "Publish")
+    assert "user shop/app" not in accounts_with(b"", "Publish")
+
+
+@pytest.mark.parametrize("users", [USER[:-1], encoded("made-up" * 3)])
+def test_malformed_accounts_are_unknown_and_not_quoted(users: bytes) -> None:
+    with pytest.raises(UnknownFactError, match=r"unsupported format$"):
+        accounts_with(users)
 
 
 @pytest.mark.covers("health")

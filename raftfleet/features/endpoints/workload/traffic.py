@@ -109,6 +109,7 @@ class EndpointTraffic:
                 via=endpoint.via,
                 standard=self._target.standard is not None,
                 advice=tuple(endpoint.advice.items()),
+                write_only=endpoint.write_only,
             )
         )
 
@@ -228,6 +229,8 @@ class EndpointTraffic:
 
     def read_back(self) -> None:
         """Read every acknowledged key through the endpoint, and record which of them are missing."""
+        if self._endpoint.write_only:
+            return
         keys = [key for writer in self._writers for key in writer.acknowledged]
         missing, error = self._missing(keys)
         self._recorder.record(
