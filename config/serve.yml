@@ -9,12 +9,12 @@ audit_every: 1h            # how often the cluster is audited, which only reads;
 time_zone: UTC             # the time zone of `cron:`, unless a schedule sets its own
 
 drills: []
-#  - drill: b-rejoin                 # a built-in drill (raftfleet drill --list), or the path of a playbook
+#  - drill: rejoin-node              # a built-in drill (raftfleet drill --list), or the path of a playbook
 #    cron: "15 3 * * 1-5"            # at 03:15 from Monday to Friday
 #    jitter: 10m                     # delay the start by a random time up to this limit
 #
 #  - name: leaders                   # the `schedule` label in metrics; defaults to the drill's name
-#    drill: [a-remove, b-rejoin]     # run in order, as a single run
+#    drill: [stop-node, rejoin-node] # run in order, as a single run
 #    every: 6h
 #    time_zone: Europe/Berlin
 #    messaging: true         # like --messaging; also false, or a list of clients

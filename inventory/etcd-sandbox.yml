@@ -4,7 +4,7 @@
 #   apt-get install --no-install-recommends etcd-server
 #   raftfleet sandbox up --name etcd
 #   raftfleet up -i inventory/etcd-sandbox.yml
-#   raftfleet drill a-remove b-rejoin -i inventory/etcd-sandbox.yml
+#   raftfleet drill stop-node rejoin-node -i inventory/etcd-sandbox.yml
 all:
   vars:
     ansible_user: root

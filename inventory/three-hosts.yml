@@ -2,7 +2,7 @@
 #
 #   raftfleet ping -i inventory/three-hosts.yml
 #   raftfleet up -i inventory/three-hosts.yml -e robustmq_binary=/path/to/broker-server
-#   raftfleet drill a-remove b-rejoin -i inventory/three-hosts.yml
+#   raftfleet drill stop-node rejoin-node -i inventory/three-hosts.yml
 all:
   vars:
     ansible_user: root

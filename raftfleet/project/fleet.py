@@ -425,7 +425,9 @@ class Fleet:
             warnings |= dict.fromkeys(self._ignored_key_file(known))
             check_connection(host, known, PROJECT / "knownhosts")
         for warning in warnings:
-            warn(warning)
+            if warning not in self._options.warned:
+                self._options.warned.add(warning)
+                warn(warning)
 
     def _ignored_key_file(self, variables: Mapping[str, object]) -> Iterator[str]:
         """Yield a warning if a host's variables override `--key-file`, as they do in Ansible."""

@@ -83,6 +83,8 @@ class RunOptions:
     """The vault, SSH and sudo passwords. By default, those that Ansible's settings name."""
     transports: Mapping[str, Transport] = field(default_factory=dict)
     """Existing transports by host name, used instead of opening connections."""
+    warned: set[str] = field(default_factory=set, repr=False, compare=False)
+    """The connection warnings already printed. Copies share them, so a command prints each once."""
 
     @property
     def folder_name(self) -> str:

@@ -6,10 +6,10 @@
 
     options = RunOptions(inventories=[Path("hosts.yml")], extra_vars={"victim": "leader"})
     with Session(options) as session:
-        result = session.drill("a-remove")
+        result = session.drill("stop-node")
     print(result.exit_code, result.folder)
 
-This is equivalent to `raftfleet drill a-remove -i hosts.yml -e victim=leader`.
+This is equivalent to `raftfleet drill stop-node -i hosts.yml -e victim=leader`.
 """
 
 from __future__ import annotations

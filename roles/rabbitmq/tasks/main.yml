@@ -41,7 +41,7 @@
     mode: "0400"
   no_log: true
 
-# A running node uses a changed configuration after its next restart, for example by the drill d-rolling.
+# A running node uses a changed configuration after its next restart, for example by the drill rolling-restart.
 - name: Write the configuration
   template:
     src: "{{ item }}"

@@ -34,7 +34,7 @@
   loop: "{{ {'ca': vault_tls_ca_file, 'cert': vault_tls_cert_file, 'key': vault_tls_key_file} | dict2items }}"
   when: item.value != ''
 
-# A running node uses a changed configuration after its next restart, for example by the drill d-rolling.
+# A running node uses a changed configuration after its next restart, for example by the drill rolling-restart.
 - name: Write the configuration
   template:
     src: vault.hcl
