@@ -67,7 +67,7 @@ def finding_rows(finding: AuditFinding) -> list[tuple[str, str]]:
     if not finding.restart_advice:
         return finding.details
     # The reference precedes the steps, because a reader may carry them out while reading.
-    fix = f'this fix restarts nodes, so FIRST read "restarts" below. Steps: {finding.steps}'
+    fix = f'FIRST read "restarts" below, because this fix can restart nodes. Steps: {finding.steps}'
     return replace(finding, fix=fix).details
 
 

@@ -96,7 +96,12 @@ def test_reports_print_the_restart_advice_once_and_each_fix_begins_with_a_refere
     run(["audit", "--from", "stored.json"])
     for text in (" ".join(capsys.readouterr().out.split()), audit_markdown([audit])):
         assert text.count("one by one") == text.count("Before you stop a node") == 1
-        assert text.partition("one by one")[0].count('"restarts" below. Steps: set it') == 2
+        assert (
+            text.partition("one by one")[0].count(
+                '"restarts" below, because this fix can restart nodes. Steps: set it'
+            )
+            == 2
+        )
     assert sum("one by one" in case.text for case in audit_cases(audit)) == 2, (
         "a case is read alone"
     )

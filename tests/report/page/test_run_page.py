@@ -150,3 +150,11 @@ def test_a_run_without_nodes_has_a_page_too(open_page: Open) -> None:
     journal = Story(nodes=(), groups=()).drill("starts").journal(ended=False)
     page = open_page(run_page(judge(journal), journal))
     assert "INCONCLUSIVE" in page.locator("h1").inner_text()
+
+
+def test_a_finding_begins_with_its_message_and_shows_no_timestamp(open_page: Open) -> None:
+    story = Story().running().drill("exits-graceful").let(12).stop("n1", lines=(), status=7)
+    journal = story.let(1).end().journal()
+    first = open_page(run_page(judge(journal), journal)).locator(".findings li").first
+    assert first.inner_text().split()[:2] == ["violation", "n1"]
+    assert first.locator("a").all_inner_texts() == ["show in timeline"]
