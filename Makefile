@@ -36,7 +36,7 @@ help:
 	@echo "make clean        remove the virtual environment and the caches"
 	@echo
 	@echo "As root:"
-	@echo "make release-check  every product's drills and proofs, and its oldest and newest release: PRODUCTS=\"nats redis\""
+	@echo "make release-check  every product's drills and proofs, and its oldest and newest release: PRODUCTS=\"nats redis\" BROKER=/path/to/broker-server"
 	@echo "make recordings   record the products' responses to audits again: PRODUCTS=nats TESTS=test_weaknesses"
 	@echo "make portability  tests with the oldest dependencies, the newest Python, and Python 3.6 on hosts"
 	@echo "make soak         long test repetitions, then raftfleet serve on a live cluster: MINUTES=60"
@@ -94,7 +94,7 @@ docs: $(VENV)/.docs
 
 # Resumes after an interruption. OPTIONS=--help lists the options.
 release-check: packages-soak $(VENV)/.dev
-	@$(BIN)/python -m tests.products.release_check $(PRODUCTS) $(OPTIONS)
+	@$(BIN)/python -m tests.products.release_check $(PRODUCTS) $(if $(BROKER),--broker "$(BROKER)") $(OPTIONS)
 
 recordings: packages-soak $(VENV)/.dev
 	@$(BIN)/python -m tests.products.release_check $(PRODUCTS) --record --again -k "$(TESTS)"

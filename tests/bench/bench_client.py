@@ -6,7 +6,7 @@
 One cluster of each product serves all faults. Both clients start on the leader, unless the library
 chooses a server at random. Both bounds of the reported outage have to be within 1 s or 10 % of the
 independent client's longest time between two acknowledged writes. On Kafka and RabbitMQ, the reported
-outage is that of the drill's producers.
+outage is that of the drill's producers. RobustMQ needs RAFTFLEET_TEST_BROKER.
 """
 
 # ruff: noqa: T201
@@ -18,11 +18,16 @@ import os
 import statistics
 import subprocess
 import sys
+import tempfile
 import time
+from contextlib import chdir, contextmanager
 from itertools import pairwise
+from pathlib import Path
 
 from tests.products.background import repeating
 from tests.products.waiting import eventually
+from tests.real_broker.attached import attached_brokers
+from tests.real_broker.cluster import BROKER
 
 from .bench_state import running, timed
 from .independent_clients import CLIENTS
@@ -30,7 +35,9 @@ from .released import RAFTFLEET
 
 DRILLS = ("crash", "isolate-leader", "switchover")
 OTHER_DRILLS = {
-    **dict.fromkeys(("kafka", "rabbitmq", "zookeeper"), ("crash", "isolate-leader", "a-remove")),
+    **dict.fromkeys(
+        ("kafka", "rabbitmq", "robustmq", "zookeeper"), ("crash", "isolate-leader", "a-remove")
+    ),
     "galera": ("crash", "isolate-follower", "a-remove"),
 }
 """These products have no switchover, so a graceful stop stands for it."""
@@ -84,8 +91,18 @@ def compare(cluster, drill) -> bool:
     return is_close
 
 
+@contextmanager
+def real_broker():
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        attached_brokers(Path(folder)) as cluster,
+        chdir(folder),
+    ):
+        yield cluster
+
+
 def accuracy(product) -> bool:
-    with running(product) as cluster:
+    with real_broker() if product == "robustmq" else running(product) as cluster:
         add_login(cluster)
         return min(compare(cluster, drill) for drill in OTHER_DRILLS.get(product, DRILLS))
 
@@ -106,5 +123,5 @@ def cost() -> bool:
 
 if __name__ == "__main__":
     logging.disable()
-    names = sys.argv[1:] or CLIENTS
+    names = sys.argv[1:] or [name for name in CLIENTS if BROKER or name != "robustmq"]
     sys.exit(not min(cost() if name == "cost" else accuracy(name) for name in names))

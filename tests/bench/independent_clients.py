@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import os
 import threading
+import time
 from contextlib import closing, contextmanager, suppress
 from itertools import cycle
 
@@ -18,6 +19,7 @@ import pymysql
 import requests
 from confluent_kafka import Producer
 from kazoo.client import KazooClient
+from paho.mqtt import client as paho
 from redis import Sentinel
 
 from tests.products.galera.cluster import PORT as GALERA_PORT
@@ -161,7 +163,52 @@ def _rabbitmq(cluster, addresses):
     )
 
 
+def _robustmq(cluster, addresses):
+    """Publish to three topics with QoS 1. Only MQTT 5 can report that a message was not stored."""
+    topics = [os.urandom(4).hex() for _ in range(3)]
+    for topic in topics:
+        cluster.create_topic(topic, partition=1)
+
+    def await_success(client):
+        deadline, reasons = time.monotonic() + TIMEOUT, client.user_data_get()
+        while not reasons:
+            assert not client.loop(0.05)
+            assert time.monotonic() < deadline
+        assert not reasons.pop().is_failure
+
+    def connect(host):
+        client = paho.Client(
+            paho.CallbackAPIVersion.VERSION2, os.urandom(4).hex(), userdata=[], protocol=paho.MQTTv5
+        )
+        client.on_connect = client.on_publish = lambda _c, reasons, _, code, _p: reasons.append(
+            code
+        )
+        client.connect_timeout, client.close = TIMEOUT, client.disconnect
+        client.username_pw_set("admin", "robustmq")
+        client.connect(host)
+        await_success(client)
+        return client
+
+    def send(client):
+        for topic in topics:
+            client.publish(topic, b"1", qos=1)
+            await_success(client)
+
+    yield from _reconnecting(addresses, connect, send)
+
+
 CLIENTS = {
     client.__name__[1:]: contextmanager(client)
-    for client in (_etcd, _redis, _nats, _zookeeper, _vault, _patroni, _galera, _kafka, _rabbitmq)
+    for client in (
+        _etcd,
+        _redis,
+        _nats,
+        _zookeeper,
+        _vault,
+        _patroni,
+        _galera,
+        _kafka,
+        _rabbitmq,
+        _robustmq,
+    )
 }

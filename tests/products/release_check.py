@@ -2,12 +2,14 @@
 
 All tests run on a product's default release. The contract and the weaknesses also run on its other
 releases. Passed tests are stored in .release-check/, so an interrupted check resumes where it ended.
+RobustMQ's tests use the simulator. `--broker` adds those in tests/real_broker/.
 """
 
 # ruff: noqa: T201
 from __future__ import annotations
 
 import argparse
+import hashlib
 import os
 import subprocess
 import sys
@@ -28,6 +30,7 @@ from tests.requirements import STRICT
 REPOSITORY = DIRECTORY.parents[1]
 STATE = REPOSITORY / ".release-check"
 CHECKED = [*PRODUCTS, CORE]
+ROBUSTMQ, BROKER_VARIABLE = "robustmq", "RAFTFLEET_TEST_BROKER"
 
 
 class Release(NamedTuple):
@@ -88,6 +91,25 @@ def releases_of(product: str) -> list[Release]:
     return releases
 
 
+def broker_release(checksum: str) -> Release:
+    """Return a build of the real RobustMQ. Each build has its own results."""
+    return Release(ROBUSTMQ, f"sha256-{checksum}", ["tests/real_broker", "-m", "release_check"])
+
+
+def use_broker(binary: Path) -> Release:
+    """Pass a binary to the tests, and return its release."""
+    os.environ[BROKER_VARIABLE] = str(binary.resolve())
+    with binary.open("rb") as file:
+        return broker_release(hashlib.file_digest(file, "sha256").hexdigest()[:12])
+
+
+def broker_results(digests: Digests) -> dict[str, Progress]:
+    """Return the valid results of all builds by their checksums, also those of earlier commands."""
+    files = sorted(STATE.glob(broker_release("*").path.name))
+    checksums = (file.stem.rpartition("-")[2] for file in files)
+    return {checksum: broker_release(checksum).progress(digests) for checksum in checksums}
+
+
 def jobs(tests: list[str]) -> dict[str, list[str]]:
     """Divide tests into jobs, each of which has its own cluster. Drills and layouts take longest."""
     by_job = defaultdict(list)
@@ -131,12 +153,22 @@ def main() -> int:
     parser.add_argument("--status", action="store_true", help="run nothing, and list what remains")
     parser.add_argument("--again", action="store_true", help="also run the tests that have passed")
     parser.add_argument("--clusters", type=int, default=2, help="clusters at a time (default: 2)")
+    parser.add_argument(
+        "--broker",
+        type=lambda text: Path(text).expanduser(),
+        default=os.environ.get(BROKER_VARIABLE) or None,
+        help="the broker-server binary of the real RobustMQ",
+    )
     parser.add_argument("-k", default="", help=argparse.SUPPRESS)
     options, for_pytest = parser.parse_known_args()
     if unknown := {*options.products} - {*CHECKED}:
         parser.error(f"unknown product {min(unknown)}; known: {', '.join(CHECKED)}")
     products = options.products or (PRODUCTS if "--record" in for_pytest else CHECKED)
     releases = [release for product in products for release in releases_of(product)]
+    if options.broker and not options.broker.is_file():
+        parser.error(f"{options.broker} is not a file; give the path of RobustMQ's broker-server")
+    builds = [use_broker(options.broker)] if options.broker and ROBUSTMQ in products else []
+    releases = builds + releases  # `build-check` takes long, so it starts first
     selected = [release for release in releases if options.release in {None, release.name}]
     if not selected:
         parser.error(
@@ -147,14 +179,17 @@ def main() -> int:
         if not all(pool.map(Release.collect, releases)):
             sys.exit("pytest could not collect the tests")
     has_passed = options.status or check(selected, options, for_pytest)
-    lines, steps, digests = [], [], Digests(REPOSITORY)
-    for product in products:
-        results = {str(release): release.progress(digests) for release in releases_of(product)}
-        if not options.status and product != CORE:
-            tested_versions.update(product, [*results.values()])
-        for name, progress in results.items():
-            steps.append(progress)
-            lines += [f"{name}: {progress}", *(f"  {test}" for test in progress.remaining)]
+    lines, digests = [], Digests(REPOSITORY)
+    results = {str(release): release.progress(digests) for release in releases}
+    for product in () if options.status else {*products} - {CORE}:
+        tested_versions.update(product, [results[str(each)] for each in releases_of(product)])
+        if product == ROBUSTMQ and "--record" not in for_pytest:
+            tested_versions.update_broker(broker_results(digests))
+    for name, progress in results.items():
+        lines += [f"{name}: {progress}", *(f"  {test}" for test in progress.remaining)]
+    if ROBUSTMQ in products and not builds:
+        lines.append("robustmq: the real broker did not run; pass BROKER=/path/to/broker-server")
+    steps = results.values()
     is_complete = all(progress.is_complete for progress in steps)
     minutes = sum(progress.seconds for progress in steps) / 60
     print(

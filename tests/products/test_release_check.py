@@ -5,11 +5,12 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
+from types import SimpleNamespace
 
 import pytest
 import yaml
 
-from tests.products import tested_versions
+from tests.products import release_check, tested_versions
 from tests.products.digests import Digests
 from tests.products.progress import Passed, Progress
 from tests.products.release_check import CHECKED, REPOSITORY
@@ -144,6 +145,28 @@ def test_the_table_claims_only_what_has_passed(tmp_path, monkeypatch) -> None:
         "| [etcd](../products/etcd.md) | etcd 3.4 | none |",
         "| [patroni](../products/patroni.md) | Patroni 3; Patroni 4 with PostgreSQL 18 | Patroni 3 |",
     ]
+
+
+def test_the_table_names_a_broker_only_while_its_results_are_valid(tmp_path, monkeypatch) -> None:
+    (page := tmp_path / "page.md").write_text("|---|---|---|\n")
+    monkeypatch.setattr(tested_versions, "PAGE", page)
+    monkeypatch.setattr(release_check, "STATE", tmp_path)
+    monkeypatch.setenv(release_check.BROKER_VARIABLE, "")
+    for content, due in (("", ["a"]), ("rebuilt", ["a", "b"])):
+        (binary := tmp_path / "broker-server").write_text(content)
+        with Progress.editing(release_check.use_broker(binary).path) as progress:
+            assert not progress.passed
+            progress.due, progress.versions = due, {"RobustMQ": "0.4.11"}
+            progress.passed["a"] = Passed(1, {"core": "tested"})
+
+    def row(core: str) -> str:
+        digests = SimpleNamespace(of=lambda *_: {"core": core})
+        tested_versions.update_broker(release_check.broker_results(digests))
+        tested_versions.update("robustmq", [])
+        return page.read_text().partition("real broker")[2]
+
+    assert row("tested") == " | - | RobustMQ 0.4.11, SHA-256 `e3b0c44298fc` |\n"
+    assert row("changed") == " | - | none |\n"
 
 
 def test_the_scheduled_workflow_checks_every_product() -> None:

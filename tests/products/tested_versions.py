@@ -22,13 +22,25 @@ def update(product: str, releases: list[Progress]) -> None:
     """Replace a product's row, if all its releases meet the contract. The first is its default."""
     if not all(release.meets_contract for release in releases):
         return
-    head, _, table = PAGE.read_text().partition(_RULE)
     link = (
         "[supervisors](../guides/supervisors.md)"
         if product == GENERAL
         else f"[{product}](../products/{product}.md)"
     )
     complete = [release for release in releases[:1] if release.is_complete]
-    rows = [row for row in table.splitlines(keepends=True) if link not in row]
-    rows.append(f"| {link} | {_cell(releases)} | {_cell(complete)} |\n")
+    _replace_row(link, _cell(releases), _cell(complete))
+
+
+def update_broker(builds: dict[str, Progress]) -> None:
+    """Name the builds of the real RobustMQ that have passed. The keys are their checksums."""
+    names = [f"{_cell([p])}, SHA-256 `{key}`" for key, p in builds.items() if p.is_complete]
+    _replace_row(
+        "[robustmq](../products/robustmq.md), real broker", "-", "; ".join(names) or "none"
+    )
+
+
+def _replace_row(product: str, contract: str, all_tests: str) -> None:
+    head, _, table = PAGE.read_text().partition(_RULE)
+    rows = [row for row in table.splitlines(keepends=True) if f"| {product} |" not in row]
+    rows.append(f"| {product} | {contract} | {all_tests} |\n")
     PAGE.write_text(head + _RULE + "".join(sorted(rows)))

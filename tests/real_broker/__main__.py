@@ -85,7 +85,10 @@ def _run(options: argparse.Namespace) -> int:
         raise UsageError("--record requires the real broker, not the simulator")
     folder = Path(tempfile.mkdtemp(prefix="real-broker-"))
     print(f"run directories and logs: {folder}", file=sys.stderr)
-    results = _drilled(drills, options.clusters, folder, options.broker)
+    results = []
+    for supervised in (False, True):
+        alike = [drill for drill in drills if drill[0].supervised == supervised]
+        results += _drilled(alike, options.clusters, folder, options.broker, supervised=supervised)
     print("\n".join(lines(results)))
     if options.record:
         for result in results:
@@ -96,7 +99,12 @@ def _run(options: argparse.Namespace) -> int:
 
 
 def _drilled(
-    drills: Sequence[tuple[Expected, int]], clusters: int, folder: Path, program: Path
+    drills: Sequence[tuple[Expected, int]],
+    clusters: int,
+    folder: Path,
+    program: Path,
+    *,
+    supervised: bool,
 ) -> list[Drilled]:
     """Run the drills on several clusters, which take them from a shared queue."""
     waiting, results = iter(list(enumerate(drills))), dict[int, Drilled]()
@@ -105,7 +113,8 @@ def _drilled(
 
     def work(number: int) -> None:
         name = f"real-broker-{os.getpid()}-{number}"
-        with running_cluster(name, folder / f"cluster-{number}", program) as cluster:
+        own_folder = folder / f"{'supervised' if supervised else 'cluster'}-{number}"
+        with running_cluster(name, own_folder, program, supervised=supervised) as cluster:
             running.append(cluster)
             for place, (expected, turn) in waiting:
                 results[place] = done = cluster.drill(expected, turn)

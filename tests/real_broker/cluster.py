@@ -10,11 +10,14 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+import pytest
+
 from raftfleet import sandbox
 from raftfleet.checks import judge
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal import Journal, read_journal
 from raftfleet.report.verdict_summary import summarize_verdict
+from raftfleet.sandbox.model import Init
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -23,16 +26,28 @@ if TYPE_CHECKING:
 
     from .expectations import Expected
 
-__all__ = ["BROKER", "SIMULATOR", "Cluster", "Drilled", "judged", "running_cluster"]
+__all__ = [
+    "BROKER",
+    "DISK_MB",
+    "NEEDS_BROKER",
+    "SIMULATOR",
+    "Cluster",
+    "Drilled",
+    "judged",
+    "running_cluster",
+]
 
 ROOT = Path(__file__).parents[2]
 BROKER = Path(path) if (path := os.environ.get("RAFTFLEET_TEST_BROKER")) else None
 """The `broker-server` binary of the real RobustMQ, if the environment provides it."""
+NEEDS_BROKER = pytest.mark.skipif(BROKER is None, reason="RAFTFLEET_TEST_BROKER is not set")
 SIMULATOR = Path("simulator")
-_DISK_MB = 1500
+DISK_MB = 1500
 _VARIABLES = """ansible_user: root
     robustmq_binary: "{program}"
     robustmq_simulator_defects: [snapshot-imports-nothing, cache-gap]"""
+_SUPERVISE = """u=/etc/systemd/system/robustmq-{host}.service; mkdir $u.d &&
+    printf '[Service]\\nRestart=on-failure\\n' >$u.d/restart.conf && systemctl enable -q $u"""
 
 
 class Drilled(NamedTuple):
@@ -62,7 +77,7 @@ def judged(journal: Journal) -> DrillSummary:
 
 
 class Cluster:
-    """Three hosts that run the broker. Data is wiped before every drill except the first."""
+    """Three hosts that run the broker. Data is wiped after every drill that applies."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
@@ -89,7 +104,7 @@ class Cluster:
         name = f"{expected.slug}-{number}"
         variables = [word for variable in expected.variables for word in ("-e", variable)]
         clean = ["--clean"] if self._used else []
-        self._used = True
+        self._used = expected.applies
         self.raftfleet(
             "drill", expected.drill, "--runs", name, *clean, *variables, screen=f"{name}.log"
         )
@@ -98,16 +113,21 @@ class Cluster:
 
 
 @contextmanager
-def running_cluster(name: str, folder: Path, program: Path, **more: object) -> Iterator[Cluster]:
+def running_cluster(
+    name: str, folder: Path, program: Path, *, supervised: bool = False, **more: object
+) -> Iterator[Cluster]:
     """Create sandbox hosts, start the broker on them, and remove them afterwards.
 
     If the simulator is used instead, it reproduces the broker's known defects. ``more`` holds
-    further inventory variables.
+    further inventory variables. If ``supervised``, systemd starts a node at boot and after a crash.
     """
     folder.mkdir(parents=True, exist_ok=True)
     if program != SIMULATOR:
         program = program.resolve()
-    with sandbox.running(name, disk_mb=_DISK_MB) as hosts:
+    if supervised:
+        more["raft_service_manager"] = "systemd"
+    init = Init.SYSTEMD if supervised else Init.PLAIN
+    with sandbox.running(name, disk_mb=DISK_MB, init=init) as hosts:
         variables = _VARIABLES.format(program=program)
         variables += "".join(f"\n    {key}: {json.dumps(value)}" for key, value in more.items())
         text = hosts.inventory().replace("ansible_user: root", variables, 1)
@@ -117,4 +137,7 @@ def running_cluster(name: str, folder: Path, program: Path, **more: object) -> I
             raise RaftfleetError(
                 f"the broker did not start: exit code {code}", hint=f"read {folder / 'up.log'}"
             )
+        for host in hosts.hosts if supervised else ():
+            command = hosts.ssh_argv(host.name, [_SUPERVISE.format(host=host.name)])
+            subprocess.run(command, stdin=subprocess.DEVNULL, check=True)
         yield cluster

@@ -29,7 +29,8 @@ class Expected(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     ``decided_by`` contains shell patterns for "check: message". Every finding that causes a verdict
     other than pass must match one of them. ``why`` is the explanation for the docs. ``chance``
-    marks a problem that occurs only sometimes, so that a pass is also accepted.
+    marks a problem that occurs only sometimes, so that a pass is also accepted. A ``supervised``
+    drill needs nodes that systemd restarts.
     """
 
     drill: str
@@ -38,6 +39,12 @@ class Expected(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     decided_by: tuple[str, ...] = ()
     why: str = ""
     chance: bool = False
+    supervised: bool = False
+
+    @property
+    def applies(self) -> bool:
+        """Whether the drill applies to RobustMQ. Otherwise it only reports the reason."""
+        return not self.why.startswith("Not for RobustMQ")
 
     @property
     def name(self) -> str:

@@ -36,8 +36,8 @@ def _lines() -> Iterator[str]:
     notes: dict[str, str] = {}
     alike: dict[tuple[str, ...], list[tuple[str, dict[str, str]]]] = {}
     for expected in recorded_drills():
-        if expected.why.startswith("Not for RobustMQ"):
-            continue  # the drill itself reports that it does not apply
+        if not expected.applies:
+            continue
         words = table_cells(recorded_answers(expected))
         notes[expected.drill] = why = notes.get(expected.why.removeprefix("As "), expected.why)
         kinds = (_NUMBER.sub("", words[name]) for name in _FIGURES)

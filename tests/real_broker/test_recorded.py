@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 
 import pytest
 
@@ -35,7 +34,5 @@ def test_the_table_in_the_documentation_shows_the_recorded_runs() -> None:
     assert page(text) == text, AGAIN
 
 
-def test_every_shipped_drill_is_run_or_documented_as_not_run() -> None:
-    paragraph = PAGE.read_text().partition("have not been run on the real broker:")[2]
-    not_run = set(re.findall(r"`([a-z-]+)`", paragraph.partition("\n\n")[0]))
-    assert {entry.drill for entry in read_expected()} == {*drills()} - not_run
+def test_every_shipped_drill_has_an_expected_verdict() -> None:
+    assert {entry.drill for entry in read_expected()} == {*drills()}
