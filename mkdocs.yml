@@ -31,6 +31,13 @@ plugins:
   - search
   - redirects:
       redirect_maps:         # the addresses of pages that were merged into others
+        guides/explore.md: "guides/run-drills.md#explore-random-fault-sequences"
+        concepts/members.md: "guides/attach.md#kinds-of-members"
+        guides/production.md: "concepts/safety.md#drill-a-production-cluster"
+        guides/kubernetes.md: "products/etcd.md#kubernetes"
+        guides/repeat.md: "guides/history.md#repeat-a-drill"
+        guides/history-page.md: "guides/history.md#the-history-page"
+        guides/compare-audits.md: "guides/audit.md#compare-two-audits"
         guides/standard-client.md: "guides/endpoints.md#the-standard-client"
         concepts/replicas.md: "concepts/cluster-state.md#the-comparison-of-replicas"
 
@@ -42,25 +49,13 @@ markdown_extensions:
 nav:
   - Home: index.md
   - tutorial.md
-  - Concepts:
-      - concepts/drills.md
-      - concepts/verdicts.md
-      - concepts/cluster-state.md
-      - concepts/next-start.md
-      - concepts/timing.md
-      - concepts/safety.md
-      - concepts/security.md
-      - concepts/members.md
-      - concepts/glossary.md
   - Guides:
       - Set up:
           - guides/install.md
           - guides/sandbox.md
           - guides/audit.md
-          - guides/compare-audits.md
           - guides/attach.md
           - guides/supervisors.md
-          - guides/kubernetes.md
           - guides/robustmq.md
           - guides/hosts.md
           - guides/privileges.md
@@ -70,18 +65,15 @@ nav:
           - guides/unassisted.md
           - guides/observe.md
           - guides/limits.md
-          - guides/repeat.md
           - guides/history.md
-          - guides/history-page.md
           - guides/endpoints.md
           - guides/messaging.md
           - guides/load.md
           - guides/clusters.md
           - guides/planned-operations.md
-          - guides/explore.md
           - guides/recommendations.md
       - Stay safe:
-          - guides/production.md
+          - concepts/safety.md
           - guides/probes.md
           - guides/alerts.md
           - guides/clean-up.md
@@ -95,6 +87,14 @@ nav:
           - guides/write-a-workload.md
           - guides/write-a-description.md
           - guides/write-an-adapter.md
+  - Concepts:
+      - concepts/drills.md
+      - concepts/verdicts.md
+      - concepts/cluster-state.md
+      - concepts/next-start.md
+      - concepts/timing.md
+      - concepts/security.md
+      - concepts/glossary.md
   - Products:
       - products.md
       - products/etcd.md

@@ -112,7 +112,7 @@ KUBERNETES: Final = {
 }
 """Kubernetes
 
-These variables apply to the datastore of a control plane. See docs/guides/kubernetes.md.
+These variables apply to the datastore of a control plane. See docs/products/etcd.md.
 """
 
 SSH: Final = {
