@@ -49,6 +49,7 @@ markdown_extensions:
 nav:
   - Home: index.md
   - tutorial.md
+  - guides/inventory-to-graph.md
   - Guides:
       - Set up:
           - guides/install.md
