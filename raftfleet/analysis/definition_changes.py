@@ -1,4 +1,4 @@
-"""Compares the accounts, sequences and table definitions in two states of a cluster."""
+"""Compares the accounts, sequences, table definitions and lists in two states of a cluster."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.claims import Evidence, Holds, Violated
-from raftfleet.journal.definitions import ACCOUNTS, SEQUENCES, TABLES, Definitions
+from raftfleet.journal.definitions import ACCOUNTS, LISTS, SEQUENCES, TABLES, Definitions
 
 from .data_activity import is_named_temporary, name_pattern
 from .data_changes import DataChange, Effect, matches, not_compared
@@ -27,6 +27,8 @@ _LEASED: Final = re.compile(
     r"|.+-[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}"
 )
 """The default names of the accounts that Vault creates for a lease, and drops at its end."""
+_LONG_LIST: Final = 100
+"""An application can delete a shorter list at any time."""
 
 
 def compare_definitions(
@@ -38,6 +40,7 @@ def compare_definitions(
         ACCOUNTS: [*comparison.accounts()],
         SEQUENCES: [*comparison.sequences()],
         TABLES: [*comparison.tables()],
+        LISTS: [*comparison.lists()],
     }
     changes = [*(change for part in by_subject.values() for change in part), *comparison.gaps()]
     claims: list[Claim] = [*dict.fromkeys(change.unknown for change in changes if change.unknown)]
@@ -151,6 +154,27 @@ class _Comparison:
                 elif old[name] != new[name]:
                     text = f"the definition of the table {database}.{name} has changed"
                     yield DataChange(Effect.CHANGED, text)
+
+    def lists(self) -> Iterator[DataChange]:
+        old, new = self._before.lists, self._after.lists
+        if not (old and new):
+            return
+        if unsearched := sorted({*old.unsearched, *new.unsearched}):
+            yield _gap(LISTS, f"too many keys to find all lists in {', '.join(unsearched)}")
+        for name, had in sorted(old.lengths.items(), key=lambda entry: -entry[1]):
+            if not had or (name not in new.lengths and name.partition("/")[0] in new.unsearched):
+                continue
+            self.compared[LISTS] += 1
+            has = new.lengths.get(name, 0)
+            text = f"the length of the list {name} went from {had:,} to {has:,}"
+            if had < _LONG_LIST or 10 * has >= had or name in old.expiring:
+                yield from [DataChange(Effect.CHANGED, text)] if has < had else ()
+            elif old.epoch == new.epoch and 0 <= new.popped - old.popped < had / 2:
+                text += " without being consumed"
+                yield self._loss(LISTS, text, name, is_explained=is_named_temporary(name))
+            else:
+                yield DataChange(Effect.CHANGED, text)
+                yield _gap(LISTS, f"{name} was either consumed or deleted")
 
     def _loss(self, subject: str, text: str, *names: str, is_explained: bool) -> DataChange:
         """Return a loss, unless it is harmless or the user has declared one of ``names``."""

@@ -102,6 +102,9 @@ facts:
       The list `sequences`, and `tables`, which maps each database to the definitions of its tables by name. `incomplete` explains why
       databases are missing. Only drills and `observe` read it, on one node.
     value: none
+  state_lists:
+    about: The lengths of Redis's lists, and the activity of their consumers. Only `observe` reads it, on one node.
+    value: none
   state_omissions:
     about: The subjects that the verdict lists as not compared, each mapped to the reason.
     value: none

@@ -16,6 +16,7 @@ from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.transport.local import SocketTunnel
 
 from .next_start import PROBE_TIMEOUT
+from .user_data import parsed_fact
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -101,8 +102,5 @@ def _entries(node: NodeFacts) -> tuple[list[_Entry], Unknown | None]:
     entries, why = node.outcome("client_addresses"), None
     if isinstance(entries, UnknownFactError):
         why, entries = entries.unknown, entries.partial
-    try:
-        encoded = msgspec.json.encode(entries or [], enc_hook=str)
-        return msgspec.json.decode(encoded, type=list[_Entry], strict=False), why
-    except msgspec.ValidationError as mistake:
-        return [], Unknown(f"the fact `client_addresses` is invalid: {mistake}")
+    parsed = parsed_fact(entries or [], list[_Entry], "client_addresses")
+    return ([], Unknown(parsed)) if isinstance(parsed, str) else (parsed or [], why)

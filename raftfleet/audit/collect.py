@@ -171,6 +171,7 @@ def _state(nodes: Sequence[NodeFacts], rules: RuleSet, *, in_drill: bool) -> Dat
         first.outcome("state_schema"),
         first.outcome("state_omissions"),
         room=_STATE_BYTES - stored_size(data.objects),
+        lists=first.outcome("state_lists"),
     )
     is_empty = definitions == Definitions()
     return msgspec.structs.replace(data, definitions=None if is_empty else definitions)

@@ -1,32 +1,31 @@
-"""Merges the facts `state_accounts`, `state_schema` and `state_omissions` into `Definitions`."""
+"""Merges the facts `state_accounts`, `state_schema`, `state_lists` and `state_omissions` into `Definitions`."""
 
 from __future__ import annotations
 
 import zlib
 from collections import defaultdict
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 from msgspec.structs import astuple, fields, replace
 
 from raftfleet.journal.definitions import (
     ACCOUNTS,
+    LISTS,
     SEQUENCES,
     TABLES,
     Account,
     Definitions,
+    Lists,
     SqlSequence,
 )
-from raftfleet.systems.facts.unknown import UnknownFactError
 
-from .user_data import reason_of
+from .user_data import parsed_fact
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
 __all__ = ["merged_definitions"]
-
-T = TypeVar("T")
 
 
 class _Account(msgspec.Struct, forbid_unknown_fields=True):
@@ -50,15 +49,20 @@ class _Schema(msgspec.Struct, forbid_unknown_fields=True):
 
 
 def merged_definitions(
-    accounts: Mapping[str, Any], schema: Any, omissions: Any, room: int
+    accounts: Mapping[str, Any], schema: Any, omissions: Any, room: int, lists: Any = None
 ) -> Definitions:
     """Return the outcomes of the facts in about ``room`` bytes. ``accounts`` is keyed by node."""
     definitions = _with_schema(_accounts(accounts), schema)
     omitted = definitions.omitted | (omissions if isinstance(omissions, dict) else {})
+    if isinstance(parsed := parsed_fact(lists, Lists, "state_lists"), str):
+        omitted[LISTS] = parsed
+    else:
+        definitions = replace(definitions, lists=parsed)
     parts: tuple[tuple[str, object, dict[str, Any]], ...] = (
         (ACCOUNTS, definitions.accounts, {"accounts": (), "listed_by": ()}),
         (SEQUENCES, definitions.sequences, {"sequences": None}),
         (TABLES, definitions.tables, {"tables": {}}),
+        (LISTS, definitions.lists, {"lists": None}),
     )
     for subject, content, removal in parts:
         if content and (size := len(msgspec.json.encode(content))) <= room:
@@ -71,7 +75,7 @@ def merged_definitions(
 def _accounts(outcomes: Mapping[str, Any]) -> Definitions:
     holders, listed_by, unlisted = defaultdict[Account, int](int), list[str](), {}
     for node, outcome in outcomes.items():
-        entries = _parsed(outcome, list[_Account], "state_accounts")
+        entries = parsed_fact(outcome, list[_Account], "state_accounts")
         if isinstance(entries, str):
             unlisted[node] = entries
         elif entries is not None:
@@ -84,7 +88,7 @@ def _accounts(outcomes: Mapping[str, Any]) -> Definitions:
 
 
 def _with_schema(definitions: Definitions, outcome: Any) -> Definitions:
-    schema = _parsed(outcome, _Schema, "state_schema")
+    schema = parsed_fact(outcome, _Schema, "state_schema")
     if not isinstance(schema, _Schema):
         return replace(definitions, schema_error=schema or "")
     return replace(
@@ -97,19 +101,6 @@ def _with_schema(definitions: Definitions, outcome: Any) -> Definitions:
         },
         omitted=dict.fromkeys((SEQUENCES, TABLES) if schema.incomplete else (), schema.incomplete),
     )
-
-
-def _parsed(outcome: Any, kind: type[T], fact: str) -> T | str | None:
-    """Return a fact's value, the reason why it is unknown, or None if it does not apply."""
-    if outcome is None:
-        return None
-    if isinstance(outcome, UnknownFactError):
-        return reason_of(outcome)
-    try:
-        encoded = msgspec.json.encode(outcome, enc_hook=str)
-        return msgspec.json.decode(encoded, type=kind, strict=False)
-    except msgspec.ValidationError as mistake:
-        return f"the fact `{fact}` is invalid: {mistake}"
 
 
 def _checksum(value: object) -> str:

@@ -46,7 +46,7 @@ SCRIPT: Final = {
 STATE: Final = ("health", "objects", "replica_data")
 """The facts that are read around a drill or procedure."""
 
-DEFINITIONS: Final = ("state_accounts", "state_schema", "state_omissions")
+DEFINITIONS: Final = ("state_accounts", "state_schema", "state_lists", "state_omissions")
 """The further facts of a cluster state, which an audit does not read."""
 
 ACCOUNT: Final = {

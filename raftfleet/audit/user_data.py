@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from concurrent.futures import ThreadPoolExecutor
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import msgspec
 
@@ -19,7 +19,9 @@ if TYPE_CHECKING:
 
     from .node_facts import NodeFacts
 
-__all__ = ["MAX_BYTES", "merged", "read_data", "reason_of", "stored_size"]
+__all__ = ["MAX_BYTES", "merged", "parsed_fact", "read_data", "reason_of", "stored_size"]
+
+T = TypeVar("T")
 
 MAX_BYTES: Final = 900_000
 """The space for the objects of one state. Beyond it, the most numerous kinds are totalled."""
@@ -61,11 +63,11 @@ def merged(outcomes: Mapping[str, tuple[Any, Any]], *, once: bool = False) -> Da
         entries = listed
         if isinstance(listed, UnknownFactError):
             unlisted[node], entries = reason_of(listed), listed.partial
-        try:
-            if entries is not None:
-                lists[node] = _parsed(entries)
-        except msgspec.ValidationError as mistake:
-            unlisted[node] = f"the fact `objects` is invalid: {mistake}"
+        parsed = parsed_fact(entries, list[_Listed], "objects")  # type: ignore[valid-type]
+        if isinstance(parsed, str):
+            unlisted[node] = parsed
+        elif parsed is not None:
+            lists[node] = [DataObject(**msgspec.structs.asdict(entry)) for entry in parsed]
     copies = defaultdict[tuple[str, str], dict[int, DataObject]](dict)
     for index, objects in enumerate(lists.values()):
         for entry in objects:
@@ -79,10 +81,17 @@ def merged(outcomes: Mapping[str, tuple[Any, Any]], *, once: bool = False) -> Da
     )
 
 
-def _parsed(entries: Any) -> list[DataObject]:
-    encoded = msgspec.json.encode(entries, enc_hook=str)
-    listed = msgspec.json.decode(encoded, type=list[_Listed], strict=False)  # type: ignore[valid-type]
-    return [DataObject(**msgspec.structs.asdict(entry)) for entry in listed]
+def parsed_fact(outcome: Any, kind: type[T], fact: str) -> T | str | None:
+    """Return a fact's value, the reason why it is unknown, or None if it does not apply."""
+    if outcome is None:
+        return None
+    if isinstance(outcome, UnknownFactError):
+        return reason_of(outcome)
+    try:
+        encoded = msgspec.json.encode(outcome, enc_hook=str)
+        return msgspec.json.decode(encoded, type=kind, strict=False)
+    except msgspec.ValidationError as mistake:
+        return f"the fact `{fact}` is invalid: {mistake}"
 
 
 def _one_of(copies: Mapping[int, DataObject]) -> DataObject:

@@ -1,4 +1,4 @@
-"""Data types for the accounts, sequences and table definitions in a cluster state."""
+"""Data types for the accounts, sequences, table definitions and lists in a cluster state."""
 
 from __future__ import annotations
 
@@ -6,9 +6,19 @@ from typing import Final
 
 import msgspec
 
-__all__ = ["ACCOUNTS", "SEQUENCES", "TABLES", "Account", "Definitions", "SqlSequence"]
+__all__ = [
+    "ACCOUNTS",
+    "LISTS",
+    "SEQUENCES",
+    "TABLES",
+    "Account",
+    "Definitions",
+    "Lists",
+    "SqlSequence",
+]
 
 ACCOUNTS: Final = "accounts"
+LISTS: Final = "lists"
 SEQUENCES: Final = "sequences"
 TABLES: Final = "table definitions"
 
@@ -41,6 +51,25 @@ class SqlSequence(msgspec.Struct, frozen=True, array_like=True):
     unused: bool = False
 
 
+class Lists(msgspec.Struct, frozen=True):
+    """The lists of a key-value store, which can be job queues. An empty list does not exist.
+
+    Attributes:
+        lengths: The length of each list, by `DATABASE/KEY`.
+        expiring: The lists that have a TTL.
+        unsearched: The databases that can have further lists.
+        popped: A counter of the commands that consume at most one item.
+        epoch: A text that changes if that counter is reset, or if consumers or eviction can have
+            removed any number of items.
+    """
+
+    lengths: dict[str, int]
+    expiring: tuple[str, ...] = ()
+    unsearched: tuple[str, ...] = ()
+    popped: int = 0
+    epoch: str = ""
+
+
 class Definitions(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The objects that an application needs besides its data. It holds no password and no hash of one.
 
@@ -61,6 +90,7 @@ class Definitions(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
     tables: dict[str, dict[str, str]] = {}
     schema_error: str = ""
     omitted: dict[str, str] = {}
+    lists: Lists | None = None
 
     def accounts_on(self, node: str) -> dict[tuple[str, str], Account]:
         """Return a node's accounts by kind and name, or for "" those of all nodes."""

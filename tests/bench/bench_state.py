@@ -3,8 +3,8 @@
     python -m tests.bench.bench_state [crash | PRODUCT]...
 
 `crash` compares that drill on etcd with release 1.1.1, which reads no state. The versions take turns
-on one cluster. For a product, a state is read from its contract's cluster before and after `fill`.
-The time includes writing the state to a journal and comparing it. The figures are medians.
+on one cluster. For a product, the state of a procedure is read from its contract's cluster before and
+after `fill`. The time includes writing the state to a journal and comparing it. The figures are medians.
 """
 
 # ruff: noqa: T201
@@ -18,7 +18,8 @@ import time
 from contextlib import chdir, closing, contextmanager
 from pathlib import Path
 
-from raftfleet.analysis.data_changes import compare_data
+from raftfleet.analysis.data_changes import Circumstances, compare_data
+from raftfleet.analysis.definition_changes import compare_definitions
 from raftfleet.audit import Target, collect
 from raftfleet.commands.audit import for_audit, read_rules, selected_clusters
 from raftfleet.journal.codec import encode
@@ -84,6 +85,7 @@ def measure(cluster):
             cluster=session.control().cluster,
             topology=session.related.topology(),
             own_keys=(),
+            in_procedure=True,
         )
 
         def read():
@@ -92,6 +94,7 @@ def measure(cluster):
             data = facts.data
             assert not data.unlisted, data.unlisted
             compare_data(data, data)
+            compare_definitions(data.definitions, data.definitions, Circumstances())
             return session.recorder.record(StateRecorded(state={}, data=data))
 
         times, events = zip(*(timed(read) for _ in range(READINGS)), strict=True)

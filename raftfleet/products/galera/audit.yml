@@ -214,6 +214,9 @@ facts:
     needs: *tables
     ask: {sql: {file: scripts/schema.sql}}
     value: Galera.schema(answer)
+  state_omissions:
+    applies: in_procedure
+    value: "{'AUTO_INCREMENT counters': 'each node has its own, and a state transfer can lower them'}"
 
 rules:
   unreplicated-tables:

@@ -255,9 +255,22 @@ facts:
     ask: {redis_long: "ACL LIST\r\nPING"}
     value: Redis.accounts(answer)
     needs: the ACL permission +acl|list
+  list_search: {function: redis.list_search}
+  list_names:
+    about: The lists, from `SELECT` and one `SCAN` in each small database. Only `observe` reads them.
+    applies: in_procedure
+    ask: {redis_keyspace: "{{ list_search.commands }}\r\nINFO keyspace"}
+    value: Redis.list_names(answer, list_search)
+    needs: &lists the ACL permissions +select +scan +llen +ttl, and read access to the keys
+  state_lists:
+    about: The `LLEN` and `TTL` of those lists. Only `observe` reads them.
+    applies: in_procedure
+    ask: {redis_keyspace: "{{ list_names.commands }}\r\nINFO commandstats\r\nINFO keyspace"}
+    value: Redis.list_lengths(answer, list_names, info)
+    needs: *lists
   state_omissions:
     applies: in_procedure
-    value: "{'contents of lists, hashes, sets and streams': 'only keys are counted'}"
+    value: "{'contents of lists, hashes, sets and streams': 'only keys, and the items of lists without an ID in their name, are counted'}"
   client_addresses:
     about: The master, the replicas and the other Sentinels, at the addresses that a Sentinel announces.
     value: >-

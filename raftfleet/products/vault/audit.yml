@@ -128,6 +128,9 @@ facts:
     once: true
     applies: in_procedure
     value: (userpass_users or []) + (approle_roles or [])
+  state_omissions:
+    applies: in_procedure
+    value: "{'rules of ACL policies': 'only their names are read', 'other accounts': 'only auth/userpass and auth/approle are listed'}"
   client_addresses:
     about: The node's `api_addr`. The rule `api-address-loopback` reports a loopback address.
     applies: running

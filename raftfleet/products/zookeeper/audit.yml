@@ -138,6 +138,16 @@ facts:
     value: Zookeeper.subtrees(answer)
     needs: a quorum, and a `zookeeper_user` with the permission READ on /
   objects: data_tree or subtrees
+  state_accounts:
+    about: The identities in the ACLs of / and its children, without their digests. Only `observe` reads them.
+    once: true
+    applies: in_procedure
+    ask: {tree: acls /}
+    value: Zookeeper.accounts(answer, subtrees)
+    needs: a `zookeeper_user` with the permission READ on / and its children
+  state_omissions:
+    applies: in_procedure
+    value: "{'ACLs of deeper znodes': 'only those of / and its children are read'}"
   replica_data:
     ask: {words: srvr}
     value: Zookeeper.replica_data(fields, state.term)

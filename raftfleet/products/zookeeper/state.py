@@ -1,4 +1,4 @@
-"""Summarises ZooKeeper's data tree as the user's objects."""
+"""Summarises ZooKeeper's data tree as the user's objects and accounts."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from raftfleet.systems.facts.replicas import replica_entry
 from raftfleet.systems.facts.unknown import UnknownFactError
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
     from raftfleet.systems.facts.start import Json
 
@@ -70,6 +70,23 @@ def subtrees(response: str) -> list[dict[str, Any]]:
         _entry(path, descendants[path], tree, listed)
         for path, stat in tree.stats.items()
         if _is_object(path, stat)
+    ]
+
+
+def accounts(response: str, znodes: Sequence[Json]) -> list[Json]:
+    """Return the identities in the output of the client's command `acls`."""
+    _, succeeded, listing = response.partition("rc = 0 ")
+    if not succeeded:
+        raise UnknownFactError(f"cannot read the ACLs: {response}")
+    lasting = {"/", *(znode["name"] for znode in znodes if not znode["temporary"])}
+    grants = defaultdict[tuple[str, str], set[tuple[str, int]]](set)
+    for scheme, name, path, permissions in msgspec.json.decode(listing):
+        grants[scheme, name].update([(path, permissions)] if path in lasting else ())
+    return [
+        {"kind": f"{scheme} identity", "name": name, "privileges": sorted(privileges)}
+        # Closing a znode to `world:anyone` deletes no account.
+        | {"temporary": scheme == "world" or not privileges}
+        for (scheme, name), privileges in grants.items()
     ]
 
 

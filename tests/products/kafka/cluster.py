@@ -133,7 +133,14 @@ class Cluster(ProductCluster):
         create_topics(self.config, {USER_TOPIC: ([1, 2, 3], {})})
         send(self.config, [USER_TOPIC], *_INVOICES)
         consumer = Consumer(self.config | {"group.id": "billing", "session.timeout.ms": 45000})
-        consumer.commit(offsets=[TopicPartition(USER_TOPIC, 0, 2)], asynchronous=False)
+
+        def commit() -> bool:
+            with suppress(KafkaException):  # the group's coordinator can still be starting
+                consumer.commit(offsets=[TopicPartition(USER_TOPIC, 0, 2)], asynchronous=False)
+                return True
+            return False
+
+        eventually(commit, 60)
         consumer.close()
 
     def check_user_data(self) -> None:

@@ -7,7 +7,9 @@ from typing import Any
 
 import pytest
 
+from raftfleet.audit.definitions import merged_definitions
 from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.analysis.test_definition_changes import effects
 from tests.audit.functions import redis
 from tests.audit.given_facts import GivenNode, finding_on
 
@@ -578,3 +580,35 @@ def test_clients_get_no_replica_that_is_down() -> None:
     assert [e["host"] for e in GivenNode("redis", sentinel_words=words)["client_addresses"]] == [
         "a"
     ]
+
+
+def lists(length: int, *, ttl: int = -1, keys: int = 5, run_id: str = "a", **calls: int) -> Any:
+    """Return the state of a server whose db1 has the list `jobs`, and lists that are not measured."""
+    names = ["cart:12345", "x\r\nFLUSHALL", *["jobs"][:length]]
+    scan = "+OK\r\n*2\r\n$1\r\n0\r\n*3\r\n" + "".join(f"${len(n)}\r\n{n}\r\n" for n in names)
+    lengths = f":{length}\r\n:{ttl}\r\n" * bool(length) + ":0\r\n:-2\r\n"
+    if keys > 20_000:
+        scan, lengths = "+OK", "-WRONGTYPE no list\r\n:-1\r\n" * 3
+    node = GivenNode(
+        "redis",
+        in_procedure=True,
+        info=f"run_id:{run_id}\r\nmaster_replid:b\r\nevicted_keys:0\r\ndb1:keys={keys},expires=0",
+        list_names=scan,
+        state_lists=lengths + "".join(f"cmdstat_{name}:calls={n}\r\n" for name, n in calls.items()),
+    )
+    assert "FLUSHALL" not in node["list_names"]["commands"]
+    assert node["list_names"]["commands"].endswith("SELECT 0")
+    return merged_definitions({}, None, None, 10**6, node["state_lists"])
+
+
+@pytest.mark.covers("list_search", "list_names")
+def test_an_emptied_list_is_lost_only_if_nothing_can_have_consumed_it() -> None:
+    full = lists(1000, brpop=7)
+    assert effects(full, full) == ""
+    assert effects(full, lists(0, brpop=30)) == effects(full, lists(3, brpop=7)) == "lost"
+    assert effects(full, lists(0, brpop=7), expected=["jobs"]) == "changed"
+    assert effects(lists(1000, ttl=60), lists(0)) == effects(lists(20), lists(0)) == "changed"
+    assert effects(full, lists(1000, keys=10**6)) == "not compared"
+    consumed = lists(0, brpop=1007), lists(0, brpop=7, ltrim=1)
+    for after in (*consumed, lists(0, brpop=7, run_id="restarted"), lists(0)):
+        assert effects(full, after) == "changed, not compared"

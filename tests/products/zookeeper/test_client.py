@@ -7,6 +7,8 @@ import socket
 import struct
 from types import SimpleNamespace
 
+from raftfleet.products import product_file
+from raftfleet.products.zookeeper.state import accounts
 from tests.products import DIRECTORY
 
 
@@ -27,3 +29,24 @@ def test_an_idle_session_is_replaced_before_its_negotiated_timeout() -> None:
         assert not session.is_stale()
         now = 5
         assert session.is_stale()
+
+
+def test_the_identities_of_acls_are_accounts_without_their_digests() -> None:
+    client = runpy.run_path(str(product_file("zookeeper", "scripts/client.py")))
+    encoded = client["encoded"]
+    acls = [
+        ("/shop", 0, encoded(2, 31, "digest", "shop:madeup=", 1, "world", "anyone")),
+        ("/lock", 0, encoded(1, 31, "sasl", "worker")),
+        ("/gone", client["NO_NODE"], b""),
+    ]
+    session = SimpleNamespace(request=lambda *_: (0, b""), read_each=lambda *_: acls)
+    response = client["acls"](session)
+    assert "madeup" not in response
+    listed = accounts(response, [{"name": "/shop", "temporary": False}])
+    assert [(entry["name"], entry["privileges"], entry["temporary"]) for entry in listed] == [
+        ("shop", [("/shop", 31)], False),
+        ("anyone", [("/shop", 1)], True),
+        ("worker", [], True),
+    ]
+    acls.append(("/private", -102, b""))
+    assert client["acls"](session) == "rc = -102 for /private"

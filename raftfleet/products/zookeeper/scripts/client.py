@@ -1,7 +1,7 @@
 """A ZooKeeper client with the commands and the output of `cli_mt`, which most installations omit.
 
 It runs on a node's host with Python 3.6 or later, and connects only to the server in its argument.
-Its additional command `tree` describes the znodes for the cluster state.
+Its additional commands `tree` and `acls` describe the znodes for the cluster state.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import struct
 import sys
 import time
 
-CREATE, DELETE, EXISTS, GET, SET, CHILDREN, AUTH, CLOSE = 1, 2, 3, 4, 5, 8, 100, -11
+CREATE, DELETE, EXISTS, GET, SET, ACL, CHILDREN, AUTH, CLOSE = 1, 2, 3, 4, 5, 6, 8, 100, -11
 CONNECTION_LOSS, NO_NODE = -4, -101
 AUTH_XID = -4
 SESSION_MILLISECONDS = 30000
@@ -91,13 +91,18 @@ class Session:
         return data
 
 
+def string_at(response: bytes, offset: int) -> tuple[str, int]:
+    """Decode a string, and return it with the offset of the next value."""
+    end = offset + 4 + max(struct.unpack_from(">i", response, offset)[0], 0)
+    return response[offset + 4 : end].decode(), end
+
+
 def child_paths(parent: str, response: bytes) -> list[str]:
     """Decode a list of children. Names without digits come first, because they are rarely IDs."""
     names, offset = [], 4
     while offset < len(response):
-        end = offset + 4 + struct.unpack_from(">i", response, offset)[0]
-        names.append(response[offset + 4 : end].decode())
-        offset = end
+        name, offset = string_at(response, offset)
+        names.append(name)
     names.sort(key=lambda name: (bool(re.search(r"\d", name)), name))
     paths = (f"{parent.rstrip('/')}/{name}" for name in names)
     return [path for path in paths if not INTERNAL.match(path)]
@@ -130,10 +135,31 @@ def tree(session: Session) -> str:
     return json.dumps({"stats": stats, "truncated": truncated})
 
 
+def acls(session: Session) -> str:
+    """Return the ACLs of / and its children as JSON. The digests of passwords stay on the host."""
+    code, response = session.request(CHILDREN, "/", 0)
+    if code:
+        return f"rc = {code}"
+    entries = []
+    for path, code, acl in session.read_each(ACL, ["/", *child_paths("/", response)]):
+        if code not in {0, NO_NODE}:
+            return f"rc = {code} for {path}"
+        offset = 4
+        for _ in range(0 if code else struct.unpack_from(">i", acl)[0]):
+            permissions = struct.unpack_from(">i", acl, offset)[0]
+            scheme, offset = string_at(acl, offset + 4)
+            name, offset = string_at(acl, offset)
+            name = name.partition(":")[0] if scheme == "digest" else name
+            entries.append((scheme, name, path, permissions))
+    return f"rc = 0 {json.dumps(entries)}"
+
+
 def execute(session: Session, command: str, path: str, value: str) -> str:
     """Run a command, and return its result as `cli_mt` prints it."""
     if command == "tree":
         return f"rc = 0 {tree(session)}"
+    if command == "acls":
+        return acls(session)
     requests = {
         "create": (CREATE, path, "new", 1, ALL_PERMISSIONS, "world", "anyone", 0),
         "set": (SET, path, value, ANY_VERSION),

@@ -1,0 +1,89 @@
+"""Finds and measures the user's lists, such as job queues, without reading their items."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.systems.facts.unknown import UnknownFactError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from raftfleet.systems.facts.start import Json
+
+_MAX_KEYS: Final = 20_000
+"""The number of keys to scan in all databases together, because `SCAN` blocks the server."""
+_MAX_LISTS: Final = 500
+_DEFAULT_QUEUES: Final = ("celery", "queue:default", "rq:queue:default")
+"""The queues of Celery, Sidekiq and RQ, which are measured in a database that is too large to scan."""
+_NAME: Final = re.compile(r"(?m)^\$\d+\r?\n([\w:.{}/-]{1,100})\r?$", re.ASCII)
+"""A key that needs no quotes in a command."""
+_ID: Final = re.compile(r"\d{3}|[\da-f]{8}|(?=[A-Za-z]*\d)[A-Za-z\d]{16}")
+"""Keys with an ID are data, and applications delete them."""
+_POP_ONE: Final = ("blmove", "blpop", "brpop", "brpoplpush", "lmove", "rpoplpush")
+_REMOVE_MANY: Final = ("blmpop", "lmpop", "lpop", "lrem", "ltrim", "rename", "renamenx", "rpop")
+
+
+def list_search(info: Mapping[str, str]) -> Json:
+    """Return the commands that find the lists of the smallest databases."""
+    sizes = {
+        name: int(keys[1])
+        for name, value in info.items()
+        if re.fullmatch(r"db\d+", name) and (keys := re.match(r"keys=(\d+)", value))
+    }
+    room, searched = _MAX_KEYS, []
+    for name in sorted(sizes, key=sizes.__getitem__):
+        room -= sizes[name]
+        if room > 0:
+            searched.append(name)
+    commands = _pipeline({name: [f"SCAN 0 COUNT {_MAX_KEYS} TYPE list"] for name in searched})
+    return {"commands": commands, "searched": searched, "databases": [*sizes]}
+
+
+def list_names(response: str, search: Json) -> Json:
+    """Return the lists that a search has found, and the commands that measure them."""
+    _raise_errors(response)
+    keys: dict[str, Sequence[str]] = {}
+    replies = re.split(r"(?m)^\+OK\r?\n\*2\r?\n", response)[1:]
+    for database, reply in zip(search["searched"], replies, strict=True):
+        cursor, *names = _NAME.findall(reply)
+        names = sorted({name for name in names if not _ID.search(name)})
+        if cursor == "0" and len(names) <= _MAX_LISTS:
+            keys[database] = names
+    unsearched = [database for database in search["databases"] if database not in keys]
+    keys |= dict.fromkeys(unsearched, _DEFAULT_QUEUES)
+    return {
+        "commands": _pipeline({db: [f"LLEN {key}\nTTL {key}" for key in keys[db]] for db in keys}),
+        "names": [f"{database}/{key}" for database in keys for key in keys[database]],
+        "unsearched": unsearched,
+    }
+
+
+def list_lengths(response: str, lists: Json, info: Mapping[str, str]) -> Json:
+    """Return `raftfleet.journal.definitions.Lists` from the lengths, TTLs and `INFO commandstats`."""
+    _raise_errors(response := response.replace("-WRONGTYPE", ":0"))
+    numbers = [*map(int, re.findall(r"(?m)^:(-?\d+)", response))]
+    calls = dict(re.findall(r"(?m)^cmdstat_(\w+):calls=(\d+)", response))
+    popped, removals = (
+        sum(int(calls.get(name, 0)) for name in names) for names in (_POP_ONE, _REMOVE_MANY)
+    )
+    names = lists["names"]
+    return {
+        "lengths": dict(zip(names, numbers[::2], strict=True)),
+        "expiring": [name for name, ttl in zip(names, numbers[1::2], strict=True) if ttl >= 0],
+        "unsearched": lists["unsearched"],
+        "popped": popped,
+        "epoch": f"{info['run_id'][:8]} {info['master_replid'][:8]} {info['evicted_keys']} {removals}",
+    }
+
+
+def _pipeline(by_database: Mapping[str, Iterable[str]]) -> str:
+    """Join the commands for each database. The connection is reused, so it returns to db0."""
+    parts = ("\n".join([f"SELECT {name[2:]}", *lines]) for name, lines in by_database.items())
+    return "\n".join([*parts, "SELECT 0"])
+
+
+def _raise_errors(response: str) -> None:
+    if error := re.search(r"(?m)^-([A-Z]+ .*)", response):
+        raise UnknownFactError(f"cannot read the lists: {error[1].strip()}")
