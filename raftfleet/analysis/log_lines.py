@@ -127,11 +127,19 @@ def _reports_full_disk(tally: ev.LogTally) -> bool:
     return any(_DISK_FULL in text.lower() for text in (tally.template, *tally.examples))
 
 
+def _logs_begin(window: Window) -> float:
+    """Return the start of the drill, or for `returns-to-normal` the end of the previous drill."""
+    ends = (
+        window.run.journal.of(ev.DrillEnded) if "returns-to-normal" in window.drill.expects else ()
+    )
+    return max((end.t for end in ends if end.t <= window.start), default=window.start)
+
+
 def _within(window: Window, bursts: Iterable[LineBurst]) -> list[LineBurst]:
     """Clip bursts of log lines to the drill's duration. Bursts without usable timestamps are kept."""
-    clipped = []
+    clipped, start = [], window.derived(_logs_begin)
     for burst in bursts:
-        first, last = max(burst.first, window.start), min(burst.last, window.end)
+        first, last = max(burst.first, start), min(burst.last, window.end)
         if burst.first < 0:
             clipped.append(burst)
         elif first <= last:

@@ -5,6 +5,9 @@ its process runs, and must not exceed its last log index. After a restart, the a
 lower while the node replays its log, but must reach its previous value again. Wiping a node's data
 resets both counters.
 
+If a product logs the term and applied index that it loads at a start, they must not be lower than
+before a graceful stop.
+
 Some systems roll back applied entries after a failover. In those systems, two applied indices are
 compared only if they belong to the same term and the same replication history. If a follower can
 learn the new term before it rolls back, its first rollback in that term is allowed too.
@@ -21,6 +24,7 @@ from raftfleet.journal.values import Role, describe_group
 
 from .finding import Check, Finding, Severity
 from .statuses import STATUSES
+from .stored_state import unstored
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -36,11 +40,13 @@ _Epoch = tuple[int, int, str]
 
 def _terms(window: DrillFacts) -> Iterator[Finding]:
     yield from _backwards(window, "terms-monotonic", "term", per_process=False)
+    yield from unstored(window, "terms-monotonic", "term")
 
 
 def _applied(window: DrillFacts) -> Iterator[Finding]:
     yield from _backwards(window, "applied-monotonic", "last_applied", per_process=True)
     yield from _never_caught_up(window)
+    yield from unstored(window, "applied-monotonic", "last_applied")
 
 
 def _never_caught_up(window: DrillFacts) -> Iterator[Finding]:

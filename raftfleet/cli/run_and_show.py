@@ -7,7 +7,9 @@ from typing import TYPE_CHECKING
 
 import click
 
+from raftfleet.project.playbook_kinds import is_drill
 from raftfleet.report import show_closing
+from raftfleet.report.remaining_time import RemainingTime
 from raftfleet.session import Session
 
 from .json_option import print_json, wants_json
@@ -15,7 +17,8 @@ from .json_option import print_json, wants_json
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from raftfleet.project.shipped_drills import Step
+    from raftfleet.playbook import Playbook
+    from raftfleet.project.shipped_drills import Effort, Step
     from raftfleet.session import RunOptions, RunResult
 
     from .output import OutputOptions
@@ -73,7 +76,7 @@ def run_live(
         subscribe_lines(session, output)
         wanted = steps(session) if callable(steps) else steps
         prepared = session.prepare(wanted, installs=installs)
-        with _live_console(session, output):
+        with _live_console(session, output, _efforts(prepared)):
             return session.run(prepared, remember=remember)
 
 
@@ -85,13 +88,23 @@ def subscribe_lines(session: Session, output: OutputOptions) -> None:
         session.recorder.subscribe(output.lines)
 
 
+def _efforts(prepared: Sequence[tuple[Step, Playbook]]) -> list[Effort]:
+    """Return the effort of every drill, or an empty list if one is unknown."""
+    efforts = [step.effort for step, playbook in prepared if is_drill(playbook)]
+    return [*filter(None, efforts)] if all(efforts) else []
+
+
 @contextmanager
-def _live_console(session: Session, output: OutputOptions) -> Iterator[None]:
+def _live_console(
+    session: Session, output: OutputOptions, efforts: Sequence[Effort]
+) -> Iterator[None]:
     if output.lines is not None:
         yield
         return
     with output.console(session.options.verbose, nodes=True) as console:
         session.recorder.subscribe(console)
+        if efforts and not output.quiet:
+            session.recorder.subscribe(RemainingTime(console.terminal, efforts))
         yield
 
 

@@ -307,6 +307,7 @@ def resolved(
     return replace(
         declaration,
         evidence=counts,
+        watch=_watch(variables) if declaration.watch is None else declaration.watch,
         expects=canonical_names((*declaration.expects, *more)),
         known_defects=_names(variables, "known_defects"),
         accepted_defects=_names(variables, "accepted_defects"),
@@ -314,6 +315,16 @@ def resolved(
         keep_data=bool(as_boolean(variables.get("keep_data"))),
         verification=Verification.from_variables(variables),
     )
+
+
+def _watch(variables: Mapping[str, Any]) -> float | None:
+    given = variables.get("raft_observation_period")
+    seconds = seconds_in(f"{given}s" if str(given)[-1:].isdecimal() else given)
+    if given is not None and (seconds is None or not 0 <= seconds < math.inf):
+        raise UsageError(
+            f"`raft_observation_period` must be a duration, not {given!r}", hint=EXAMPLES
+        )
+    return seconds
 
 
 def _names(variables: Mapping[str, Any], name: str) -> tuple[str, ...]:

@@ -13,6 +13,7 @@ from raftfleet.faults import injected, undo, undo_first
 from raftfleet.journal.events import (
     DrillEnded,
     DrillStarted,
+    LogCollected,
     UndoIncomplete,
     WritesAdded,
     WritesSkipped,
@@ -125,6 +126,9 @@ class LiveSteps:
 
     def remember_logs(self) -> str:
         """Mark the ends of the logs. Return a message if the disk of a node is full."""
+        recorder = self._control.recorder
+        if "returns-to-normal" in self.drill.expects and recorder.journal().of(LogCollected):
+            return ""  # that check also covers the starts since the previous drill
         full = self._control.cluster.remember_logs()
         return f"the disk of {', '.join(full)} is full" if full else ""
 

@@ -7,10 +7,12 @@ from typing import Final
 
 import msgspec
 
-__all__ = ["HARMLESS_LINES", "LineBurst", "LogRule", "LogVerdict", "LogWindow"]
+__all__ = ["HARMLESS_LINES", "STDERR", "LineBurst", "LogRule", "LogVerdict", "LogWindow"]
 
 HARMLESS_LINES: Final = "raft_harmless_log_lines"
 """The inventory variable that declares harmless log lines. The names of its rules begin with it."""
+STDERR: Final = "stderr"
+"""The target of the lines that a deployed process prints instead of logging them, such as a panic."""
 
 
 class LogVerdict(enum.StrEnum):
@@ -52,7 +54,8 @@ class LogRule(msgspec.Struct, frozen=True, omit_defaults=True):
         levels: The log levels that match.
         target: A prefix of the name of the logger or module.
         message: A regular expression that is searched for in the message. A capture group named
-            ``peer`` extracts the ID or address of the node that the line is about.
+            ``peer`` extracts the ID or address of the node that the line is about. In a line with
+            the marker `state_loaded`, ``term`` and ``last_applied`` extract the stored Raft state.
         during: The situations in which the line is expected. At other times it is reported like a
             line that matches no rule. If empty, the line is always expected.
         violates: The name of a check that a matching line fails, although it proves no product bug

@@ -21,6 +21,7 @@ __all__ = [
     "BUILD_CHECK",
     "FULL",
     "SEQUENCES",
+    "Effort",
     "Step",
     "accepted_names",
     "drills",
@@ -34,11 +35,22 @@ FULL = "full"
 BUILD_CHECK = "build-check"
 SEQUENCES = {
     FULL: "Run stop-node, rejoin-node, rolling-restart, restart-stress, shutdown-cluster and restart-durability as a single run.",
-    BUILD_CHECK: "Check a build for regressions: `full` with stricter checks, then a snapshot transfer.",
+    BUILD_CHECK: "Check a build for regressions: restarts, a snapshot and failovers.",
 }
 """The description of each name that stands for several drills."""
 UPGRADE = "upgrade"
+_OBSERVATION = 35
+"""Longer than the 30 s after which RobustMQ unregisters a node that sends no heartbeats."""
 _DECLARES = re.compile(r"^  drill:", re.MULTILINE)
+
+
+@dataclass(frozen=True, slots=True)
+class Effort:
+    """A drill's usual numbers of starts and elections per node, and the seconds for all other work."""
+
+    starts: float = 0
+    elections: float = 0
+    seconds: float = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +59,8 @@ class Step:
 
     path: Path
     extra_vars: Mapping[str, Any] = field(default_factory=dict)
+    effort: Effort | None = None
+    """Set for the playbooks of a run that shows its remaining time."""
 
 
 def drills() -> dict[str, str]:
@@ -120,15 +134,33 @@ def full_run(rounds: int | None = None) -> list[Step]:
     ]
 
 
-def _build_check(rounds: int, given: Mapping[str, Any]) -> list[Step]:
-    """Return the playbooks of `build-check`. The snapshot is last, because it can damage a replica."""
-    defaults = {
-        "also_expects": ["no-busy-loop", "returns-to-normal"],
-        "known_defects": ["snapshot-empty"],
-    }
-    variables = {name: value for name, value in defaults.items() if name not in given}
-    steps = [*full_run(rounds), Step(playbook_of("snapshot-rejoin"), {"snapshots": 1})]
-    return [Step(step.path, {**step.extra_vars, **variables}) for step in steps]
+def _build_check(rounds: int, given: Mapping[str, Any], *, clean: bool) -> list[Step]:
+    """Return the playbooks of `build-check`. The drills that need no election come first.
+
+    E and F contain the steps of A and D. The snapshot can damage a replica, so it is last unless
+    the data can be wiped after it.
+    """
+
+    def drill(name: str, effort: Effort, **variables: Any) -> Step:
+        defaults = {"also_expects": ["returns-to-normal"], "known_defects": ["snapshot-empty"]}
+        if name == "f-state-machine":
+            defaults["also_expects"].append("no-busy-loop")
+        else:
+            variables["raft_observation_period"] = 0
+        settings = {**defaults, "raft_observation_period": _OBSERVATION}
+        unset = {key: value for key, value in settings.items() if key not in given}
+        return Step(playbook_of(name), unset | variables, effort)
+
+    start, wipe = (Step(shipped("playbooks", name)) for name in ("start.yml", "clean.yml"))
+    quick = [drill("b-rejoin", Effort(seconds=10)), drill("c-shutdown", Effort(starts=1)), start]
+    failovers = [
+        drill("e-stress", Effort(1.7 * rounds, 1.2 * rounds, 5), rounds=rounds),
+        drill("f-state-machine", Effort(rounds, 0.9 * rounds, _OBSERVATION + 5), rounds=rounds),
+    ]
+    if not clean:
+        return [*quick, *failovers, drill("snapshot-rejoin", Effort(seconds=50), snapshots=1)]
+    snapshot = drill("snapshot-rejoin", Effort(starts=1, seconds=35), snapshots=1, keep_data=True)
+    return [*quick, snapshot, wipe, start, *failovers]
 
 
 def steps_of(
@@ -158,7 +190,7 @@ def steps_of(
                 Step(playbook_of(name), {"part": "rest"}),
             ]
         elif name == BUILD_CHECK:
-            steps += _build_check(rounds or 1, given)
+            steps += _build_check(rounds or 1, given, clean=clean)
         else:
             steps += full_run(rounds) if name == FULL else [Step(playbook_of(name), more)]
     return steps

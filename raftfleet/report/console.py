@@ -61,6 +61,11 @@ class LiveConsole:
         self._cluster = ClusterLines(self._terminal, verbose=verbose)
         self._nodes = LiveNodes(self._terminal) if nodes and self._terminal.live else None
 
+    @property
+    def terminal(self) -> Terminal:
+        """The terminal that the console prints on."""
+        return self._terminal
+
     def __enter__(self) -> Self:
         return self
 

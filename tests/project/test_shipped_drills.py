@@ -52,11 +52,18 @@ def test_a_full_run_is_a_b_d_e_c_f_and_starts_what_c_left_down() -> None:
     }
 
 
-def test_the_build_check_ends_with_a_snapshot_and_keeps_the_variables_of_the_user() -> None:
-    *before, last = steps_of(["build-check"], None, clean=False)
-    assert [step.path for step in before[1:]] == [step.path for step in full_run()]
-    assert (last.path.stem, last.extra_vars["snapshots"]) == ("snapshot-rejoin", 1)
-    assert last.extra_vars["known_defects"] == ["snapshot-empty"]
+@pytest.mark.parametrize("clean", [False, True])
+def test_the_build_check_drills_no_replica_that_a_snapshot_has_damaged(clean) -> None:
+    names = [step.path.stem for step in steps_of(["build-check"], None, clean=clean)]
+    assert names[names.index("snapshot-rejoin") + 1 :][:1] == ["clean"] * clean
+    assert ("clean" in names) == clean
+
+
+def test_the_build_check_observes_once_and_keeps_the_variables_of_the_user() -> None:
+    steps = steps_of(["build-check"], None, clean=False)
+    assert sum(step.extra_vars.get("raft_observation_period", 0) for step in steps) == 35
+    assert steps[-1].extra_vars["snapshots"] == 1
+    assert steps[-1].extra_vars["known_defects"] == ["snapshot-empty"]
     strict = steps_of(["build-check"], None, clean=False, given={"known_defects": ""})
     assert "known_defects" not in strict[-1].extra_vars
 

@@ -20,7 +20,7 @@ from raftfleet.cluster.process.node_process import CONSOLE
 from raftfleet.cluster.supervisors.external import ExternalSupervisor
 from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.journal import events as ev
-from raftfleet.journal.log_rules import LogVerdict
+from raftfleet.journal.log_rules import STDERR, LogVerdict
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 from raftfleet.redaction import mask_concealed
@@ -402,7 +402,7 @@ class NodeLogs:
         self._detect_zone(file, content)
         raw_lines = content.splitlines(keepends=True) if is_log else []
         lines, unparsed = parse_within(raw_lines, self._parse_file_lines, deadline)
-        self._lines += lines
+        self._lines += lines if is_log else self._console_errors(content)
         newest = next((line.t for line in reversed(lines) if line.t is not None), None)
         self._recorder.record(
             ev.LogCollected(
@@ -422,6 +422,17 @@ class NodeLogs:
             self._record_markers(excerpt.head, start)
             self._record_markers(excerpt.tail, file.size - len(excerpt.tail))
         self._zone_error = 0
+
+    def _console_errors(self, content: bytes) -> list[Line]:
+        """Return the lines of a process's own output that a rule for `stderr` matches."""
+        patterns = [rule.message for rule in self._rules if rule.target == STDERR]
+        # The message of a panic is on the line after its location.
+        text = content.decode(errors="replace").replace(":\n", ": ") if patterns else ""
+        return [
+            Line(None, "ERROR", STDERR, line)
+            for line in text.splitlines()
+            if any(re.search(pattern, line) for pattern in patterns)
+        ]
 
     def _has_first_output(self) -> bool:
         """Return whether a node that had never run before the drill has readable output now."""

@@ -17,6 +17,7 @@ __all__ = ["MARKERS", "parse_log", "redact"]
 
 MARKERS: Final = {
     "configured": "broker config:{",
+    "state_loaded": "get_initial_state vote=",
     "bootstrapping": "bootstrapping single-node cluster",
     "joining": "Joining cluster via peer",
     "joined": "Successfully joined cluster via peer",

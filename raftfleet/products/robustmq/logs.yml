@@ -4,14 +4,15 @@
 #            note: the line is harmless, but is shown next to a violation because it may explain it.
 #            benign: the line is harmless and is not reported.
 #   levels   The log levels that the rule matches.
-#   target   A prefix of the line's target (the module that logged it).
+#   target   A prefix of the line's target (the module that logged it). `stderr` selects the process's own output, which has no times.
 #   message  A regular expression that is searched in the line's text. A capture group named `peer`
 #            extracts the id or address of the node that the line is about.
+#            `term` and `last_applied` extract the Raft state that a starting node has loaded.
 #   during   Makes a line benign only while a node is down, starting, paused, partitioned or slowed down,
 #            and for a minute afterwards. The value selects which node has to be affected:
 #            away (the node that logged the line), peer-away (that node or the peer in the line), fault (any node).
 #   violates With `replicas-in-sync`, the line fails the drills that expect that check.
-#            With `returns-to-normal`, it does so only if it is still logged long after all nodes are back.
+#            With `returns-to-normal`, it does so only if it is still logged long after all nodes are back, or on `stderr`.
 #   why      An explanation that is shown with the line.
 #   next     For a problem, the advice that the verdict gives.
 #   effects  The checks whose violations a problem can explain. By default it can explain all.
@@ -67,6 +68,17 @@
   message: 'quit RaftCore::main on error error=when Write Apply\(.*channel closed'
   during: [away]
   why: the state machine worker had already stopped because the node was shutting down
+- name: runtime-stopped
+  judge: benign
+  message: 'background task failed|task (\d+ )?was cancelled|JoinError::Cancelled|it is being shutdown'
+  during: [away]
+  why: the Tokio runtime cancelled a task because the node was shutting down
+- name: panic
+  judge: note
+  target: stderr
+  message: panicked at
+  violates: returns-to-normal
+  why: a thread or task has ended
 - name: raft-core-quit
   judge: problem
   message: 'quit RaftCore::main on error|RaftCore exited.*Panic|Failed to apply log|panicked at'
@@ -132,6 +144,9 @@
 
 # --- normal operation ---------------------------------------------------------------------------
 
+- name: state-loaded
+  judge: benign
+  message: 'get_initial_state vote=T(?P<term>\d+).* last_applied=(T\d+-N\d+-)?(?P<last_applied>\d+|None)'
 - name: elections-and-joins
   judge: benign
   levels: [WARN]
@@ -165,6 +180,12 @@
   levels: [WARN, ERROR]
   message: 'Unreachable node|backoff_drain_events|OneshotConsumer'
   during: fault
+- name: retried
+  judge: benign
+  levels: [WARN, ERROR]
+  message: 'RPC( to \S+)? timed out|Heartbeat failed for node'
+  during: fault
+  why: the sender repeats the request
 - name: stopping
   judge: benign
   levels: [WARN, ERROR]

@@ -94,6 +94,7 @@ def test_every_marker_is_seen_in_some_record() -> None:
         "snapshot_taken",
         "snapshot_receiving",
         "snapshot_received",
+        "state_loaded",
     }
     assert recorded == set(MARKERS)
 

@@ -1,0 +1,59 @@
+"""Prints the progress and the expected remaining time of a long sequence of drills."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.journal import events as ev
+from raftfleet.journal.values import reaction_of
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from raftfleet.project.shipped_drills import Effort
+
+    from .terminal import Terminal
+
+__all__ = ["RemainingTime"]
+
+_START: Final = 5.0
+"""The usual seconds in which a node exits, starts and catches up."""
+_PERIOD: Final = 60.0
+
+
+class RemainingTime:
+    """A listener that prints a line when a drill's tasks begin, and then once a minute.
+
+    ``efforts`` has one entry for each drill of the run.
+    """
+
+    def __init__(self, terminal: Terminal, efforts: Sequence[Effort]) -> None:
+        self._terminal, self._efforts = terminal, efforts
+        self._seconds: list[float] = []
+        self._number = 0
+        self._began = self._printed = 0.0
+
+    def __call__(self, event: ev.Event) -> None:
+        """Update the estimate, and print it if it is due."""
+        if isinstance(event, ev.ClusterDescribed):
+            election = event.timing.predict().middle if event.timing else reaction_of(None)
+            self._seconds = [
+                len(event.nodes) * (effort.starts * _START + effort.elections * election)
+                + effort.seconds
+                for effort in self._efforts
+            ]
+        elif isinstance(event, ev.DrillStarted):
+            self._number += 1
+            self._began = event.t
+        elif self._printed < self._began:
+            if isinstance(event, ev.PlayStarted):
+                self._print(event.t)
+        elif self._number and event.t >= self._printed + _PERIOD:
+            self._print(event.t)
+
+    def _print(self, now: float) -> None:
+        self._printed = now
+        current, *later = self._seconds[self._number - 1 :] or [0.0]
+        minutes = max(1, round((max(0.0, current - (now - self._began)) + sum(later)) / 60))
+        text = f"      drill {self._number} of {len(self._efforts)}, about {minutes} min left"
+        self._terminal.line(text, "dim")
