@@ -93,6 +93,7 @@ _WITH_EVENTS = frozenset(
 )
 """The commands for which `--output jsonl` prints all events of a run."""
 
+_MANY_IMPORTS = 100
 _STORAGE_ERRORS = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EROFS})
 
 _EXIT_CODES = """
@@ -182,8 +183,7 @@ add_debug_option(root)
 def main(argv: Sequence[str] | None = None) -> None:
     """Run the command line and exit the process with its exit code."""
     note_launch()
-    # Imported objects are never garbage, and scanning them takes a fifth of a short run.
-    gc.set_threshold(100_000)
+    _exempt_modules_from_gc()
     if isinstance(sys.stdout, io.TextIOWrapper):  # escape what the terminal cannot encode
         sys.stdout.reconfigure(errors="backslashreplace")
     code = run(list(sys.argv[1:] if argv is None else argv))
@@ -193,6 +193,20 @@ def main(argv: Sequence[str] | None = None) -> None:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
     gc.freeze()  # skip the full garbage collection that Python performs at exit
     sys.exit(code)
+
+
+def _exempt_modules_from_gc() -> None:
+    """Skip each garbage collection that follows many imports, whose objects are never garbage."""
+    imported = len(sys.modules)
+
+    def freeze(*_: object) -> None:
+        nonlocal imported
+        if len(sys.modules) > imported + _MANY_IMPORTS:
+            gc.freeze()
+        imported = len(sys.modules)
+
+    gc.set_threshold(100_000)
+    gc.callbacks.append(freeze)
 
 
 def _flush_output() -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from concurrent.futures import ThreadPoolExecutor
 from functools import cache, partial
 from typing import TYPE_CHECKING
 
@@ -11,6 +12,7 @@ from raftfleet.plan.dry_run import dry_run
 from raftfleet.plan.dry_run_cluster import is_predictable
 from raftfleet.preflight.privileges import unsupported_faults
 from raftfleet.project.playbook_kinds import is_shipped
+from raftfleet.results.preload import preload_reporting
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -52,7 +54,10 @@ class PlaybookSteps(LiveSteps):
         if view.up:
             predict = self._dry_run(control.view)
             if not unsteady:
-                self._features.admit(control, self._playbook, predict)
+                # The audit mostly waits for hosts. In later waits, imports would distort latencies.
+                with ThreadPoolExecutor(1, "preload") as pool:
+                    pool.submit(preload_reporting)  # an error recurs when the code is needed
+                    self._features.admit(control, self._playbook, predict)
         return unsteady or ""
 
     def _dry_run(self, view: RaftView) -> Callable[[], DryRun]:

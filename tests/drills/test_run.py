@@ -17,6 +17,7 @@ from raftfleet.drills.run import run_drill
 from raftfleet.errors import AuthenticationError, InterruptedRun, NodeError, TaskError
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import DrillEnded, DrillStarted, NodeStopIntent, WritesSkipped
+from raftfleet.results.preload import preload_reporting
 from raftfleet.session.drill_steps import PlaybookSteps
 
 if TYPE_CHECKING:
@@ -329,6 +330,10 @@ def test_a_refusal_ends_the_drill_before_any_change(refusing: str) -> None:
         run_drill(steps, scene.stops("n1"))
     assert not [call for call in scene.did if call.startswith(("write", "tasks", "restart"))]
     assert not scene.recorder.journal().of(DrillStarted)
+
+
+def test_the_preloaded_modules_exist() -> None:
+    preload_reporting()
 
 
 def test_the_observation_period_defaults_to_the_systems_reaction_time() -> None:

@@ -8,6 +8,7 @@ import re
 import socket
 from collections.abc import Callable
 from contextlib import suppress
+from functools import lru_cache
 from itertools import islice
 from typing import Any
 
@@ -44,6 +45,7 @@ class StartCheck:
         self.service, self.process = service, service.process
         self.problems: dict[str, dict[str, str]] = {}
         self.unknown: list[str] = []
+        self._listeners = lru_cache(1)(listeners)  # each reading scans all TCP connections
 
     def report(self, name: str, text: str, *, certain: bool = False, reboot: bool = False) -> None:
         """Record a problem, unless its subject already has one."""
@@ -138,7 +140,7 @@ class StartCheck:
         """Return the addresses and ports on which the node's process listens."""
         return [
             (address, port)
-            for address, port, inode in listeners()
+            for address, port, inode in self._listeners()
             if f"socket:[{inode}]" in self.process.opened
         ]
 
@@ -347,7 +349,7 @@ class StartCheck:
         elif is_name(host) and "localhost" not in host:
             # The listener can belong to a child process.
             port = need["port"] or need.get("bound_port")
-            bound = sorted({address for address, number, _ in listeners() if number == port})
+            bound = sorted({address for address, number, _ in self._listeners() if number == port})
             # Most servers bind only the first address.
             prefers_loopback = addresses[0].startswith("127.") and self.process.precedes(
                 "/etc/hosts"
@@ -373,7 +375,7 @@ class StartCheck:
             )
         holders = {
             f"socket:[{inode}]"
-            for address, number, inode in listeners()
+            for address, number, inode in self._listeners()
             if number == port and (address in addresses or {address, *addresses} & {*WILDCARDS})
         }
         # A process without any listener is a wrapper, and its child has the port.

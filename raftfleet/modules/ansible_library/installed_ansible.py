@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import yaml
 
+from raftfleet.disk_cache import DiskCache
 from raftfleet.transport import LocalOptions, add_defaults, options_from_variables, ssh_words
 
 if TYPE_CHECKING:
@@ -42,6 +43,7 @@ AnsibleConnection = Callable[["Host"], dict[str, Any]]
 
 COLLECTIONS: Final = "~/.ansible/collections:/usr/share/ansible/collections"
 """Ansible's default search path for collections."""
+_PARSED: Final = DiskCache(__file__)
 _REDIRECT: Final = re.compile(
     r"^    (\w+):\n(?:      .*\n)*?      redirect: ([\w.]+)$", re.MULTILINE
 )
@@ -138,8 +140,12 @@ def redirected(kind: str) -> Mapping[str, str]:
     for directory in _packages():
         with suppress(OSError):
             text = (directory / "config/ansible_builtin_runtime.yml").read_text(encoding="utf-8")
-            section = re.search(rf"\n  {kind}:\n((?:(?!  \w).*\n)*+)", f"\n{text}\n")
-            return dict(_REDIRECT.findall(section[1] if section else ""))
+            redirects: dict[str, str] | None = _PARSED.get(kind + text)
+            if redirects is None:
+                section = re.search(rf"\n  {kind}:\n((?:(?!  \w).*\n)*+)", f"\n{text}\n")
+                redirects = dict(_REDIRECT.findall(section[1] if section else ""))
+                _PARSED.set(kind + text, redirects)
+            return redirects
     return {}
 
 

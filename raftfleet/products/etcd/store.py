@@ -154,7 +154,15 @@ def read_keys(
         pairs = _range(at, {"key": _encoded(key)}, left, serializable=serializable)
         return _decoded(pairs[0].value) if pairs else None
 
-    return read_each(keys, read_one, timeout=timeout)
+    def read_batch() -> dict[str, str]:
+        # The range must not reach the user's keys. A transaction could raise the NOSPACE alarm.
+        if not (serializable and len(keys) > 1 and all(k.startswith("raftfleet-") for k in keys)):
+            return {}
+        span = {"key": _encoded(min(keys)), "range_end": _encoded(max(keys) + "\0")}
+        pairs = _range(at, {**span, "limit": len(keys)}, timeout)
+        return {key: _decoded(pair.value) for pair in pairs if (key := _decoded(pair.key)) in keys}
+
+    return read_each(keys, read_one, timeout=timeout, read_batch=read_batch)
 
 
 def stored_keys(at: Access, prefix: str, *, timeout: float) -> list[str]:

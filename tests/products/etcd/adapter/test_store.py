@@ -63,6 +63,20 @@ def test_a_local_read_works_without_a_quorum(at: At) -> None:
     assert all(json.loads(body)["serializable"] for _, _, _, body in node.requests)
 
 
+def test_a_drills_keys_are_read_as_a_range_and_a_missing_key_is_confirmed(at: At) -> None:
+    node, keys = (
+        at({RANGE: ["range-prefix", "range-alone", "range-none"]}),
+        ["raftfleet-9", "raftfleet-1"],
+    )
+    assert Adapter().writes.read(node, keys, timeout=1) == {"raftfleet-9": "2", "raftfleet-1": None}
+    assert json.loads(node.requests[0][3]) == {
+        "key": b64encode(b"raftfleet-1").decode(),
+        "range_end": b64encode(b"raftfleet-9\0").decode(),
+        "limit": 2,
+        "serializable": True,
+    }
+
+
 def test_the_keys_with_a_prefix_are_listed(at: At) -> None:
     node = at({RANGE: "range-prefix"})
     assert Adapter().store.keys(node, "rf-", timeout=1) == ["rf-1", "rf-2"]
