@@ -4,19 +4,20 @@ from __future__ import annotations
 
 import shlex
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 from click.core import ParameterSource
 
 from raftfleet.errors import ExitCode, UsageError
 
+from .failure_options import FAIL_FAST, FAIL_FAST_HELP
 from .json_option import json_option, print_json
 from .options import RUNS, VERBOSE, export_options
 from .output import output_options
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
     from pathlib import Path
 
     from raftfleet.commands.demo import Demo
@@ -58,6 +59,14 @@ def _product_names(_: click.Context, __: click.Parameter, typed: str) -> list[st
     is_flag=True,
     help="Run the complete set of drills A, B, D, E, C and F, with ten rounds of E and F.",
 )
+@click.option(
+    "--build-check",
+    "build",
+    metavar="FILE",
+    help="Deploy this binary or release tarball, and run `build-check` on it. Pass `simulator` to "
+    "try the check without a build.",
+)
+@click.option("--fail-fast", is_flag=True, help=FAIL_FAST_HELP)
 @click.option("--keep", is_flag=True, help="Leave the hosts up and the cluster running.")
 @click.option("--name", help="Name of the sandbox. [default: demo, or demo-PRODUCT]")
 @VERBOSE
@@ -69,6 +78,7 @@ def command(
     product: str | None,
     extra_vars: tuple[str, ...],
     era: str,
+    build: str | None,
     name: str | None,
     verbose: int,
     runs: Path,
@@ -76,14 +86,15 @@ def command(
     *,
     listing: bool,
     full: bool,
+    fail_fast: bool,
     keep: bool,
     exports: ExportOptions,
 ) -> int:
     """Create three sandbox hosts, deploy a cluster over SSH, run drills and clean up.
 
     The nodes run PRODUCT, which has to be installed on this machine. If it is not, the error
-    message has the command that installs it. Without PRODUCT, the nodes run raftfleet's simulator,
-    so the results are not those of a real product.
+    message has the command that installs it. Without PRODUCT and --build-check, the nodes run
+    raftfleet's simulator, so the results are not those of a real product.
 
     The drills stop or kill nodes while clients write through every node. The writes are then read
     back. Add -v to see every task.
@@ -92,8 +103,9 @@ def command(
 
     from raftfleet.commands.demo import demo_products
     from raftfleet.project.ansible_cfg import AnsibleSettings
+    from raftfleet.project.extra_vars import extra_variables
     from raftfleet.project.options import PROJECT, RunOptions
-    from raftfleet.project.shipped_drills import Step, drills, full_run
+    from raftfleet.project.shipped_drills import BUILD_CHECK, Step, drills, full_run, steps_of
     from raftfleet.shipped import shipped
 
     from .run_and_show import run_and_show
@@ -102,13 +114,26 @@ def command(
         print_json({"products": demo_products()})
         click.echo("\n".join(demo_products()))
         return ExitCode.PASSED
-    demo = _chosen_demo(product, era, extra_vars)
+    if build is not None and full:
+        raise UsageError(
+            "`--build-check` and `--full` select different drills", hint="omit `--full`"
+        )
+    variables = extra_variables(extra_vars)
+    demo = _chosen_demo(product, build, era, variables)
+    product = demo.product
     name = name or (f"demo-{product}" if product else "demo")
-    steps = [
-        Step(shipped("playbooks", "start.yml" if demo.set_up_by_role else "up.yml")),
-        *(full_run() if full else demo.steps),
-        *([Step(shipped("playbooks", "start.yml"))] if keep else []),
-    ]
+    # As in `drill`, the variables of `build-check` override those of its playbooks.
+    given = {**(variables if build else {}), **extra_variables([FAIL_FAST] * fail_fast)}
+    start = Step(shipped("playbooks", "start.yml"))
+    if build:
+        steps = [
+            Step(shipped("playbooks", "deploy.yml")),
+            *steps_of([BUILD_CHECK], None, clean=False, given=given),
+        ]
+    else:
+        first = start if demo.set_up_by_role else Step(shipped("playbooks", "up.yml"))
+        steps = [first, *(full_run() if full else demo.steps)]
+    steps += [start] * keep
     if not verbose:
         known = drills()
         output = replace(output, compact_drills=sum(step.path.stem in known for step in steps))
@@ -116,11 +141,12 @@ def command(
     with _hosts(name, demo, keep=keep) as sandbox:
         hosts = ", ".join(f"{host.name} ({host.address})" for host in sandbox.hosts)
         _announce(output, f"sandbox hosts: {hosts}")
-        _announce(output, f"deploying {product or 'the simulator'} over SSH")
+        _announce(output, f"deploying {build or product or 'the simulator'} over SSH")
         inventory.parent.mkdir(parents=True, exist_ok=True)
         inventory.write_text(demo.inventory(sandbox))
         options = RunOptions(
-            name="demo",
+            name=BUILD_CHECK if build else "demo",
+            extra_vars=given,
             inventories=[inventory],
             runs=runs,
             verbose=verbose,
@@ -133,7 +159,7 @@ def command(
         )
     if keep:
         _show_next(output, _commands_for_kept_cluster(inventory, name, running=code == 0))
-    elif code == ExitCode.PASSED and product:
+    elif code == ExitCode.PASSED and product and not build:
         from raftfleet.redaction import without_secrets
 
         again = ["demo", product, *(word for text in extra_vars for word in ("-e", text)), "--keep"]
@@ -144,24 +170,27 @@ def command(
                 shlex.join(without_secrets(again)),
             ),
         )
-    elif code == ExitCode.PASSED:
+    elif code == ExitCode.PASSED and not build:
         _show_next(output, ("drill a real product:", f"demo {demo_products()[0]}"))
     return code
 
 
-def _chosen_demo(product: str | None, era: str, extra_vars: tuple[str, ...]) -> Demo:
-    from raftfleet.commands.demo import product_demo, simulator_demo
-    from raftfleet.project.extra_vars import extra_variables
+def _chosen_demo(
+    product: str | None, build: str | None, era: str, variables: Mapping[str, Any]
+) -> Demo:
+    from raftfleet.commands.demo import SIMULATOR, build_demo, product_demo, simulator_demo
+    from raftfleet.systems import DEFAULT
 
-    variables = extra_variables(extra_vars)
-    if product is None:
+    if (product, build) in {(None, None), (None, SIMULATOR), (DEFAULT, SIMULATOR)}:
         return simulator_demo(era, variables)
     if click.get_current_context().get_parameter_source("era") is not ParameterSource.DEFAULT:
         raise UsageError(
-            f"`--era` sets the timeouts of the simulator, so it does not apply to {product}",
+            f"`--era` sets the timeouts of the simulator, so it does not apply to {product or build}",
             hint="omit `--era`, and set the product's own variables with `-e`",
         )
-    return product_demo(product, variables)
+    if build is not None:
+        return build_demo(product or DEFAULT, build, variables)
+    return product_demo(str(product), variables)
 
 
 @contextmanager

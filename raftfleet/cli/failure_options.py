@@ -13,9 +13,10 @@ if TYPE_CHECKING:
 
     from .options import SharedOptions
 
-__all__ = ["FAIL_FAST", "fail_fast_option", "regression_option"]
+__all__ = ["FAIL_FAST", "FAIL_FAST_HELP", "fail_fast_option", "regression_option"]
 
 FAIL_FAST = "raft_fail_fast=true"
+FAIL_FAST_HELP = "End the run at the first violation, undo the faults and print the verdict."
 
 
 def regression_option(function: Callable[..., int]) -> Callable[..., int]:
@@ -26,8 +27,7 @@ def regression_option(function: Callable[..., int]) -> Callable[..., int]:
 
 def fail_fast_option(function: Callable[..., int]) -> Callable[..., int]:
     """Add `--fail-fast` to a command. It arrives as `raft_fail_fast`."""
-    text = "End the run at the first violation, undo the faults and print the verdict."
-    return _with_flag(function, "fail_fast", FAIL_FAST, text)
+    return _with_flag(function, "fail_fast", FAIL_FAST, FAIL_FAST_HELP)
 
 
 def _with_flag(

@@ -568,6 +568,11 @@ class Cluster:
         """Save which Raft groups these nodes lead now, to detect a failover after a fault."""
         self.led |= {name: self.recorder.cluster_state.leads(name) for name in names}
 
+    def check_wipe(self, names: Sequence[str]) -> None:
+        """Raise `NodeError` if raftfleet is not allowed to empty a data directory of these nodes."""
+        for error in on_each(names, lambda name: self.process(name).check_wipe()).values():
+            raise error
+
     def wipe(self, names: Sequence[str]) -> dict[str, tuple[str, ...]]:
         """Delete the data of stopped nodes. Return, by node, the directories that contained data.
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import glob
 import shutil
 import sys
+import tarfile
 from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -20,14 +21,18 @@ from raftfleet.project.shipped_drills import Step, playbook_of
 from raftfleet.sandbox import owner
 from raftfleet.shipped import shipped
 from raftfleet.systems import demo_variables
+from raftfleet.systems.program import architecture, build_variables, existing_file
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from raftfleet.sandbox import Sandbox
 
-__all__ = ["Demo", "demo_products", "product_demo", "simulator_demo"]
+__all__ = ["SIMULATOR", "Demo", "build_demo", "demo_products", "product_demo", "simulator_demo"]
 
+SIMULATOR: Final = "simulator"
+_COMPRESSION: Final = 6
+"""A generous ratio of a binary's size to the size of its release tarball."""
 _HOST_PATH: Final = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 """The directories in which sandbox hosts look for binaries."""
 _ROOT_SANDBOXES: Final = "/run/raftfleet/sandbox"
@@ -112,11 +117,40 @@ def simulator_demo(era: str, variables: Mapping[str, Any]) -> Demo:
     )
 
 
-def product_demo(name: str, variables: Mapping[str, Any]) -> Demo:
+def build_demo(name: str, build: str, variables: Mapping[str, Any]) -> Demo:
+    """Return a product's demo on the binary or release tarball ``build``, with disks that fit it.
+
+    Raises `UsageError` if the file is neither, or if the product's demo cannot check a build.
+    """
+    products = _products()
+    supported = [
+        other for other in products if build_variables(other) and not products[other].systemd
+    ]
+    if name not in supported:
+        raise UsageError(
+            f"`--build-check` does not apply to {name!r}",
+            hint=nearest_hint(name, supported, f"it applies to {', '.join(supported)}"),
+        )
+    names = build_variables(name)
+    for variable in variables.keys() & names.values():
+        raise UsageError(
+            f"both `--build-check` and `{variable}` name a build", hint=f"omit `-e {variable}`"
+        )
+    file = existing_file(build, "--build-check").absolute()
+    kind = "release" if "release" in names and tarfile.is_tarfile(file) else "binary"
+    if kind == "binary":
+        architecture(file, f"pass a build of {name} for this machine to `--build-check`")
+    selection = dict.fromkeys(names.values(), "") | {names[kind]: str(file)}
+    demo = product_demo(name, {**variables, **selection}, has_build=True)
+    size_mb = file.stat().st_size * (_COMPRESSION if kind == "release" else 1) >> 20
+    return msgspec.structs.replace(demo, disk_mb=demo.disk_mb + size_mb)
+
+
+def product_demo(name: str, variables: Mapping[str, Any], *, has_build: bool = False) -> Demo:
     """Return the demo on a real product. ``variables`` override those of its bundled inventory.
 
     Raises `UsageError` if the product is unknown, or if this machine cannot run it. The error has
-    the commands that install whatever is missing.
+    the commands that install whatever is missing. With ``has_build``, nothing has to be installed.
     """
     products = _products()
     if name not in products:
@@ -129,7 +163,7 @@ def product_demo(name: str, variables: Mapping[str, Any]) -> Demo:
     groups = yaml.safe_load(inventory)["all"]["children"]
     groups["raft"]["vars"] |= product.variables | plain(variables)
     owner.require_linux()
-    if missing := dict(_missing(product, groups["raft"]["vars"])):
+    if not has_build and (missing := dict(_missing(product, groups["raft"]["vars"]))):
         raise UsageError(
             f"cannot run the {name} demo, because this machine is missing {', '.join(missing)}",
             hint="; ".join(dict.fromkeys(missing.values())),

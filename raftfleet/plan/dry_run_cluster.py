@@ -562,6 +562,9 @@ class DryRunCluster:
             return ""
         return supervisor.planned(use)
 
+    def check_wipe(self, names: Sequence[str]) -> None:
+        """Do nothing, because a dry run does not inspect the data directories."""
+
     def wipe(self, names: Sequence[str]) -> bool:
         """Record a dry-run step that empties the data directories of each of these nodes."""
         for name in names:

@@ -167,7 +167,8 @@ def _wipes_nodes(playbook: Playbook) -> bool:
     variables and is known only at run time.
     """
     drills = any(play.extensions for play in playbook.plays)
-    return not drills and {"raft_stop", "raft_wipe"} <= playbook.modules
+    stops = not playbook.modules.isdisjoint({"raft_stop", "raft_kill"})
+    return not drills and stops and "raft_wipe" in playbook.modules
 
 
 def _refuse_wipe(control: Control) -> list[MissingPrivilege]:

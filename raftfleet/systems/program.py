@@ -12,10 +12,11 @@ from functools import lru_cache
 from pathlib import Path, PurePosixPath
 
 from raftfleet.errors import UsageError
+from raftfleet.products import product_sections
 
 from .protocol import Artifact
 
-__all__ = ["architecture", "existing_file", "file_digest", "program_artifact"]
+__all__ = ["architecture", "build_variables", "existing_file", "file_digest", "program_artifact"]
 
 _MODE = 0o755
 
@@ -29,6 +30,14 @@ _MACHINES = {
     183: "aarch64",
     243: "riscv64",
 }
+
+
+def build_variables(product: str) -> dict[str, str]:
+    """Return the names of the inventory variables that select a built-in product's build.
+
+    The keys are `binary` and, if the product can be installed from a tarball, `release`.
+    """
+    return dict(product_sections("build").get(product, {}))
 
 
 def existing_file(path: str, setting: str, digest: str = "") -> Path:

@@ -5,13 +5,7 @@ if is_alive "$state/life-$counter"; then
   echo "refused it still runs (pid $life_pid)"
   exit 0
 fi
-for directory in "$@"; do
-  if [ -L "$directory" ]; then echo "refused $directory is a link (a symlink), not a directory"; exit 0; fi
-  if [ -e "$directory" ] && [ ! -f "$directory/$marker" ]; then
-    echo "unmarked $directory"
-    exit 0
-  fi
-done
+# include unmarked.sh
 rm -f -- "$joins"
 for directory in "$@"; do
   [ -d "$directory" ] || continue

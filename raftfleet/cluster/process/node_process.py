@@ -486,8 +486,27 @@ class NodeProcess:
 
         Such a directory has no marker file, so `wipe` refuses to empty it.
         """
-        reply = self.shell.ask("unmarked.sh", *self._data_paths(), timeout=_TIMEOUT, marker=MARKER)
-        return "unmarked" in reply
+        return "unmarked" in self._inspect_data()
+
+    def check_wipe(self) -> None:
+        """Raise `NodeError` if a data directory is a symbolic link or has no marker file."""
+        self._raise_if_refused(self._inspect_data())
+
+    def _inspect_data(self) -> Reply:
+        return self.shell.ask("unmarked.sh", *self._data_paths(), timeout=_TIMEOUT, marker=MARKER)
+
+    def _raise_if_refused(self, reply: Reply) -> None:
+        if "unmarked" in reply:
+            path = reply.last("unmarked")
+            raise NodeError(
+                f"{self.name}: {path} on its host carries no {MARKER} file, which marks directories that raftfleet created: nothing was wiped",
+                hint=f"if the directory holds only this node's data, allow raftfleet to wipe it by running on that host: touch {path}/{MARKER}",
+            )
+        if "refused" in reply:
+            raise NodeError(
+                f"{self.name} was not wiped: {reply.last('refused')}",
+                hint="raftfleet deletes a node's data only while the node is stopped, and never through a symbolic link",
+            )
 
     def wipe(self) -> tuple[str, ...]:
         """Empty the node's data directories, and return those that had content.
@@ -504,17 +523,7 @@ class NodeProcess:
         with self._lock:
             joins = str(self.shell.node.home / JOINS)
             reply = self.shell.change("wipe.sh", *paths, timeout=_WIPE, marker=MARKER, joins=joins)
-            if "unmarked" in reply:
-                path = reply.last("unmarked")
-                raise NodeError(
-                    f"{self.name}: {path} on its host carries no {MARKER} file, which marks directories that raftfleet created: nothing was wiped",
-                    hint=f"if the directory holds only this node's data, allow raftfleet to wipe it by running on that host: touch {path}/{MARKER}",
-                )
-            if "refused" in reply:
-                raise NodeError(
-                    f"{self.name} was not wiped: {reply.last('refused')}",
-                    hint="raftfleet deletes a node's data only while the node is stopped, and never through a symbolic link",
-                )
+            self._raise_if_refused(reply)
             wiped = tuple(reply.all("wiped"))
             self._recorder.record(ev.NodeWiped(node=self.name, paths=wiped))
             return wiped

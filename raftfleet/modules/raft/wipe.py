@@ -30,7 +30,7 @@ class RaftWipe(RaftModule):
         node: The nodes to wipe (required).
 
     The result has the key `nodes`. The module reports "changed" if a directory was not empty. Check
-    mode deletes nothing.
+    mode deletes nothing, and fails if the nodes could not be wiped even after they were stopped.
     """
 
     name = "raft_wipe"
@@ -39,8 +39,12 @@ class RaftWipe(RaftModule):
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Delete the data of the selected nodes, which must be stopped."""
         control = self.control_for_deployment(context)
-        wanted = self.within_limit(select(control.look(), arguments["node"]))
-        self._check_members(wanted)
+        view = control.look()
+        wanted = self.within_limit(select(view, arguments["node"]))
+        # Check mode assumes that the nodes are stopped. The membership is unknown without a quorum.
+        if not context.check_mode or len({*view.up} - {*wanted}) >= view.quorum:
+            self._check_members(wanted)
+        control.cluster.check_wipe(wanted)
         changed = bool(wanted) if context.check_mode else control.wipe(wanted)
         status = Status.CHANGED if changed else Status.OK
         return Result(status, values={"nodes": wanted}, acted_on=tuple(wanted))

@@ -8,6 +8,7 @@ standard_client:
 compared_settings:
   timeouts: [election-timeout, heartbeat-interval, pre-vote]
   durability: [unsafe-no-fsync]
+build: {binary: etcd_binary}
 demo:
   needs:
     "{{ etcd_binary or 'etcd' }}": apt-get install --no-install-recommends etcd-server

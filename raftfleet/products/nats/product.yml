@@ -14,6 +14,7 @@ compared_settings:
   timeouts: [lame_duck_*]
   durability: ["*sync_*"]
   identifiers: [cluster.name, jetstream.domain]
+build: {binary: server_program}
 demo:
   needs:
     nats-server: apt-get install --no-install-recommends nats-server

@@ -12,6 +12,7 @@ compared_settings:
   timeouts: ["*heartbeat*", "*raft*"]
   durability: ["*replica*"]
   identifiers: [cluster_name, meta_addrs.*]
+build: {binary: robustmq_binary, release: robustmq_release}
 demo:
   needs:
     "{{ robustmq_binary }}": download or build RobustMQ and pass `-e robustmq_binary=/path/to/broker-server`

@@ -43,7 +43,9 @@ class Scene:
         self.limit = limit
         self.alone = list(alone)
         self.guarded = self.undoes_faults = self.in_drill = False
-        self.cluster = SimpleNamespace(start=self.restart, stop=self.stop, launch=self.launch)
+        self.cluster = SimpleNamespace(
+            start=self.restart, stop=self.stop, launch=self.launch, check_wipe=lambda _: None
+        )
         self.waits = self.writes = self.members = self
         self.participants = Participants()
         self.nodes: tuple[Node, ...] = ()

@@ -57,6 +57,7 @@ RAFT: dict[str, dict[str, Argument]] = {
         "signal": Argument(choices=("INT", "TERM")),
         "grace": Argument("float"),
     },
+    "raft_kill": {"node": Argument("raw")},
     "raft_wipe": {"node": Argument("raw")},
     "raft_wait": {"for": Argument(choices=("failover", "agreement", "converged"))},
 }
