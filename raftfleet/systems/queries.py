@@ -42,6 +42,7 @@ class TcpQuery:
         login: Text that is sent first on every new connection.
         hosts: If set, the query goes to the first reachable of these hosts instead of the node.
         greeting: The end of the plain-text banner that the node sends before a TLS handshake.
+        login_until: The end of the response to ``login``, if ``until`` does not match it.
     """
 
     port: int
@@ -50,6 +51,7 @@ class TcpQuery:
     login: str = ""
     hosts: tuple[str, ...] = ()
     greeting: str = ""
+    login_until: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -138,9 +138,8 @@ class Connection:
         return Reply.of(SimpleNamespace(out=text, began=sent, ended=received))
 
     def ask(self, question, *, timeout):
-        return self._call(
-            asdict(question), Response, lambda: self._access.ask(question, timeout=timeout)
-        )
+        request = asdict(question) | {"login_until": ""}  # the login's response is not recorded
+        return self._call(request, Response, lambda: self._access.ask(question, timeout=timeout))
 
     def latest(self, questions, *, timeout):
         return self._call(

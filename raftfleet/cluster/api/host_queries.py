@@ -207,6 +207,7 @@ class HostQueries:
                     "send": question.send,
                     "until": question.until,
                     "login": question.login,
+                    "login_until": question.login_until,
                     "greeting": question.greeting,
                 }
             case ProgramQuery():

@@ -274,7 +274,8 @@ class Tcp:
         self.reusable = bool(question["until"])
         if question["login"]:
             try:
-                self.ask(dict(question, send=question["login"]), until)
+                end = question.get("login_until") or question["until"]
+                self.ask(dict(question, send=question["login"], until=end), until)
             except BaseException:
                 self.close()
                 raise

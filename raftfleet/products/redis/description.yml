@@ -86,6 +86,7 @@ ways:
   redis_keyspace:                   # for a pipeline that ends with INFO keyspace; its other commands can fail
     <<: *server
     until: '# Keyspace\r\n(db.*\n)*\r\n$'
+    login_until: '\r\n$'
   sentinel:
     tcp: sentinel
     hosts: redis_sentinels

@@ -181,8 +181,8 @@ class NodeClient:
             text, login = (
                 f"{line}\n" if line and line[-1] != "\n" else line for line in (text, login)
             )
-            greeting = way.greeting
-            return TcpQuery(self._ports[way.port], text, way.until, login, hosts, greeting)
+            port = self._ports[way.port]
+            return TcpQuery(port, text, way.until, login, hosts, way.greeting, way.login_until)
         opening = (way.login, way.read_only) if read_only else (way.login,)
         query = ProgramQuery(
             tuple(self._render(word) for word in way.program),

@@ -182,7 +182,7 @@ def test_a_node_is_queried_over_tcp(node: HostQueries, tcp_port: int) -> None:
 
 def test_the_login_is_repeated_on_every_connection(node: HostQueries) -> None:
     with serving(socketserver.ThreadingTCPServer(("127.0.0.1", 0), Words)) as port:
-        question = TcpQuery(port, "one\n", r"\n", login="login me\n")
+        question = TcpQuery(port, "one\n", r"one\n", login="login me\n", login_until=r"\n")
         assert {node.ask(question, timeout=TIMEOUT).text for _ in "ab"} == {"me said one\n"}
 
 

@@ -25,8 +25,8 @@ __all__ = ["ConnectionMethod"]
 _FLAGS: Final = re.compile(r"\A\(\?([imsx]+)\)(.*)\Z", re.DOTALL)
 _OF_PROGRAMS: Final = ("mark", "user", "timeout", "runs", "read_only", "on_host", "environment")
 _UNSUPPORTED: Final = {
-    "program": ("until", "greeting", "hosts"),
-    "http": ("until", "login", "greeting", "hosts", *_OF_PROGRAMS),
+    "program": ("until", "login_until", "greeting", "hosts"),
+    "http": ("until", "login", "login_until", "greeting", "hosts", *_OF_PROGRAMS),
     "tcp": ("error", *_OF_PROGRAMS),
 }
 
@@ -58,6 +58,8 @@ class ConnectionMethod(Keys, heading="`ways.NAME`"):
 
     until = key(_scoped_pattern)
     """With `tcp`: a regular expression that matches the end of a response. Without it, a response ends when the node closes the connection."""
+    login_until = key(_scoped_pattern)
+    """With `tcp`: a regular expression for the end of the response to `login`. The default is `until`."""
     greeting = key(_scoped_pattern)
     """With `tcp`: a regular expression for the end of the banner that a node sends before the TLS handshake."""
     hosts = key(variable)
