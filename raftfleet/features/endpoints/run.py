@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from raftfleet.errors import ExitCode, UsageError
 from raftfleet.messages import say
 from raftfleet.products import product_sections
-from raftfleet.project.cluster_variables import cluster_switch, cluster_variable
+from raftfleet.project.cluster_variables import cluster_variable, has_standard_client
 from raftfleet.session.feature_run import FeatureRun
 from raftfleet.workload.participants import Participants
 
@@ -45,7 +45,7 @@ class EndpointsRun(FeatureRun):
         """Return the product's standard client, if it is enabled and can take part in ``drill``."""
         fleet = self.run.fleet
         value, mark = cluster_variable(fleet, _STANDARD)
-        if not (isinstance(value, dict) or cluster_switch(fleet, _STANDARD, default=False)):
+        if not has_standard_client(fleet):
             return None
         section = product_sections("standard_client").get(fleet.system.name)
         # The client could neither verify nor delete its keys on a cluster that stays down.
