@@ -78,7 +78,9 @@ def causes(before: State, after: State) -> tuple[Difference, ...]:
     def is_repeated(changed: Difference) -> bool:
         if changed.section in {"timing", "durability"}:
             return not sections.isdisjoint({"setting", "shared_setting", "configuration"})
-        if changed.section in {"build", "product"}:
+        if changed.section == "build":
+            return not sections.isdisjoint({"version", "checksum"})
+        if changed.section in {"checksum", "product"}:
             return "version" in sections
         return changed.section != "setting" and _letters(changed.name).endswith(settings)
 

@@ -133,6 +133,7 @@ class Series(Record, frozen=True):
             tuple(exit_ for judgement in judged for exit_ in judgement.exits),
             tuple(sorted({node for run in judged for node in run.simulated})),
             judged[-1].cluster if judged else "",
+            judged[-1].checksums if judged else {},
         )
 
     @property
@@ -148,10 +149,14 @@ class Series(Record, frozen=True):
         builds = {
             cluster.build for cluster in clusters if cluster.build
         }  # the build is unknown if no node responded
+        binaries = {
+            frozenset(cluster.checksums.values()) for cluster in clusters if cluster.checksums
+        }
         mixed = len({bool(cluster.simulated) for cluster in clusters}) > 1
         if (
             mixed
             or len(builds) > 1
+            or len(binaries) > 1
             or any(cluster.timing != clusters[0].timing for cluster in clusters)
         ):
             text = "the build or the timeouts of the cluster changed between runs, so their results cannot be combined"

@@ -181,7 +181,8 @@ class Judgement(Record, frozen=True):
 
     ``exits`` holds every exit of a node's process, during and between drills. ``simulated`` names
     the nodes that ran a simulator instead of the real product. ``cluster`` is the name of the
-    tested cluster, or "" if the journal does not record it.
+    tested cluster, or "" if the journal does not record it. ``checksums`` has the SHA-256 of each
+    node's binary, as last seen at the start of a drill.
     """
 
     run: str
@@ -190,6 +191,7 @@ class Judgement(Record, frozen=True):
     exits: tuple[Exit, ...]
     simulated: tuple[str, ...] = ()
     cluster: str = ""
+    checksums: Mapping[str, str] = {}
 
     @property
     def verdict(self) -> Verdict:
@@ -242,6 +244,7 @@ def judge(journal: Journal) -> Judgement:
         tuple(run.exits),
         tuple(sorted(simulated)),
         clusters[-1].cluster if clusters else "",
+        {node: digest for cluster in clusters for node, digest in cluster.checksums.items()},
     )
 
 

@@ -126,10 +126,7 @@ def command(
     given = {**(variables if build else {}), **extra_variables([FAIL_FAST] * fail_fast)}
     start = Step(shipped("playbooks", "start.yml"))
     if build:
-        steps = [
-            Step(shipped("playbooks", "deploy.yml")),
-            *steps_of([BUILD_CHECK], None, clean=False, given=given),
-        ]
+        steps = steps_of([BUILD_CHECK], None, clean=True, given=given)
     else:
         first = start if demo.set_up_by_role else Step(shipped("playbooks", "up.yml"))
         steps = [first, *(full_run() if full else demo.steps)]

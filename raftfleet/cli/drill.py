@@ -53,7 +53,8 @@ if TYPE_CHECKING:
 @click.option(
     "--clean",
     is_flag=True,
-    help="First stop all nodes, EMPTY THEIR DATA DIRECTORIES and start them one by one.",
+    help="First kill all nodes, EMPTY THEIR DATA DIRECTORIES and start them one by one. With "
+    "`build-check`, also deploy the inventory's binary and configuration.",
 )
 @click.option(
     "--repeat",
@@ -200,7 +201,7 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
         click.echo(text)
 
     with Session(options) as session:
-        playbooks = [playbook for _, playbook in session.prepare(steps)]
+        steps, playbooks = zip(*session.prepare(steps), strict=True)
         view, codes, seen = None, [ExitCode.PASSED], None
         if rehearse:
             view, codes = inspect_cluster(session, say)

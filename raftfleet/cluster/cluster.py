@@ -20,6 +20,7 @@ from .concurrently import on_each
 from .hosts.host_clocks import HostClocks
 from .hosts.host_shell import HostShell
 from .hosts.pace import POLL_PERIOD, configured_seconds
+from .inspection.builds import Builds
 from .inspection.node_settings import NodeSettings
 from .inspection.tunable_settings import tunable_settings
 from .locking.fence import Fence
@@ -81,6 +82,7 @@ def describe_cluster(
     build: str,
     simulated: Sequence[str] = (),
     settings: tuple[Setting, ...] = (),
+    checksums: Mapping[str, str] | None = None,
 ) -> ClusterDescribed:
     """Return the journal event that describes a cluster's nodes, ports and election timing.
 
@@ -126,6 +128,7 @@ def describe_cluster(
         reads_any_replica=system.reads_any_replica,
         dynamic_groups=system.dynamic_groups,
         reports_alarms=system.reports_alarms,
+        checksums=dict(checksums or {}),
     )
 
 
@@ -182,6 +185,7 @@ class Cluster:
 
     Attributes:
         settings: The settings that the nodes run with.
+        builds: The binaries that the nodes run.
         after_start: Runs the action that a node needs after each start, such as unsealing.
         led: For each node, the Raft groups (with terms) that it led before its latest fault.
     """
@@ -267,6 +271,7 @@ class Cluster:
         self._members = MemberChanges(
             system, self._shells, self._accesses, recorder, clock, observer.check
         )
+        self.builds = Builds(system, self._shells, recorder)
         self.settings = NodeSettings(
             system, self.nodes, self._shells, self._accesses, self._logs, recorder
         )
@@ -310,6 +315,7 @@ class Cluster:
                 period=max(self._period, EVERY) if self.system.asked_by_host else self._period,
                 build=" and ".join(sorted({*versions.values()})),
                 simulated=self.simulated(),
+                checksums=self.builds.checksums,
                 settings=tunable_settings(self.system, self.settings.as_read, versions),
             )
         )

@@ -9,6 +9,7 @@ from raftfleet.analysis.failovers import LOST
 from raftfleet.checks import Outcome, Severity, Verdict
 from raftfleet.checks.accepted import accepted_until
 from raftfleet.journal import events as ev
+from raftfleet.journal.events.cluster import short_checksum
 from raftfleet.journal.history_events import Moment, StateRecorded
 from raftfleet.journal.run_folder import is_validation
 
@@ -202,6 +203,12 @@ def state_of(journal: Journal, span: Span) -> State:
             state["setting"].setdefault(node, {})[setting.name.lstrip("-")] = setting.value
     for event in journal.of(StateRecorded):
         state |= event.state if first < event.seq <= last and event.moment is Moment.BEFORE else {}
+    # A separate section, because the fingerprints of earlier runs in `build` are not comparable.
+    if described.checksums:
+        state["checksum"] = {
+            node: {"the binary": short_checksum(digest)}
+            for node, digest in described.checksums.items()
+        }
     if timing := described.timing:
         state["timing"] = {
             "": {

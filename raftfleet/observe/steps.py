@@ -86,6 +86,7 @@ class ObservingSteps(LiveSteps):
         cluster.after_start.withheld.update(cluster.names)
         check_access(control, writes=True)
         cluster.settings.compare()
+        cluster.builds.identify(warn=False)  # the procedure can be an upgrade
         cluster.describe()
         with cluster.observing(), ExitStack() as cleanup:
             setup, unsteady = set_up(control, keep=self.drill.keep_data), ""

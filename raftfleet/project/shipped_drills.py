@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from enum import Enum, auto
 from functools import cache
 from itertools import takewhile
 from pathlib import Path
@@ -21,6 +22,7 @@ __all__ = [
     "BUILD_CHECK",
     "FULL",
     "SEQUENCES",
+    "BuildUse",
     "Effort",
     "Step",
     "accepted_names",
@@ -53,6 +55,13 @@ class Effort:
     seconds: float = 0
 
 
+class BuildUse(Enum):
+    """Whether a playbook deploys the inventory's build, or is refused unless the hosts have it."""
+
+    DEPLOYS = auto()
+    REQUIRES = auto()
+
+
 @dataclass(frozen=True, slots=True)
 class Step:
     """A playbook to run, with extra variables that apply only to this playbook."""
@@ -61,6 +70,7 @@ class Step:
     extra_vars: Mapping[str, Any] = field(default_factory=dict)
     effort: Effort | None = None
     """Set for the playbooks of a run that shows its remaining time."""
+    build: BuildUse | None = None
 
 
 def drills() -> dict[str, str]:
@@ -182,6 +192,11 @@ def steps_of(
         steps = [Step(shipped("playbooks", playbook)) for playbook in ("clean.yml", "start.yml")]
     elif SEQUENCES.keys() & names:
         steps = [restart_step()]
+    if BUILD_CHECK in names and UPGRADE not in names:  # an upgrade begins with the previous build
+        if clean:
+            steps.insert(1, Step(shipped("playbooks", "deploy.yml"), build=BuildUse.DEPLOYS))
+        else:
+            steps[0] = replace(steps[0], build=BuildUse.REQUIRES)
     for name in names:
         if name == UPGRADE and given.get("then"):
             steps += [
@@ -190,7 +205,8 @@ def steps_of(
                 Step(playbook_of(name), {"part": "rest"}),
             ]
         elif name == BUILD_CHECK:
-            steps += _build_check(rounds or 1, given, clean=clean)
+            first, *others = _build_check(rounds or 1, given, clean=clean)
+            steps += [replace(first, build=BuildUse.REQUIRES), *others]
         else:
             steps += full_run(rounds) if name == FULL else [Step(playbook_of(name), more)]
     return steps

@@ -49,6 +49,10 @@ def history_lines(history: History) -> Iterator[str]:
         for change in changes:
             yield from _change_lines(change)
         yield ""
+    latest = {run.cluster: run.product for run in sorted(history.runs, key=lambda run: run.started)}
+    for cluster, product in latest.items():
+        if "sha256:" in product:
+            yield one_line(f"latest build of {cluster}: {product}")
     verdicts = Counter(run.verdict for run in history.runs)
     counts = ", ".join(f"{count} {verdict}" for verdict, count in verdicts.most_common())
     days = sorted(_timestamp(run.started)[:10] for run in history.runs)

@@ -57,6 +57,7 @@ def judgement_json(judgement: Judgement) -> json.Summary:
         timelines=rows(json.Timeline, lambda drill: drill.timelines),
         rejoins=rows(json.Rejoin, lambda drill: drill.rejoins),
         evidence=_total(judgement),
+        checksums=judgement.checksums or UNSET,
         series=UNSET,
     )
 

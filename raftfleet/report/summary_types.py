@@ -293,7 +293,8 @@ class Summary(TypedDict):
     ``simulated`` names the nodes that ran a simulator. If there are any, the measurements are not
     those of the real product. ``cluster`` is the name of the tested cluster. ``scope`` is ``nodes``
     if the drills measured only directly on the nodes, and ``endpoints`` if they also measured
-    through client endpoints.
+    through client endpoints. ``checksums`` has the SHA-256 of each node's running binary, if
+    raftfleet deployed it or the inventory names one.
     """
 
     run: str
@@ -301,6 +302,7 @@ class Summary(TypedDict):
     verdict: Verdict
     scope: NotRequired[str]
     simulated: NotRequired[list[str]]
+    checksums: NotRequired[dict[str, str]]
     drills: list[Drill]
     findings: list[Finding]
     failovers: list[Failover]

@@ -16,6 +16,7 @@ from raftfleet.results.preload import preload_reporting
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from contextlib import AbstractContextManager
 
     from raftfleet.cluster import RaftView
     from raftfleet.drills.declaration import Declaration
@@ -28,7 +29,10 @@ __all__ = ["PlaybookSteps"]
 
 
 class PlaybookSteps(LiveSteps):
-    """A playbook's drill. ``check_support`` is true if a fault was unsupported as the run began."""
+    """A playbook's drill. ``check_support`` is true if a fault was unsupported as the run began.
+
+    ``upgrades`` is true if the run changes the binaries, so that they can differ from the inventory.
+    """
 
     def __init__(
         self,
@@ -38,11 +42,18 @@ class PlaybookSteps(LiveSteps):
         drill: Declaration,
         *,
         check_support: bool,
+        upgrades: bool,
     ) -> None:
         control = session.control()
         super().__init__(drill, control, partial(features.join, control, drill))
         self._session, self._features, self._check_support = session, features, check_support
         self._step, self._playbook = playing
+        self._upgrades = upgrades
+
+    def prepared(self) -> AbstractContextManager[str]:
+        """Identify the nodes' binaries, and then lock and observe the cluster."""
+        self._control.cluster.builds.identify(warn=not self._upgrades)
+        return super().prepared()
 
     def admit(self) -> str:
         """Wait until the cluster is healthy, do the dry run, and let the audit refuse the drill."""

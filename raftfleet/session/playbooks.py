@@ -195,7 +195,10 @@ def read_stubbed_playbook(
     `raft_*` modules need no replacement, because they act on ``control``, the simulated cluster.
     """
     stubs = stub(chain(project_modules(), ansible_modules()))
-    modules = chain(raft_modules(control), stubs, planned_fabric_modules(stub))
+    raft = raft_modules(control)
+    if path == shipped("playbooks", "deploy.yml"):  # its `raft_*` tasks write files on the hosts
+        raft = stub(raft)
+    modules = chain(raft, stubs, planned_fabric_modules(stub))
     plugins = PluginFolders(path.absolute().parent, ansible.plugin_folders)
     load_library = libraries(modules, connection, plugins)
     return load_playbook(

@@ -54,7 +54,7 @@ from raftfleet.project.playbook_kinds import (
     is_shipped,
 )
 from raftfleet.project.raftfleet_toml import project_settings
-from raftfleet.project.shipped_drills import steps_of
+from raftfleet.project.shipped_drills import BuildUse, steps_of
 from raftfleet.redaction import without_secrets
 from raftfleet.results.exports import Exports, write_junit
 from raftfleet.results.outcome import RunResult, finish
@@ -132,6 +132,7 @@ class Session:
         self._codes: list[ExitCode] = []
         self._playbook_folders: set[Path] = set()
         self._playing: tuple[Step, Playbook] | None = None
+        self._upgrades = False
         self._cleanup = ExitStack()
         self.watchdogs: Mapping[str, Watchdog] = {}
         self._unsupported: Mapping[tuple[str, str], str] = {}
@@ -214,6 +215,10 @@ class Session:
         the nodes' settings are validated too. The product binary that is to be installed is also
         checked if ``installs`` is true or if a step is the `upgrade` drill.
         """
+        if self.fleet.hosts and any(step.build for step in steps):
+            from raftfleet.preflight.build import steps_for_build  # noqa: PLC0415 - only for `build-check`
+
+            steps = steps_for_build(self.fleet, steps)
         playbooks = self.load_all([step.path for step in steps])
         raise_together([error for playbook in playbooks for error in playbook.blocking_errors])
         nodes = self.fleet.nodes if any(map(acts_on_cluster, playbooks)) else ()
@@ -242,6 +247,7 @@ class Session:
             )
         memory = FactCache() if remember else None
         playbooks = [playbook for _, playbook in prepared]
+        self._upgrades = any("raft_upgrade" in playbook.modules for playbook in playbooks)
         keeps_drills = self.folder is not None and any(map(is_drill, playbooks))
         if keeps_drills:
             check_free_space(self.options.runs)
@@ -263,10 +269,32 @@ class Session:
             if self._playing and is_drill(self._playing[1]):
                 self.features.between_playbooks()
             self._playing = step, playbook
-            code = self._play(playbook, step.extra_vars, first=number == 0, memory=memory)
+            code = self._require_build(step) or self._play(
+                playbook, step.extra_vars, first=number == 0, memory=memory
+            )
             if code is not ExitCode.PASSED:
                 break
         return self.conclude()
+
+    def _require_build(self, step: Step) -> ExitCode:
+        """Report an error if a step requires the inventory's build, and the hosts have another."""
+        if step.build is BuildUse.REQUIRES:
+            from raftfleet.preflight.build import require_build  # noqa: PLC0415 - only for `build-check`
+
+            try:
+                require_build(self.fleet, self.control())
+            except RaftfleetError as error:
+                self._codes.append(self._report(error))
+                return error.exit_code
+        return ExitCode.PASSED
+
+    def _report(self, error: RaftfleetError) -> ExitCode:
+        if isinstance(error, InterruptedRun):
+            say(f"interrupted: {error.message}")
+        else:
+            say(f"error: {error}")
+            self.recorder.record(as_event(error))
+        return error.exit_code
 
     def conclude(self, *codes: ExitCode) -> RunResult:
         """Judge the run, and write its reports and metrics. ``codes`` count towards its exit code."""
@@ -412,13 +440,8 @@ class Session:
     def _run_engine(self, engine: Engine) -> ExitCode:
         try:
             result = engine.run()
-        except InterruptedRun as error:
-            say(f"interrupted: {error.message}")
-            return error.exit_code
         except RaftfleetError as error:
-            say(f"error: {error}")
-            self.recorder.record(as_event(error))
-            return error.exit_code
+            return self._report(error)
         for defect in result.defects:
             say(
                 internal_error_text(
@@ -564,7 +587,12 @@ class Session:
             raise RuntimeError("a drill started outside `Session.run`")
         control = self.control()
         steps = partial(
-            PlaybookSteps, self, self.features, self._playing, check_support=bool(self._unsupported)
+            PlaybookSteps,
+            self,
+            self.features,
+            self._playing,
+            check_support=bool(self._unsupported),
+            upgrades=self._upgrades,
         )
         return DrillTarget(control.system, control.nodes, steps)
 

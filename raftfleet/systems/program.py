@@ -6,17 +6,27 @@ expected digest. It also reads the file's architecture.
 
 from __future__ import annotations
 
-import hashlib
 import struct
-from functools import lru_cache
 from pathlib import Path, PurePosixPath
+from typing import TYPE_CHECKING
 
 from raftfleet.errors import UsageError
 from raftfleet.products import product_sections
+from raftfleet.transport.transfer import file_digest
 
 from .protocol import Artifact
 
-__all__ = ["architecture", "build_variables", "existing_file", "file_digest", "program_artifact"]
+if TYPE_CHECKING:
+    from .protocol import Node, System
+
+__all__ = [
+    "architecture",
+    "build_variables",
+    "existing_file",
+    "file_digest",
+    "named_binary",
+    "program_artifact",
+]
 
 _MODE = 0o755
 
@@ -40,6 +50,21 @@ def build_variables(product: str) -> dict[str, str]:
     return dict(product_sections("build").get(product, {}))
 
 
+def named_binary(system: System, node: Node, *, is_external: bool) -> Artifact | None:
+    """Return the binary that the inventory names for a node, or None if it names none.
+
+    ``is_external`` is true for an externally managed node. Raises `UsageError` for an invalid file.
+    """
+    names = build_variables(system.name).values()
+    given = [name for name in names if node.variables.get(name)]
+    if not given and (names or is_external or not system.deploy):
+        return None
+    if system.deploy:
+        return next(iter(system.deploy.artifacts(node)), None)
+    file = existing_file(str(node.variables[given[0]]), given[0])  # a role installs it
+    return program_artifact(file, PurePosixPath(file.name), "")
+
+
 def existing_file(path: str, setting: str, digest: str = "") -> Path:
     """Check that a file exists on the controller, and return its path.
 
@@ -53,7 +78,12 @@ def existing_file(path: str, setting: str, digest: str = "") -> Path:
             f"{setting}: {file} {problem} on this machine",
             hint=f"it must be a path on the controller; relative paths are resolved from {Path.cwd()}",
         )
-    actual = file_digest(file)
+    try:
+        actual = file_digest(file)
+    except OSError as error:
+        raise UsageError(
+            f"{setting}: cannot read {file}: {error.strerror}", hint="check the file's permissions"
+        ) from None
     if digest and actual != digest.lower().removeprefix("sha256:"):
         digest_setting = f"{setting.partition('_')[0]}_digest"
         raise UsageError(
@@ -102,15 +132,3 @@ def architecture(program: Path | bytes, hint: str = "") -> str | None:
 def _head(path: Path) -> bytes:
     with path.open("rb") as file:
         return file.read(20)
-
-
-def file_digest(path: Path) -> str:
-    """Return a file's SHA-256 in hex. The result is cached until its size or mtime changes."""
-    stat = path.stat()
-    return _file_digest(path, stat.st_size, stat.st_mtime_ns)
-
-
-@lru_cache(maxsize=16)
-def _file_digest(path: Path, _size: int, _mtime: int) -> str:
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()

@@ -11,6 +11,7 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO
 
+from raftfleet.disk_cache import DiskCache
 from raftfleet.errors import TaskError
 from raftfleet.record import Record
 
@@ -19,7 +20,9 @@ if TYPE_CHECKING:
 
     from raftfleet.transport.protocol import Progress
 
-__all__ = ["FileFeed", "IncomingFile", "Source", "receive_file"]
+__all__ = ["FileFeed", "IncomingFile", "Source", "file_digest", "receive_file"]
+
+_LARGE = 16 << 20
 
 
 class Source(Record, frozen=True):
@@ -37,7 +40,7 @@ class Source(Record, frozen=True):
             return cls(len(source), hashlib.sha256(source).hexdigest(), None, source)
         try:
             stat = source.stat()
-            digest = _digest(source, stat.st_size, stat.st_mtime_ns, stat.st_ino)
+            digest = file_digest(source)
         except OSError as error:
             raise TaskError(f"cannot read {source} on the controller: {error.strerror}") from error
         return cls(stat.st_size, digest, source, b"")
@@ -50,11 +53,23 @@ class Source(Record, frozen=True):
             yield FileFeed(file, self.size, progress, offset)
 
 
+def file_digest(path: Path) -> str:
+    """Return a file's SHA-256 in hex. It is cached until the file changes, across runs if it is large."""
+    stat = path.stat()
+    version = stat.st_dev, stat.st_ino, stat.st_mtime_ns, stat.st_ctime_ns
+    return _digest(path.absolute(), stat.st_size, version)
+
+
 @functools.lru_cache(maxsize=64)
-def _digest(path: Path, _size: int, _changed_ns: int, _inode: int) -> str:
-    """Return a file's SHA-256, cached so that an upload to many hosts computes it once."""
+def _digest(path: Path, size: int, version: tuple[int, ...]) -> str:
+    cache, key = DiskCache(__file__), f"{path} {size} {version}"
+    if size >= _LARGE and (known := cache.get(key)):
+        return str(known)
     with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()
+        digest = hashlib.file_digest(file, "sha256").hexdigest()
+    if size >= _LARGE:
+        cache.set(key, digest)
+    return digest
 
 
 class FileFeed:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import subprocess
+import tarfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -89,6 +90,11 @@ def test_without_a_product_the_simulator_runs_six_drills(hosts: Sandbox) -> None
         ("redis", "hint: apt-get install --no-install-recommends redis-server redis-sentinel\n"),
         ("kafka", "pass `-e kafka_jars="),
         ("rabbitmq", "-m pip install 'raftfleet[amqp]'"),
+        ("--build-check missing", "--build-check: missing does not exist"),
+        (f"--build-check {REPOSITORY}/LICENSE", "neither a Linux binary nor a script"),
+        ("redis --build-check /bin/sh", "it applies to etcd, robustmq"),
+        ("--build-check /bin/sh -e robustmq_binary=simulator", "omit `-e robustmq_binary`"),
+        ("--build-check /bin/sh --full", "omit `--full`"),
         ("etdc", "did you mean etcd?"),
         ("etcd --era fast", "`--era` sets the timeouts of the simulator"),
     ],
@@ -132,3 +138,13 @@ def test_make_demo_installs_etcd_or_falls_back_to_the_simulator(
     make = ["make", "-s", "-f", str(REPOSITORY / "Makefile"), "-o", "packages", "-o", "./.run"]
     settings = ["VENV=.", "ETCD=./etcd", f"INSTALL={installer}"]
     assert subprocess.check_output([*make, "demo", *settings], text=True) == expected
+
+
+@pytest.mark.parametrize(("file", "other"), [("binary", "release"), ("release", "binary")])
+def test_the_build_to_check_is_a_binary_or_a_tarball(file: str, other: str) -> None:
+    Path("binary").write_text("#!/bin/sh\n")
+    with tarfile.open("release", "w:gz") as archive:
+        archive.add("binary", "libs/broker-server")
+    variables = demo.build_demo("robustmq", file, {}).groups["raft"]["vars"]
+    assert variables[f"robustmq_{file}"] == str(Path(file).absolute())
+    assert not variables[f"robustmq_{other}"]

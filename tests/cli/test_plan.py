@@ -442,3 +442,11 @@ def test_a_plan_shows_whether_the_data_is_hashed(
         hosts.write_text(re.sub(r"198\.51\.100\.(\d)", address, INVENTORY))
         run(["drill", "crash", "--plan", "-i", str(hosts), *etcd, *variables])
     assert line in capsys.readouterr().out
+
+
+def test_a_clean_build_check_kills_wipes_and_deploys(
+    hosts: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    rows = planned(hosts, capsys, "build-check", "--clean", "-e", "robustmq_binary=/bin/sh")
+    actions = re.findall(r"KILL|INT|empty /|raft_install|raft_config", str(rows))
+    assert [*dict.fromkeys(actions)] == ["KILL", "empty /", "raft_install", "raft_config", "INT"]

@@ -48,6 +48,7 @@ def test_a_directory_without_our_marker_is_not_wiped(cluster: Fleet) -> None:
         clean = cluster.run("play", REPOSITORY / "playbooks" / "clean.yml", "-i", cluster.inventory)
         assert clean.code == 2, clean.text
         assert "/opt/robustmq/data/meta" in clean.text
+        assert "Kill every node" not in clean.text
         assert cluster.run(*ssh, "ls /opt/robustmq/data/meta/* >/dev/null").code == 0
     finally:
         assert cluster.run(*ssh, give).code == 0

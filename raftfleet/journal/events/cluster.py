@@ -33,6 +33,11 @@ __all__ = [
 ]
 
 
+def short_checksum(digest: str) -> str:
+    """Return a SHA-256 in the form that messages and reports show, such as `sha256:1f0c9a7be3d2`."""
+    return f"sha256:{digest[:12]}"
+
+
 class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"):
     """The product, nodes, timeouts and log rules of the cluster under test.
 
@@ -100,11 +105,14 @@ class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"
     """Whether Raft groups other than ``groups`` come and go, with replicas on only some nodes."""
     reports_alarms: bool = False
     """Whether a node's status includes its alarms."""
+    checksums: dict[str, str] = {}
+    """The SHA-256 of each node's running binary, if raftfleet deployed it or the inventory names one."""
 
     @property
     def product(self) -> str:
-        """The system's name and version, preceded by "simulated" if any node is a simulator."""
-        product = f"{self.system} {self.build}".strip()
+        """The system's name, version and checksum, preceded by "simulated" if any node is a simulator."""
+        checksums = " and ".join(sorted({*map(short_checksum, self.checksums.values())}))
+        product = " ".join(filter(None, [self.system, self.build, checksums]))
         if not self.simulated:
             return product
         partly = "partly " if len(self.simulated) < len(self.nodes) else ""

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.modules.ansible.files.write_file import install_file
 from raftfleet.modules.on_host import OnHost, word
 from raftfleet.playbook.module import Result, Status
 from raftfleet.systems import MARKER, needed
+from raftfleet.transport.transfer import Source
 
 from .base import RaftModule
 
@@ -19,6 +21,8 @@ if TYPE_CHECKING:
     from raftfleet.systems import Artifact
 
 __all__ = ["RaftInstall"]
+
+_HASHING = 120.0
 
 
 class RaftInstall(RaftModule):
@@ -65,16 +69,21 @@ class RaftInstall(RaftModule):
     def _send(
         self, node: str, artifact: Artifact, path: PurePosixPath, context: ModuleContext
     ) -> bool:
-        target = word(str(path))
-        looking = OnHost(context)
-        outcome = looking.run(f"sha256sum {target} 2>/dev/null && stat -c %a {target}")
-        if outcome.out.split()[::2] == [artifact.digest, f"{artifact.mode:o}"]:
+        shell, mode = self.control.live.cluster.process(node).shell, f"{artifact.mode:o}"
+        inspect = partial(
+            shell.ask, "installed.sh", str(path), timeout=_HASHING, size=artifact.size, mode=mode
+        )
+        if inspect(verified="").last("digest") == artifact.digest:
             return False
         if context.check_mode:
             return True
         host = self._fenced(node, context)
         host.ask(f"mkdir -p {word(str(path.parent))}", f"make {path.parent}")
         install_file(host, artifact.source, str(path), artifact.mode)
+        if Source.of(artifact.source).digest == artifact.digest:  # no compiler has replaced it
+            inspect(
+                verified=artifact.digest
+            )  # the upload has hashed the file, so the start need not
         return True
 
     def _create_marked_directory(

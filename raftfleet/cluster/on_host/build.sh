@@ -1,0 +1,32 @@
+# Prints the digests of a node's installed and running binary, and of its configuration files "$@".
+# Input: $home (empty for an externally managed node), and $binary (the installed file, if it is known).
+# Output: `installed`, `running`, `file DIGEST PATH`, and `newer PATH` for a file that changed after the process started.
+# include digest.sh
+[ ! -f "$binary" ] || echo "installed $(digest_of "$binary")"
+for file; do
+  [ ! -f "$file" ] || { sum=$(sha256sum <"$file") && echo "file ${sum%% *} $file"; }
+done
+count
+life=$state/life-$counter
+is_alive "$life" || exit 0
+echo alive
+pid=$(behind "$life_pid")
+program=$(readlink "/proc/$pid/exe")
+real_home=${home:+$(cd "$home" 2>/dev/null && pwd -P)}
+case $program in
+  "${real_home:-.}"/*) script= ;;
+  *) script=$(script_of) ;;
+esac
+is_newer() { [ -n "$(find "$1" -newer "$life" 2>/dev/null)" ]; }
+for file in "$@" ${binary:+"$binary"}; do
+  ! is_newer "$file" || echo "newer $file"
+done
+# A binary that belongs to the host is of interest only if the inventory names another one.
+case ${script:-$program} in
+  "$real_home"/*) ;;
+  *) [ -n "$binary" ] || exit 0 ;;
+esac
+# An interpreter does not keep its script open, so the digest of a replaced script is unknown.
+if [ -z "$script" ]; then echo "running $(digest_of "/proc/$pid/exe")"
+elif ! is_newer "$script"; then echo "running $(digest_of "$script")"
+fi

@@ -1,0 +1,66 @@
+"""Ensures that `build-check` tests the binary and configuration that the inventory names."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from raftfleet.errors import TaskError, UsageError
+from raftfleet.project.shipped_drills import BuildUse
+from raftfleet.systems.program import build_variables, named_binary
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from raftfleet.cluster import Control
+    from raftfleet.project.fleet import Fleet
+    from raftfleet.project.shipped_drills import Step
+
+__all__ = ["require_build", "steps_for_build"]
+
+
+def steps_for_build(fleet: Fleet, steps: Sequence[Step]) -> Sequence[Step]:
+    """Return the steps, without the deployment if there is nothing to deploy.
+
+    In that case, the hosts are compared with the inventory before any data is deleted. Raises
+    `UsageError` if the inventory names an invalid binary.
+    """
+    if _can_deploy(fleet) or all(step.build is not BuildUse.DEPLOYS for step in steps):
+        return steps
+    first, *others = (step for step in steps if step.build is not BuildUse.DEPLOYS)
+    return [replace(first, build=BuildUse.REQUIRES), *others]
+
+
+def require_build(fleet: Fleet, control: Control) -> None:
+    """Raise `TaskError` unless the hosts have and run the inventory's binary and configuration."""
+    control.acquire_lock()  # no other controller can deploy after the comparison
+    if not (differences := control.cluster.builds.differences()):
+        return
+    control.cluster.settings.compare()  # its warnings name the settings that differ
+    if fleet.externally_managed:
+        hint = "install the inventory's binary on the hosts, and restart the nodes"
+    elif _can_deploy(fleet):
+        hint = (
+            "add `--clean`, which deploys that build and DELETES THE NODES' DATA. To keep the data, "
+            "run `raftfleet down` and `raftfleet up` first"
+        )
+    else:
+        names = "` or `".join(build_variables(fleet.system.name).values())
+        hint = f"set `{names}` to the build that you want to check"
+    heading = "`build-check` did not start, because the hosts do not have the inventory's build:"
+    raise TaskError("\n  ".join([heading, *differences]), hint=hint)
+
+
+def _can_deploy(fleet: Fleet) -> bool:
+    """Return whether the nodes can be deployed. Only `raftfleet up` may have been given the binary."""
+    system, is_external = fleet.system, fleet.externally_managed
+    for node in fleet.nodes:
+        named_binary(system, node, is_external=is_external)  # raises if the file is invalid
+    if system.deploy is None or is_external:
+        return False
+    try:
+        for node in fleet.nodes:
+            system.deploy.artifacts(node)
+    except UsageError:
+        return False
+    return True

@@ -1,0 +1,43 @@
+"""`build-check` refuses hosts that have another build, unless it can deploy the inventory's."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from raftfleet.cli import run
+from raftfleet.cluster import Control
+from raftfleet.cluster.inspection.builds import Builds
+from raftfleet.errors import ExitCode
+
+INVENTORY = "raft: {vars: {raft_system: robustmq}, hosts: {n1: {ansible_connection: local, raft_node_id: 1, raft_address: 127.0.0.1}}}"
+CHECK = ["drill", "build-check", "-i", "hosts.yml"]
+
+
+@pytest.fixture(autouse=True)
+def _stale_hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("hosts.yml").write_text(INVENTORY)
+    monkeypatch.setattr("raftfleet.session.session.unsupported_faults", lambda *_: {})
+    monkeypatch.setattr(
+        "raftfleet.cluster.inspection.node_settings.NodeSettings.compare", lambda _: ()
+    )
+    monkeypatch.setattr(Control, "acquire_lock", lambda _: None)
+    monkeypatch.setattr(Builds, "differences", lambda _: ["n1: nothing is deployed"])
+    monkeypatch.setattr("raftfleet.session.Session._play", lambda *_, **__: pytest.fail("it ran"))
+
+
+@pytest.mark.parametrize(
+    ("arguments", "code", "hint"),
+    [
+        ("-e robustmq_binary=/bin/sh", ExitCode.TASK_FAILED, "add `--clean`"),
+        ("--clean", ExitCode.TASK_FAILED, "set `robustmq_binary` or `robustmq_release`"),
+        ("--clean -e robustmq_release=missing", ExitCode.USAGE, "missing does not exist"),
+    ],
+)
+def test_the_refusal_precedes_every_playbook(
+    arguments: str, code: ExitCode, hint: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert run([*CHECK, *arguments.split()]) == code
+    assert hint in "".join(capsys.readouterr())
