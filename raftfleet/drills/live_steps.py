@@ -7,6 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from raftfleet.cluster import check_access, refusals
+from raftfleet.cluster.concurrently import meanwhile
 from raftfleet.cluster.inspection.supervision import logout_warning
 from raftfleet.errors import AuthenticationError, RaftfleetError, try_all
 from raftfleet.faults import injected, undo, undo_first
@@ -61,8 +62,10 @@ class LiveSteps:
         control.cluster.settings.compare()
         control.acquire_lock()
         control.cluster.describe()
-        undo_first(control)
-        if warning := logout_warning(control.cluster.supervision(fresh=True)):
+        read_supervision = partial(control.cluster.supervision, fresh=True)
+        with meanwhile(read_supervision) as supervision:
+            has_undone = undo_first(control)  # which can start dependent units
+        if warning := logout_warning(read_supervision() if has_undone else supervision.result()):
             control.recorder.record(UndoIncomplete(text=warning))
         with set_up(control, keep=drill.keep_data), control.cluster.observing():
             control.inconclusive_reason = ""

@@ -50,10 +50,11 @@ def undo_residue(
     )
 
 
-def undo_first(control: Control) -> None:
+def undo_first(control: Control) -> bool:
     """Before a drill starts, undo the faults that interrupted runs left behind.
 
-    Otherwise the hosts would undo them automatically in the middle of the drill.
+    Otherwise the hosts would undo them automatically in the middle of the drill. Returns whether
+    there were any.
     """
     lock = control.cluster.lock
     this_run = lock.holder.lines() if lock else ""
@@ -67,3 +68,4 @@ def undo_first(control: Control) -> None:
     for record in residue:
         report(record.describe())
     undo_residue(control, residue, report)
+    return bool(residue)

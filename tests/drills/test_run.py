@@ -332,6 +332,17 @@ def test_a_refusal_ends_the_drill_before_any_change(refusing: str) -> None:
     assert not scene.recorder.journal().of(DrillStarted)
 
 
+@pytest.mark.parametrize(("has_residue", "readings"), [(False, 1), (True, 2)])
+def test_the_supervision_is_read_again_after_residue_was_undone(
+    monkeypatch: pytest.MonkeyPatch, *, has_residue: bool, readings: int
+) -> None:
+    monkeypatch.setattr("raftfleet.drills.live_steps.undo_first", lambda _: has_residue)
+    scene: Any = Scene()
+    scene.cluster.supervision = MagicMock(return_value={})
+    with LiveSteps(DRILL, scene).prepared():
+        assert scene.cluster.supervision.call_count == readings
+
+
 def test_the_preloaded_modules_exist() -> None:
     preload_reporting()
 

@@ -16,6 +16,7 @@ from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, TypeAlias
 
 from raftfleet.clock import Deadline, SystemClock
+from raftfleet.cluster.concurrently import meanwhile
 from raftfleet.cluster.process.node_process import CONSOLE
 from raftfleet.cluster.supervisors.external import ExternalSupervisor
 from raftfleet.errors import RaftfleetError, TaskError
@@ -195,13 +196,14 @@ class NodeLogs:
         """
         self._scanned = None
         try:
-            if self._output_supervisor:
-                self._remembered = str(int(time.time()))  # in case the host is not up yet
-                reply = self._shell.ask("output.sh", timeout=_TIMEOUT, since="")
-                self._remembered = reply.last("now")
-                self._since = self._remembered if "readable" in reply else ""
             self._collected = self._recorder.cluster_state.t
-            listing = self._list()
+            with meanwhile(self._list) as listed:
+                if self._output_supervisor:
+                    self._remembered = str(int(time.time()))  # in case the host is not up yet
+                    reply = self._shell.ask("output.sh", timeout=_TIMEOUT, since="")
+                    self._remembered = reply.last("now")
+                    self._since = self._remembered if "readable" in reply else ""
+            listing = listed.result()
             self._read = {file.inode: file for file in listing.files}
             self._scanned = {file.inode: file.size for file in listing.files}
             self._matched = {*self._patterns} - {*listing.unmatched}

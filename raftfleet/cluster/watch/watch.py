@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import threading
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING
+
+from raftfleet.cluster.concurrently import meanwhile
 
 from .activities import ActivityWatcher
 from .cpu_time import CpuTimeSampler
@@ -54,6 +56,7 @@ class ClusterWatch:
         )
         self._lock = threading.Lock()
         self._watchers = 0
+        self._stopping = ExitStack()
 
     @contextmanager
     def observing(self) -> Iterator[Callable[[], None]]:
@@ -88,17 +91,21 @@ class ClusterWatch:
     @contextmanager
     def sampling(self) -> Iterator[None]:
         """Sample each node's CPU time and its list of peers during the `with` block."""
+        self._stopping.close()
         self._cpu_time.start()
         if self._peers:
             self._peers.start()
         try:
             yield
         finally:
-            self._cpu_time.stop()
+            # Ending the hosts' commands need not delay the drill's clean-up.
+            stopped = self._stopping.enter_context(meanwhile(self._cpu_time.stop))
+            self._stopping.callback(stopped.result)
             if self._peers:
                 self._peers.stop()
 
     def close(self) -> None:
-        """Close the connections to the nodes' APIs."""
+        """Wait until the sampling has ended, and close the connections to the nodes' APIs."""
+        self._stopping.close()
         for access in self._accesses.values():
             access.close()
