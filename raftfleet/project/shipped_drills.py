@@ -206,7 +206,10 @@ def steps_of(
             ]
         elif name == BUILD_CHECK:
             first, *others = _build_check(rounds or 1, given, clean=clean)
-            steps += [replace(first, build=BuildUse.REQUIRES), *others]
+            steps += [
+                replace(first, build=BuildUse.REQUIRES if UPGRADE in names else None),
+                *others,
+            ]
         else:
             steps += full_run(rounds) if name == FULL else [Step(playbook_of(name), more)]
     return steps

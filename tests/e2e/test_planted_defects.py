@@ -59,8 +59,10 @@ def test_an_isolated_leader_that_serves_writes_and_reads_is_detected(faulty: Fle
 def test_fail_fast_ends_the_build_check_at_a_hanging_exit(tmp_path: Path) -> None:
     with sandbox_fleet(tmp_path, f"hangs-{os.getpid()}") as made:
         words = ("-i", made.inventory, "-e", "robustmq_simulator_defects=exit-hangs")
-        assert made.run("up", *words).code == 0
-        argv = made.argv("drill", "build-check", "--fail-fast", "--json", *words)
+        assert made.run("up", "-i", made.inventory).code == 0
+        stale = made.run("drill", "build-check", *words)
+        assert (stale.code, "start.sh differs" in stale.text) == (2, True), stale.text
+        argv = made.argv("drill", "build-check", "--clean", "--fail-fast", "--json", *words)
         done = subprocess.run(
             argv,
             cwd=tmp_path,
