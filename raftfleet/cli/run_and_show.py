@@ -9,10 +9,10 @@ import click
 
 from raftfleet.project.playbook_kinds import is_drill
 from raftfleet.report import show_closing
-from raftfleet.report.remaining_time import RemainingTime
 from raftfleet.session import Session
 
 from .json_option import print_json, wants_json
+from .remaining_time import RemainingTime
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

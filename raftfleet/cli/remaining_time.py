@@ -11,8 +11,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from raftfleet.project.shipped_drills import Effort
-
-    from .terminal import Terminal
+    from raftfleet.report import Terminal
 
 __all__ = ["RemainingTime"]
 
