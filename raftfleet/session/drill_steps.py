@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
 from functools import cache, partial
 from typing import TYPE_CHECKING
 
+from raftfleet.cluster.concurrently import meanwhile
 from raftfleet.cluster.inspection.watchdogs import HostResetError
 from raftfleet.drills.live_steps import LiveSteps
 from raftfleet.plan.dry_run import dry_run
@@ -66,8 +66,7 @@ class PlaybookSteps(LiveSteps):
             predict = self._dry_run(control.view)
             if not unsteady:
                 # The audit mostly waits for hosts. In later waits, imports would distort latencies.
-                with ThreadPoolExecutor(1, "preload") as pool:
-                    pool.submit(preload_reporting)  # an error recurs when the code is needed
+                with meanwhile(preload_reporting):  # an error recurs when the code is needed
                     self._features.admit(control, self._playbook, predict)
         return unsteady or ""
 
