@@ -103,7 +103,7 @@ facts:
       databases are missing. Only drills and `observe` read it, on one node.
     value: none
   state_lists:
-    about: The lengths of Redis's lists, and the activity of their consumers. Only `observe` reads it, on one node.
+    about: The lengths of the user's lists, such as job queues, and the activity of their consumers. Only `observe` reads it, on one node.
     value: none
   state_omissions:
     about: The subjects that the verdict lists as not compared, each mapped to the reason.
