@@ -101,7 +101,7 @@ def test_the_guide_leads_to_both_timings_in_prometheus(tmp_path: Path) -> None:
 def test_an_installed_release_runs_the_guide(origin: str, tmp_path: Path) -> None:
     """The git URL installs the latest commit, without uncommitted changes."""
     need("pipx")
-    source = f"git+{REPOSITORY.as_uri()}"
+    source = f"git+file://localhost{REPOSITORY}"  # Debian 12's pipx requires a host name
     if origin == "wheel":
         execute(f"python -m pip wheel --no-deps {shlex.quote(str(REPOSITORY))}", tmp_path)
         (source,) = map(str, tmp_path.glob("*.whl"))
