@@ -301,7 +301,10 @@ def playbook_steps(scene: Scene, down: str = "", up: str = "n1") -> tuple[Playbo
     scene.view = SimpleNamespace(up=up.split(), down=down.split())
     scene.look = lambda: scene.view
     session, features = MagicMock(control=lambda: scene), MagicMock(admit=calls.audit)
-    steps = PlaybookSteps(session, features, (None, None), DRILL, check_support=False)
+    scene.cluster.builds = MagicMock()
+    steps = PlaybookSteps(
+        session, features, (None, None), DRILL, check_support=False, upgrades=False
+    )
     steps._dry_run = calls.dry_run
     return steps, calls
 
