@@ -2,21 +2,19 @@
 
 from __future__ import annotations
 
+from contextlib import contextmanager
 from functools import cache, partial
 from typing import TYPE_CHECKING
 
-from raftfleet.cluster.concurrently import meanwhile
 from raftfleet.cluster.inspection.watchdogs import HostResetError
 from raftfleet.drills.live_steps import LiveSteps
 from raftfleet.plan.dry_run import dry_run
 from raftfleet.plan.dry_run_cluster import is_predictable
 from raftfleet.preflight.privileges import unsupported_faults
 from raftfleet.project.playbook_kinds import is_shipped
-from raftfleet.results.preload import preload_reporting
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-    from contextlib import AbstractContextManager
+    from collections.abc import Callable, Iterator
 
     from raftfleet.cluster import RaftView
     from raftfleet.drills.declaration import Declaration
@@ -50,10 +48,12 @@ class PlaybookSteps(LiveSteps):
         self._step, self._playbook = playing
         self._upgrades = upgrades
 
-    def prepared(self) -> AbstractContextManager[str]:
+    @contextmanager
+    def prepared(self) -> Iterator[str]:
         """Identify the nodes' binaries, and then lock and observe the cluster."""
         self._control.cluster.builds.identify(warn=not self._upgrades)
-        return super().prepared()
+        with super().prepared() as reason:
+            yield reason
 
     def admit(self) -> str:
         """Wait until the cluster is healthy, do the dry run, and let the audit refuse the drill."""
@@ -65,9 +65,7 @@ class PlaybookSteps(LiveSteps):
         if view.up:
             predict = self._dry_run(control.view)
             if not unsteady:
-                # The audit mostly waits for hosts. In later waits, imports would distort latencies.
-                with meanwhile(preload_reporting):  # an error recurs when the code is needed
-                    self._features.admit(control, self._playbook, predict)
+                self._features.admit(control, self._playbook, predict)
         return unsteady or ""
 
     def _dry_run(self, view: RaftView) -> Callable[[], DryRun]:

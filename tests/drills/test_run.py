@@ -17,7 +17,6 @@ from raftfleet.drills.run import run_drill
 from raftfleet.errors import AuthenticationError, InterruptedRun, NodeError, TaskError
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import DrillEnded, DrillStarted, NodeStopIntent, WritesSkipped
-from raftfleet.results.preload import preload_reporting
 from raftfleet.session.drill_steps import PlaybookSteps
 
 if TYPE_CHECKING:
@@ -344,10 +343,6 @@ def test_the_supervision_is_read_again_after_residue_was_undone(
     scene.cluster.supervision = MagicMock(return_value={})
     with LiveSteps(DRILL, scene).prepared():
         assert scene.cluster.supervision.call_count == readings
-
-
-def test_the_preloaded_modules_exist() -> None:
-    preload_reporting()
 
 
 def test_the_observation_period_defaults_to_the_systems_reaction_time() -> None:
