@@ -29,6 +29,7 @@ from raftfleet.journal.events import (
 )
 from raftfleet.journal.values import Interval
 from raftfleet.redaction import register_secrets
+from raftfleet.systems.log_rules import load_log_rules
 from raftfleet.systems.protocol import OUTPUT, System
 from raftfleet.testing.system import FakeSystem
 from raftfleet.testing.transport import FakeTransport
@@ -211,6 +212,20 @@ def test_the_console_is_copied_but_its_markers_are_not_counted_twice(logged: Log
     logged.logs.collect()
     assert [line.marker for line in logged.bench.all(LogLine)] == ["terminating"]
     assert "terminating" in (logged.bench.folder / "run/logs/n1/logs/console.log").read_text()
+
+
+def test_a_panic_on_the_console_is_classified_by_its_message(bench: Bench) -> None:
+    system = FakeSystem()
+    system.logs.rules = partial(load_log_rules, "robustmq")  # type: ignore[method-assign]
+    logged = Logged(bench, system)
+    taken = "console subscriber server failed: Address already in use"
+    messages = ("invalid state: expect", taken, "overflow")
+    logged.console.write_text(
+        "".join(f"banner\npanicked at a.rs:1:\n{text}\n" for text in messages)
+    )
+    logged.logs.collect()
+    rules = {tally.rule for tally in bench.all(LogTally)}
+    assert rules == {"log-hole", "console-port-taken", "panic"}
 
 
 def test_the_console_is_the_log_of_a_system_that_only_prints(bench: Bench) -> None:
