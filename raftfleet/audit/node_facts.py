@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import threading
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import PurePosixPath
@@ -56,7 +57,7 @@ _SHOWN: Final = 160
 
 
 class NodeFacts:
-    """The facts of one node. Two threads that need the same fact can both read it.
+    """The facts of one node. Two threads that need the same built-in fact can both read it.
 
     ``given`` holds the facts that are known without a request, and ``shared`` those of the whole
     cluster. No request starts after ``timeout`` seconds.
@@ -85,6 +86,7 @@ class NodeFacts:
         self._clock, self._timeout = cluster.clock, timeout
         self._deadline = Deadline.after(timeout, cluster.clock)
         self._host_error: UnknownFactError | None = None
+        self._locks = {name: threading.RLock() for name in rules.facts}
         supervisor = self._shell.supervisor
         self._values: dict[str, Any] = {
             **given,
@@ -121,13 +123,16 @@ class NodeFacts:
         """Return a fact, or the `UnknownFactError` that explains why it cannot be read."""
         if name in self._shared:
             return self._shared[name]
-        if name not in self._values:
-            if fact := self._rules.facts.get(name):
-                self._values |= self._attempt((name,), lambda: {name: self._read(fact)}, fact.needs)
-            else:
-                names, read = self._readers[name]
-                values = self._attempt(names, read)
-                self._values |= {k: v for k, v in values.items() if k not in self._rules.facts}
+        if fact := self._rules.facts.get(name):
+            with self._locks[name]:
+                if name not in self._values:
+                    self._values |= self._attempt(
+                        (name,), lambda: {name: self._read(fact)}, fact.needs
+                    )
+        elif name not in self._values:
+            names, read = self._readers[name]
+            values = self._attempt(names, read)
+            self._values |= {k: v for k, v in values.items() if k not in self._rules.facts}
         return self._values[name]
 
     def probe(self, addresses: Sequence[tuple[str, int]]) -> Any:

@@ -105,6 +105,9 @@ class Background(Participant):
 class Producer(Participant):
     """A participant whose messages stand for the direct writes if the product has none."""
 
+    is_skipped = False
+    """Whether the drill continues without it, because its library or login is missing."""
+
     @property
     def is_running(self) -> bool:
         """Whether it has been started."""

@@ -71,9 +71,9 @@ class DrillMessaging(Producer):
         if self.is_running:
             self._control.waits.raise_if_interrupted()
             self._control.waits.agreement(None)  # the new partitions can be Raft groups
-        is_skipped = self._skipped and not self.is_running
-        problem = _joined(self._skipped) if is_skipped else problem
-        if problem and not (self._drill.depends_on_writes if is_skipped else self._is_requested):
+        if self._skipped and not self.is_running:
+            problem, self.is_skipped = _joined(self._skipped), not self._drill.depends_on_writes
+        if problem and (self.is_skipped or not self._is_requested):
             self._cluster.recorder.record(WritesSkipped(reason=problem))
             return ""
         return problem if self._control.writes.traffic is None else ""

@@ -25,6 +25,8 @@ class PlannedMessaging(Producer):
         self._selection = selection
         self._drill = drill
         self._running = False
+        is_missing = any(omitted.standard for omitted in selection.omitted)
+        self.is_skipped = is_missing and not drill.depends_on_writes
 
     @property
     def is_running(self) -> bool:

@@ -11,6 +11,7 @@ from raftfleet.errors import TaskError
 from raftfleet.modules.base import TaskModule
 from raftfleet.playbook.module import Result, Status
 from raftfleet.reasons import Cause, prefixed
+from raftfleet.workload.participants import Producer
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -122,6 +123,8 @@ class RaftModule(TaskModule):
         hint = "put the task into a play with `drill:`, and run that drill with `--messaging`"
         if not self.control.in_drill:
             raise TaskError(f"{self.name}: {problem}", hint=hint)
+        if (producer := self.control.writes.participants.find(Producer)) and producer.is_skipped:
+            return Result(Status.SKIPPED, problem)
         return self.skipped(f"{problem}. Run the drill with `--messaging`")
 
     def skipped(self, reason: str, *causes: Cause) -> Result:

@@ -110,7 +110,12 @@ def test_a_broker_needs_no_library_for_its_standard_client_unless_it_is_requeste
     monkeypatch.setitem(sys.modules, "pika", None)
     attached: Any = {"raft_system": "rabbitmq", "raft_standard_client": True}
     with session_with(tmp_path, **attached) as session:
-        session.prepare([CRASH])
+        drill = tmp_path / "drill.yml"
+        drill.write_text(
+            "- {hosts: raft, gather_facts: false, drill: {id: d}, tasks: [raft_write: {count: 3}]}"
+        )
+        (plan,) = dry_run(session, [Step(drill)])
+        assert (plan.skipped, plan.failures) == ({}, [])
         (note,) = messaging_of(session).omissions(session.control())
     assert "pip install 'raftfleet[" in note
     for change in ({"raft_messaging_clients": True}, {"raft_standard_client": None}):
