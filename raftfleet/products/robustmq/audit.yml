@@ -173,7 +173,8 @@ rules:
     extends: true
     fix: >-
       restore the running values of `cluster_name`, `broker_id`, `roles`, `grpc_port`, `meta_addrs`, the data paths and the numbers of
-      Raft groups, because the stored data depends on them. Restart the nodes only to apply other changes
+      Raft groups, because the stored data depends on them. To keep a value that was set through the admin API, write it into
+      server.toml. Restart the nodes only to apply other changes
     fix_restarts: items | reject('match', 'cluster_name|broker_id|roles|grpc_port|meta_addrs|.*(data_path|group_num)') | list
     critical: loses_quorum and items | select('match', 'cluster_name|broker_id|roles|grpc_port|meta_addrs|.*(data_path|group_num)') | list
     refuses:
