@@ -29,6 +29,7 @@ __all__ = [
     "FailoverLoss",
     "discarded_and_overwritten",
     "failover_losses",
+    "is_after_allowance",
     "overwritten_after_allowance",
 ]
 
@@ -140,6 +141,15 @@ def discarded_and_overwritten(
     ]
 
 
+def is_after_allowance(write: ev.WriteEnded, losses: AllowedLosses, takeover: Takeover) -> bool:
+    """Return whether a deposed leader acknowledged a write later than the configuration allows."""
+    return (
+        _acknowledged_by(write) == takeover.old
+        and losses.until(takeover) < write.t <= takeover.rejoined
+        and losses.lost_with(write) is None
+    )
+
+
 def overwritten_after_allowance(
     history: WriteHistory,
     losses: AllowedLosses,
@@ -153,22 +163,14 @@ def overwritten_after_allowance(
     result is therefore empty unless another late write of that leader is missing from every node
     (it is in ``gone``).
     """
-
-    def is_late(write: ev.WriteEnded) -> bool:
-        return (
-            _acknowledged_by(write) == takeover.old
-            and losses.until(takeover) < write.t <= takeover.rejoined
-            and losses.lost_with(write) is None
-        )
-
-    proofs = [write.t for write in gone if is_late(write)]
+    proofs = [write.t for write in gone if is_after_allowance(write, losses, takeover)]
     if not proofs:
         return []
     since = min(takeover.ahead, takeover.t, *proofs)
     return [
         write
         for write in _overwritten(takeover, history, recovered)
-        if write.sent >= since and is_late(write)
+        if write.sent >= since and is_after_allowance(write, losses, takeover)
     ]
 
 

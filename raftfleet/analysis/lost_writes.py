@@ -14,6 +14,7 @@ from .failover_losses import (
     FailoverLoss,
     discarded_and_overwritten,
     failover_losses,
+    is_after_allowance,
     overwritten_after_allowance,
 )
 from .replica_reads import last_values, nodes_not_read
@@ -154,6 +155,7 @@ def check_stores(
     allowed = [write for identity, write in gone.items() if identity not in counted]
     hidden = 0
     for takeover in takeovers(window, changes) if counted else ():
+        checked.defects[:0] = _late_defects(takeover, losses, gone.values())
         writes = (
             overwritten_after_allowance(history, losses, takeover, gone.values(), recovered)
             if losses.why
@@ -197,9 +199,21 @@ def _stale_defect(node: str, keys: list[str], t: float) -> StoreDefect:
     return StoreDefect(node, "stale", text, t, 0)
 
 
+def _late_defects(
+    takeover: Takeover, losses: AllowedLosses, gone: Collection[ev.WriteEnded]
+) -> Iterator[StoreDefect]:
+    if late := [write.t for write in gone if is_after_allowance(write, losses, takeover)]:
+        text = (
+            f"the old leader {takeover.old} acknowledged writes for at least"
+            f" {max(late) - losses.until(takeover):.1f} s longer than the {losses.limit:g} s that"
+            " the configuration allows, and they were lost"
+        )
+        yield StoreDefect(takeover.old, "late", text, max(late), 0)
+
+
 def _overwritten_defect(takeover: Takeover, count: int, t: float) -> StoreDefect:
     text = (
-        f"{count} more acknowledged writes were discarded when {takeover.new} replaced"
+        f"{count} acknowledged writes were discarded when {takeover.new} replaced"
         f" {takeover.old} as leader; their keys were written again later"
     )
     return StoreDefect(takeover.new, "overwritten", text, t, count)

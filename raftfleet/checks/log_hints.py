@@ -118,7 +118,8 @@ def _relevance(
     own = [each for each in affected if node in each.nodes]
     lead = _CLOCK_ERROR if check == "exits-graceful" else _NEAR
     near = [each for each in own if _is_near(lines, each, lead)]
-    if is_exit_notice(lines.example) or (check in OF_ONE_PROCESS and not near):
+    is_empty = not lines.example.strip()
+    if is_empty or is_exit_notice(lines.example) or (check in OF_ONE_PROCESS and not near):
         return 0
     if lines.report_full_disk and not fills_disk(window):
         return _FULL_DISK

@@ -406,7 +406,13 @@ def deposed(*, proof: bool) -> Journal:
 def test_overwritten_writes_after_a_deposed_leaders_allowance_are_not_allowed() -> None:
     stores = judge(deposed(proof=True)).drills[0].stores
     assert (stores.lost_as_configured, stores.lost) == (1, {"n1": 3, "n2": 3, "n3": 3})
-    assert stores.defects[-1].text.startswith("2 more acknowledged writes were discarded when n2")
+    assert stores.defects[-1].text.startswith("2 acknowledged writes were discarded when n2")
+
+
+def test_a_late_demotion_is_named_before_the_missing_writes(ask: Ask) -> None:
+    first = ask("writes-survive", deposed(proof=True))[0]
+    assert first.message.startswith("the old leader n1 acknowledged writes for at least 2.")
+    assert "longer than the 5 s that the configuration allows" in first.message
 
 
 def test_an_inferred_loss_alone_is_not_a_violation(ask: Ask) -> None:

@@ -111,9 +111,10 @@ def test_the_line_follows_the_failure_in_the_verdict_and_in_validate() -> None:
 
 
 @pytest.mark.parametrize(
-    ("message", "count"), [("apply request took too long", 0), ("the entry was skipped", 1)]
+    ("message", "count"),
+    [("apply request took too long", 0), ("", 0), ("the entry was skipped", 1)],
 )
-def test_a_delay_does_not_explain_lost_data(message: str, count: int) -> None:
+def test_neither_a_delay_nor_an_empty_line_explains_lost_data(message: str, count: int) -> None:
     story = Story().running().drill("writes-survive").writer("n1").write("key", "1").let(30)
     del story.stored["n3"]["key"]
     assert len(quoted(story.lines("n3", message).read().let(1).end().journal())) == count

@@ -352,6 +352,7 @@ recommendations:
       first check that `restapi.allowlist` and `restapi.authentication` allow POST requests between the members. Then run
       `patronictl edit-config -s failsafe_mode=true`
   # A watchdog needs a timeout of at least `loop_wait`. With `safety_margin: -1`, its timeout is half of `ttl`.
+  # Patroni requires room for two `retry_timeout`s, but a partitioned primary can need nearly three to demote itself.
   ttl:
     setting: ttl
     current: patroni_ttl
@@ -359,10 +360,10 @@ recommendations:
     proposed: "20"
     symptom: {figure: failover, over: 27}
     trade_off: >-
-      `loop_wait` + 2 * `retry_timeout` must fit into `ttl`, so a shorter DCS or network stall demotes the primary
+      `retry_timeout` has to shrink with `ttl`, so a shorter DCS or network stall demotes the primary
     how: >-
       run `patronictl edit-config -s ttl=20{{ '' if patroni_loop_wait is defined and patroni_retry_timeout is defined
-      and patroni_loop_wait <= [10, 20 - 2 * patroni_retry_timeout] | min else ' -s loop_wait=4 -s retry_timeout=8' }}`.
+      and patroni_loop_wait <= [10, 20 - 3 * patroni_retry_timeout] | min else ' -s loop_wait=4 -s retry_timeout=5' }}`.
       A `watchdog.safety_margin` above 10 has to be lowered first
   synchronous-mode:
     setting: synchronous_mode

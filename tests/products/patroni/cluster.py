@@ -78,7 +78,7 @@ class Release:
 
 DEBIAN = Release(Path("/usr"), Path("/usr/lib/postgresql/15"), ttl=10, retry_timeout=4)
 # Patroni 4 accepts no lower ttl.
-NEWEST = Release(CACHE / "patroni-4.1.6", CACHE / "postgresql-18", ttl=20, retry_timeout=8)
+NEWEST = Release(CACHE / "patroni-4.1.6", CACHE / "postgresql-18", ttl=20, retry_timeout=5)
 
 
 def install(release: Release = DEBIAN) -> None:

@@ -188,10 +188,11 @@ def test_nothing_is_proposed_if_the_nodes_need_different_values() -> None:
 @pytest.mark.parametrize(
     ("variables", "changes_them"),
     [
-        ({"patroni_loop_wait": 10, "patroni_retry_timeout": 5}, False),
+        ({"patroni_loop_wait": 5, "patroni_retry_timeout": 5}, False),
         ({"patroni_loop_wait": 10, "patroni_retry_timeout": 10}, True),
         ({"patroni_loop_wait": 14, "patroni_retry_timeout": 3}, True),  # for the watchdog
         ({"patroni_retry_timeout": 3}, True),
+        ({"patroni_loop_wait": 2, "patroni_retry_timeout": 8}, True),
     ],
 )
 def test_patronis_other_timeouts_are_kept_only_if_they_are_known_to_fit(
@@ -199,7 +200,7 @@ def test_patronis_other_timeouts_are_kept_only_if_they_are_known_to_fit(
 ) -> None:
     (setting,) = settings_of("patroni", "", {"patroni_ttl": 30, **variables})
     assert setting.proposal
-    assert ("-s loop_wait=4 -s retry_timeout=8" in setting.proposal.how) == changes_them
+    assert ("-s loop_wait=4 -s retry_timeout=5" in setting.proposal.how) == changes_them
 
 
 def test_rabbitmqs_default_is_questioned_only_if_a_limit_is_missed() -> None:

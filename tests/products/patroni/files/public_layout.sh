@@ -4,7 +4,8 @@
 shared() {
   cat <<END
 bootstrap:
-  dcs: {ttl: 20, loop_wait: 2, retry_timeout: 8, postgresql: {use_pg_rewind: true, parameters: {shared_buffers: 32MB}}}
+  # A longer retry_timeout can delay a demotion beyond ttl: see docs/products/patroni.md.
+  dcs: {ttl: 20, loop_wait: 2, retry_timeout: 5, postgresql: {use_pg_rewind: true, parameters: {shared_buffers: 32MB}}}
   initdb: [data-checksums, no-sync]
 watchdog: {mode: "off"}
 postgresql:
