@@ -78,7 +78,7 @@ WORKLOAD: Final = {
     "write_key_count": ("`16`, or `256` with the load generator", "The keys that are overwritten in turn through each node, up to 100000. A key has at most one write in flight, so very few keys limit the rate."),
     "write_budget": ("half of the retained Raft log", "The number of log entries that a node is allowed to miss while it is down. Writers pause near this number, so that the node can catch up without a snapshot."),
     "keep_data": ("`false`", "Whether to keep the drill's keys, topics and queues, whose names begin with `raftfleet-`."),
-    "raft_observation_period": ("the longest expected failover", "How long a drill without `watch:` observes the cluster after its last fault. In `build-check`, it applies to drill F, and the default is 35 s."),
+    "raft_observation_period": ("the longest expected failover", "How long a drill without `watch:` observes the cluster after its last fault. In `build-check`, it applies to `restart-durability`, and the default is 30 s."),
     "also_expects": ("", "The checks that every drill has to pass in addition to those under its `expects:`."),
     "known_defects": ("", "The names of rules in the product's `logs.yml` that are not regressions. They fail a drill, but are reported last and do not trigger `--fail-fast`. `build-check` sets `snapshot-empty`."),
     "accepted_defects": ("", "The names of rules in the product's `logs.yml` that cause a warning instead of a failure, as do their `effects` on the node that logged the line."),

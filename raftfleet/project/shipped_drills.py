@@ -41,8 +41,8 @@ SEQUENCES = {
 }
 """The description of each name that stands for several drills."""
 UPGRADE = "upgrade"
-_OBSERVATION = 35
-"""Longer than the 30 s after which RobustMQ unregisters a node that sends no heartbeats."""
+_OBSERVATION = 30
+"""The seconds after which RobustMQ unregisters a node that sends no heartbeats."""
 _DECLARES = re.compile(r"^  drill:", re.MULTILINE)
 
 

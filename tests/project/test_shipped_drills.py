@@ -61,7 +61,7 @@ def test_the_build_check_drills_no_replica_that_a_snapshot_has_damaged(clean) ->
 
 def test_the_build_check_observes_once_and_keeps_the_variables_of_the_user() -> None:
     steps = steps_of(["build-check"], None, clean=False)
-    assert sum(step.extra_vars.get("raft_observation_period", 0) for step in steps) == 35
+    assert sum(step.extra_vars.get("raft_observation_period", 0) for step in steps) == 30
     assert steps[-1].extra_vars["snapshots"] == 1
     assert steps[-1].extra_vars["known_defects"] == ["snapshot-empty"]
     strict = steps_of(["build-check"], None, clean=False, given={"known_defects": ""})
