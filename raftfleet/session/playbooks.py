@@ -195,7 +195,7 @@ def read_stubbed_playbook(
     `raft_*` modules need no replacement, because they act on ``control``, the simulated cluster.
     """
     stubs = stub(chain(project_modules(), ansible_modules()))
-    raft = raft_modules(control)
+    raft: Mapping[str, Module] = raft_modules(control)
     if path == shipped("playbooks", "deploy.yml"):  # its `raft_*` tasks write files on the hosts
         raft = stub(raft)
     modules = chain(raft, stubs, planned_fabric_modules(stub))
