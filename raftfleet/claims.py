@@ -55,11 +55,13 @@ class Unknown(_Outcome, frozen=True):
         comparison: Whether reports describe it as "not compared" instead of "not tested".
         minor: Whether only the detailed reports list it. That suits a claim that another line of
             the verdict reports already, or that concerns an event that did not occur.
+        scope: The drills that it concerns, if it does not concern a whole run.
     """
 
     reason: str
     comparison: bool = False
     minor: bool = False
+    scope: str = ""
 
     def __post_init__(self) -> None:
         if not self.reason:

@@ -95,11 +95,12 @@ def log_lines(
     """
     rules = {rule.name: rule for rule in window.cluster.log_rules} if window.cluster else {}
     filled = fills_disk(window) and not with_filled_disks
+    start = _logs_begin(window)
     for tally in (*window.logs, *uncollected):
         if not isinstance(tally, ev.LogTally) or (filled and _reports_full_disk(tally)):
             continue
         rule = rules.get(tally.rule)
-        bursts = _within(window, tally.spells)
+        bursts = _within(window, start, tally.spells)
         if not bursts:
             continue
         unexpected = ""
@@ -135,9 +136,9 @@ def _logs_begin(window: Window) -> float:
     return max((end.t for end in ends if end.t <= window.start), default=window.start)
 
 
-def _within(window: Window, bursts: Iterable[LineBurst]) -> list[LineBurst]:
+def _within(window: Window, start: float, bursts: Iterable[LineBurst]) -> list[LineBurst]:
     """Clip bursts of log lines to the drill's duration. Bursts without usable timestamps are kept."""
-    clipped, start = [], window.derived(_logs_begin)
+    clipped = []
     for burst in bursts:
         first, last = max(burst.first, start), min(burst.last, window.end)
         if burst.first < 0:

@@ -87,7 +87,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         )
     for exit_ in window.exits:
         if not (limited and exit_.kind is ExitClass.SLOW):
-            yield from _exit(exit_)
+            yield from _exit(exit_, window.cluster.watchdog if window.cluster else None)
         if limited:
             yield from _check_limit(window, exit_)
 
@@ -112,7 +112,7 @@ def _check_limit(window: DrillFacts, exit_: Exit) -> Iterator[Finding]:
     yield Finding("exits-graceful", severity, text, exit_.node, t=t, hint=hint, stated=True)
 
 
-def _exit(exit_: Exit) -> Iterator[Finding]:
+def _exit(exit_: Exit, watchdog: float | None) -> Iterator[Finding]:
     t = exit_.at.hi if exit_.at else None
     if exit_.kind is ExitClass.UNKNOWN:
         text = f"it is unknown whether {exit_.node} exited gracefully: {exit_.why}"
@@ -136,13 +136,15 @@ def _exit(exit_: Exit) -> Iterator[Finding]:
                 else f"{latency.middle:.2f}"
             )
             after = f" {took} s after SIG{exit_.signal}"
-        text = f"{exit_.node} {_TEXTS[exit_.kind]}{after}: {exit_.why}"
+        what, hint = _TEXTS[exit_.kind], _HINTS.get(exit_.kind, "")
+        if exit_.kind is ExitClass.FORCED and latency and latency.hi < (watchdog or 0) / 2:
+            what = "exited without a complete shutdown"
+            hint = "check that the stop signal starts the shutdown, and that no code exits before its end"
+        text = f"{exit_.node} {what}{after}: {exit_.why}"
         # The crash of a node that has just been removed does not affect the cluster.
         removed = exit_.process.ended_by_removal
         severity = Severity.WARNING if removed else Severity.VIOLATION
-        yield Finding(
-            "exits-graceful", severity, text, exit_.node, t=t, hint=_HINTS.get(exit_.kind, "")
-        )
+        yield Finding("exits-graceful", severity, text, exit_.node, t=t, hint=hint)
 
 
 EXITS_GRACEFUL = Check(

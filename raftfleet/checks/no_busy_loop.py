@@ -1,4 +1,8 @@
-"""`no-busy-loop`: no node may use a whole CPU core while the cluster is idle."""
+"""`no-busy-loop`: no node may use a whole CPU core while the cluster is idle.
+
+On a busy host, a spinning thread gets less than a core. If the drill expects this check, a thread
+that does not sleep for 20 seconds is therefore a violation too.
+"""
 
 from __future__ import annotations
 
@@ -28,6 +32,8 @@ _SPINNING = 0.9
 _HOLE = 0.1
 _FOR = 5.0
 """A node violates the check if it uses a whole CPU core for this many seconds while idle."""
+_SLEEPLESS, _SLEEPLESS_FOR = 0.97, 20.0
+"""A thread is spinning if it is runnable for this fraction of this many seconds."""
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
@@ -53,6 +59,19 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         if longest.width >= _FOR:
             text = f"{name} used a whole CPU core for {longest.width:.0f} s while all nodes were up"
             yield Finding(_NAME, Severity.VIOLATION, text, name, t=longest.lo)
+        elif _NAME in window.drill.expects and (since := _sleepless_since(samples)) is not None:
+            text = f"{name} is in a busy loop: a thread did not sleep for {_SLEEPLESS_FOR:.0f} s while all nodes were up"
+            yield Finding(_NAME, Severity.VIOLATION, text, name, t=since)
+
+
+def _sleepless_since(samples: list[ev.NodeBusy]) -> float | None:
+    """Return the start of the last `_SLEEPLESS_FOR` seconds, if a thread was runnable throughout."""
+    runnable = 0.0
+    for sample in reversed(samples):
+        runnable += sample.runnable
+        if (seconds := samples[-1].t - sample.since) >= _SLEEPLESS_FOR:
+            return sample.since if runnable >= _SLEEPLESS * seconds else None
+    return None
 
 
 def _longest(samples: list[ev.NodeBusy]) -> Interval:

@@ -21,7 +21,7 @@ _PERIOD: Final = 60.0
 
 
 class RemainingTime:
-    """A listener that prints a line when a drill's tasks begin, and then once a minute.
+    """A listener that prints a line when a drill's tasks begin, and at most once a minute in between.
 
     ``efforts`` has one entry for each drill of the run.
     """
@@ -29,7 +29,7 @@ class RemainingTime:
     def __init__(self, terminal: Terminal, efforts: Sequence[Effort]) -> None:
         self._terminal, self._efforts = terminal, efforts
         self._seconds: list[float] = []
-        self._number = 0
+        self._number, self._text = 0, ""
         self._began = self._printed = 0.0
 
     def __call__(self, event: ev.Event) -> None:
@@ -53,6 +53,9 @@ class RemainingTime:
     def _print(self, now: float) -> None:
         self._printed = now
         current, *later = self._seconds[self._number - 1 :] or [0.0]
-        minutes = max(1, round((max(0.0, current - (now - self._began)) + sum(later)) / 60))
-        text = f"      drill {self._number} of {len(self._efforts)}, about {minutes} min left"
-        self._terminal.line(text, "dim")
+        left = max(0.0, current - (now - self._began)) + sum(later)
+        done = round(100 * (1 - left / sum(self._seconds))) if self._seconds else 0
+        text = f"      {min(done, 99)}% done, about {max(1, round(left / 60))} min left"
+        if text != self._text:
+            self._text = text
+            self._terminal.line(text, "dim")

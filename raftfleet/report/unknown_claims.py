@@ -33,7 +33,8 @@ def unknowns_of_drills(drills: Sequence[DrillJudgement]) -> Iterator[Unknown]:
     total = len({drill.drill for drill in drills})
     for claim, names in affected.items():
         where = " and ".join(names) if len(names) <= _NAMED_DRILLS else f"{len(names)} drills"
-        yield claim if len(names) == total else replace(claim, reason=f"in {where}, {claim.reason}")
+        partial = replace(claim, reason=f"in {where}, {claim.reason}", scope=f"in {where}")
+        yield claim if len(names) == total else partial
 
 
 def by_reason(claims: Iterable[Unknown]) -> list[list[Unknown]]:
@@ -48,7 +49,8 @@ def describe_unknowns(claims: Iterable[Unknown], *, with_reasons: bool = True) -
     """Return text such as "not tested: snapshots (none was sent); not compared: hashes (too large)"."""
     by_label: dict[str, dict[str, dict[str, None]]] = {}
     for claim in sorted(claims, key=lambda claim: claim.comparison):
-        reason = f" ({claim.reason})" if with_reasons else ""
+        remark = claim.reason if with_reasons else claim.scope
+        reason = f" ({remark})" if remark else ""
         by_label.setdefault(claim.label, {}).setdefault(reason, {})[claim.subject] = None
     parts = []
     for label, reasons in by_label.items():

@@ -284,7 +284,8 @@ def test_without_a_stamp_on_the_host_the_latency_comes_from_both_ends() -> None:
     ("cluster", "words"),
     [
         (lambda: story().stop("n3", took=2.5), "n3 exited slowly 2.50 s after SIGINT"),
-        (lambda: story().stop("n3", lines=[]), "its own watchdog"),
+        (lambda: story().stop("n3", lines=[]), "without a complete shutdown"),
+        (lambda: story().stop("n3", took=20.06), "its own watchdog"),
         (lambda: story().stop("n3", status=101), "n3 crashed"),
         (lambda: story().resist("n3"), "did not exit"),
     ],

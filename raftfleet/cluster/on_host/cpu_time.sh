@@ -1,5 +1,6 @@
 # Every $period seconds, prints the CPU time and state of a node's process and the milliseconds that its threads have
-# spent in the run queue. Exits when its output is closed.
+# spent in the run queue. THREAD:MILLISECONDS follows for each thread's time on a CPU or in that queue.
+# Exits when its output is closed.
 hertz=$(getconf CLK_TCK 2>/dev/null) || hertz=100
 echo "hertz $hertz"
 while :; do
@@ -10,11 +11,14 @@ while :; do
     [ -z "$container" ] || pid=$(behind "$pid")
     if { read -r stat <"/proc/$pid/stat"; } 2>/dev/null; then
       set -- ${stat##*) }
-      waited=0
+      waited=0 threads=
       for thread in "/proc/$pid/task/"*/schedstat; do
-        { read -r _ its _ <"$thread"; } 2>/dev/null && waited=$((waited + its / 1000000))
+        { read -r ran its _ <"$thread"; } 2>/dev/null || continue
+        waited=$((waited + its / 1000000))
+        thread=${thread%/*}
+        threads="$threads ${thread##*/}:$(((ran + its) / 1000000))"
       done
-      echo "busy $life_pid $life_start $counter $((${12} + ${13})) $1 $waited" || exit
+      echo "busy $life_pid $life_start $counter $((${12} + ${13})) $1 $waited$threads" || exit
     fi
   else
     echo "idle" || exit

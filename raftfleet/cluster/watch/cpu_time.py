@@ -90,10 +90,13 @@ class CpuTimeSampler:
             key, *words = line.decode("ascii", "replace").split()
             if key == "hertz" and words and words[0].isdecimal():
                 hertz = float(words[0])
-            elif key == "busy" and len(words) == 6 and all(w.isdecimal() for w in words[:4]):
+            elif key == "busy" and len(words) >= 6 and all(w.isdecimal() for w in words[:4]):
                 pid, start, counter, ticks = map(int, words[:4])
                 process = Incarnation(pid, start, counter)
-                now = _Sample(process, self._clock.monotonic(), ticks, words[4], int(words[5]))
+                pairs = (word.partition(":") for word in words[6:])
+                threads = {thread: int(ms) for thread, _, ms in pairs if ms.isdecimal()}
+                t = self._clock.monotonic()
+                now = _Sample(process, t, ticks, words[4], int(words[5]), threads)
                 if before is not None and before.incarnation == now.incarnation:
                     self._record(node, before, now, hertz)
                 before = now
@@ -101,6 +104,7 @@ class CpuTimeSampler:
                 before = None
 
     def _record(self, node: str, before: _Sample, now: _Sample, hertz: float) -> None:
+        runnable = (ms - before.threads.get(thread, ms) for thread, ms in now.threads.items())
         self._recorder.record(
             NodeBusy(
                 node=node,
@@ -109,6 +113,7 @@ class CpuTimeSampler:
                 cpu=round((now.ticks - before.ticks) / hertz, 4),
                 state=now.state,
                 waited=max(0, now.waited - before.waited) / 1000,  # the sum drops when threads exit
+                runnable=max(runnable, default=0) / 1000,
                 t=now.t,
             )
         )
@@ -120,3 +125,4 @@ class _Sample(Record, frozen=True):
     ticks: int
     state: str
     waited: int
+    threads: dict[str, int]

@@ -235,7 +235,8 @@ class NodeBusy(Event, frozen=True, kw_only=True, tag="node.cpu"):
     """A node's process used ``cpu`` seconds of user and system CPU time in ``(since, t]``.
 
     ``waited`` is the time that its threads were runnable but waiting for a CPU. ``state`` is the
-    kernel's process state at ``t``: R, S, D, T or Z.
+    kernel's process state at ``t``: R, S, D, T or Z. ``runnable`` is the longest time that a single
+    thread spent on a CPU or waiting for one.
     """
 
     node: str
@@ -244,6 +245,7 @@ class NodeBusy(Event, frozen=True, kw_only=True, tag="node.cpu"):
     cpu: float
     state: str = ""
     waited: float = 0.0
+    runnable: float = 0.0
 
 
 class NodeActivity(Event, frozen=True, kw_only=True, tag="node.activity"):
