@@ -12,6 +12,7 @@ from raftfleet.cluster.inspection.builds import Builds
 from raftfleet.cluster.process.start_script import START, start_file
 from raftfleet.journal.events import ClusterDescribed, SettingsDiffer
 from raftfleet.systems.program import existing_file, file_digest, program_artifact
+from raftfleet.transport import transfer
 from tests.cluster.bench import TIMEOUT, LineSystem, until
 
 if TYPE_CHECKING:
@@ -77,7 +78,8 @@ def test_a_rebuilt_binary_differs_until_it_is_installed_and_the_node_has_stopped
 
 
 def test_a_replaced_script_is_not_reported_as_running(bench: Bench) -> None:
-    node = Deployment(bench, b"#!/usr/bin/perl\nsleep 600;\n")
+    node = Deployment(bench, b"#!/usr/bin/perl\nmkdir 'running';\nsleep 600;\n")
+    until((node.home / "running").exists, "the start of the script")
     node.rebuild()
     node.install()
     builds = node.next_run()
@@ -103,6 +105,22 @@ def test_a_binary_that_is_missing_on_the_controller_only_causes_a_warning(bench:
     builds.identify(warn=True)
     assert "cannot compare the binary" in bench.only(SettingsDiffer).text
     assert builds.checksums == {"n1": digest}
+
+
+def test_the_controller_hashes_a_large_file_again_only_after_it_has_changed(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    monkeypatch.setattr(transfer, "_LARGE", 1)
+    file, rebuilt = tmp_path / "binary", tmp_path / "rebuilt"
+    for path, content in ((file, "old"), (rebuilt, "new")):
+        path.write_text(content)
+        os.utime(path, (0, 0))  # as in a reproducible build
+    old, new = file_digest(file), file_digest(rebuilt)
+    transfer._digest.cache_clear()
+    with monkeypatch.context() as next_run:
+        next_run.delattr("hashlib.file_digest")
+        assert file_digest(file) == old
+    rebuilt.replace(file)
+    assert file_digest(file) == new
 
 
 def test_a_host_hashes_a_file_only_after_it_has_changed(bench: Bench) -> None:

@@ -44,9 +44,9 @@ class RaftCheck(RaftModule):
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Check the node settings and hosts, and fail the task with a list of any problems."""
-        wanted, selected = arguments["system"], self.control.system.name
+        wanted = arguments["system"]
         # A user's own adapter or description can be a variant of the wanted product.
-        if wanted and wanted != selected and product_file(selected).is_dir():
+        if wanted and wanted != (name := self.control.system.name) and product_file(name).is_dir():
             raise TaskError(
                 f"cannot deploy {wanted}, because the inventory does not set `raft_system: {wanted}` for this cluster",
                 hint="set that variable on the nodes' inventory group, not in the play. "
