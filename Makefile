@@ -17,7 +17,8 @@ PYTEST  := $(BIN)/python -m pytest --dist loadfile --no-loadscope-reorder
 NO_CLUSTER := $(addprefix tests/,analysis cli conformance grafana inventory journal metrics modules portability report \
 	serve transport validate cluster/test_lock.py cluster/test_lock_hosts.py sandbox/test_create.py sandbox/test_hosts.py \
 	sandbox/test_network.py sandbox/test_remove.py products/robustmq/adapter/test_recording.py checks explore features observe project results session \
-	products/etcd/adapter/test_versions.py simulator/test_core_safety.py)
+	products/etcd/adapter/test_versions.py simulator/test_core_safety.py simulator/test_core_elections.py audit history playbook \
+	real_broker/test_recorded.py cluster/test_reservations.py cluster/api/test_host_queries.py test_packaging.py)
 # Without cached bytecode, every command and every test worker would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE
 
