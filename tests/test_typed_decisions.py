@@ -39,6 +39,7 @@ def test_no_decision_matches_the_wording_of_a_message() -> None:
     }
     allowed = {
         "analysis/observation_gaps.py",  # the operating system's "Connection refused"
+        "checks/stored_state.py",  # a product's log line, with the pattern of its log rule
         "project/fleet.py",  # avoids repeating a host's name in a message
     }
     assert matching <= allowed, "record a field, or a Cause from raftfleet/reasons.py"
