@@ -16,6 +16,7 @@ from raftfleet.journal import Journal
 from raftfleet.journal import events as ev
 from raftfleet.journal.log_rules import LineBurst
 from raftfleet.journal.reader import parse_journal
+from raftfleet.journal.values import MissingKeys
 from raftfleet.report import Terminal
 from raftfleet.report.junit import junit_xml
 from raftfleet.report.verdict_lines import result_rows
@@ -70,6 +71,11 @@ def violated(journal):
     ("path", "cause"),
     [
         *((RECORDED / defect, cause) for defect, cause in CAUSES.items()),
+        # Runs of `demo --build-check` on RobustMQ 0.4.11, each with one regression.
+        (RECORDED / "broker-unstored-last-applied", "n3 did not store its last_applied"),
+        (RECORDED / "broker-ignores-sigint", "n3 did not exit"),
+        (RECORDED / "broker-leaves-on-stop", CAUSES["leaves-on-stop"]),
+        (RECORDED / "broker-log-reads-empty", CAUSES["log-reads-empty"]),
         (REAL / "snapshot-rejoin", "a snapshot was installed without its content"),
         (REAL / "clock-jump", "while the clock of n1 was an hour ahead"),
         (REAL / "slow-disk-seconds-60", "slow-disk of n1"),
@@ -199,6 +205,33 @@ def test_a_new_error_is_not_hidden_by_the_known_defect(rule, seconds, checks) ->
     spells = (LineBurst(end - seconds, end, 9),)
     error = replace(routine, node="n3", level="ERROR", rule=rule, spells=spells)
     assert violated(with_changes(journal, lambda e: error if e is routine else e)) == checks
+
+
+@pytest.mark.parametrize(
+    ("term", "index", "checks"),
+    [(1, 53, set()), (1, 52, {"applied-monotonic"}), (0, 53, {"terms-monotonic"})],
+)
+def test_a_restarted_node_has_to_load_the_state_that_it_reported(term, index, checks) -> None:
+    line = f"get_initial_state vote=T{term}-N1:committed last_applied=T1-N1-{index}"
+    journal = with_changes(
+        stored(RECORDED / "broker-unstored-last-applied"),
+        lambda e: replace(e, message=line) if getattr(e, "marker", "") == "state_loaded" else e,
+    )
+    assert violated(journal) == checks
+
+
+def test_a_thread_that_never_sleeps_fails_even_with_little_cpu_time() -> None:
+    journal = with_changes(
+        as_build_check("b-rejoin"),
+        lambda e: replace(e, runnable=e.t - e.since) if isinstance(e, ev.NodeBusy) else e,
+    )
+    assert violated(journal) == {"no-busy-loop"}
+
+
+def test_a_cache_that_stays_empty_fails() -> None:
+    lacks = MissingKeys(count=80)
+    journal = changed(as_build_check("b-rejoin"), ev.ListingRead, count=0, lacks=lacks)
+    assert violated(journal) == {"returns-to-normal"}
 
 
 def test_a_node_that_stays_unlisted_fails() -> None:
