@@ -1,6 +1,7 @@
 # Disk full on the leader: fill the leader's data disk. The leader must keep accepting writes, or another node must take over.
 #
-# The disk stays full until a failover, or for longer than an outage is allowed to last. `disk-full` describes the prerequisites.
+# The disk stays full for 20 s, and then until writes succeed. Space that the product has preallocated can last longer than that.
+# `disk-full` describes the prerequisites.
 #
 #   -e seconds=300          longest duration of the fault in seconds (default: 120)
 #   -e free_mb=10           megabytes to leave free (default: 0)
@@ -27,11 +28,15 @@
         root_disk: "{{ root_disk }}"
       register: stopped
 
+    - name: Keep the disk full, because the first writes can fit into allocated blocks
+      pause:
+        seconds: "{{ [20, seconds | float / 2] | min }}"
+
     - name: Wait for a failover, which is not needed if the leader keeps accepting writes
       raft_wait:
         for: failover
         node: "{{ stopped.node }}"
-        timeout: "{{ seconds }}"
+        timeout: "{{ [seconds | float - 20, seconds | float / 2] | max }}"
 
     - name: Free the space
       raft_heal:
