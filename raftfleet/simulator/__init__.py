@@ -48,8 +48,8 @@ simulator are environment variables:
 #   lines stay wrong for longer.
 # * A restarted simulated leader sends heartbeats to peers that it has not reached yet. The real
 #   broker only retries sending log entries to such peers.
-# * On a full disk, the simulator stops the Raft group that could not write. The real broker's
-#   behaviour is unknown.
+# * On a full disk, the simulator stops the Raft group that could not write. The real broker
+#   keeps writing its log, and stops the group at its next snapshot.
 #
 # Cluster:
 # * A restart of the simulator adds two metadata entries: a readiness key and the node's

@@ -164,7 +164,7 @@ def test_each_step_tells_host_command_undo_worst_case_and_quorum_margin(
             acts += 1
         if does.startswith(
             ("pause", "partition", "block all", "drop all", "simulate a power loss")
-        ):
+        ) and not does.startswith("pause seconds="):
             down.add(host)
         if undo == "none: its host boots again":
             down.add(host)
