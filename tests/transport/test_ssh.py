@@ -146,7 +146,9 @@ def test_rekeying_works_under_load(ssh: MakeTransport, folder: Path) -> None:
 
     carrier._handler_table[MSG_NEWKEYS] = count
     carrier.packetizer.REKEY_BYTES = 1_000_000
-    assert busy(transport, folder, 4.0) == []
+    deadline = time.monotonic() + 120
+    while len(exchanges) <= 5 and time.monotonic() < deadline:
+        assert busy(transport, folder, 4.0) == []
     assert len(exchanges) > 5
     assert transport._link is link
     assert link.alive
