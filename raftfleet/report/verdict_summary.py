@@ -295,11 +295,17 @@ def summarize_drill(drill: DrillJudgement, target: str = "") -> DrillSummary:
         all_verified=not drill.stores.unverified,
         lost_in_power_failure=any(not loss.takeover.new for loss in drill.stores.allowed),
         unknown=tuple(unknowns_of_drills([drill])),
-        unchanged_leaders=(claim,)
-        if (claim := drill.unchanged_leaders) and not drill.failovers
-        else (),
+        unchanged_leaders=_unchanged_leaders(drill),
         lost_contact=drill.lost_contact,
     )
+
+
+def _unchanged_leaders(drill: DrillJudgement) -> tuple[Claim, ...]:
+    """Return the claim that no leader was replaced, unless the drill's failovers account for it."""
+    claim, failovers = drill.unchanged_leaders, drill.failovers
+    if isinstance(claim, Violated) and all(f.outcome is Outcome.NOT_EXERCISED for f in failovers):
+        return (claim,)
+    return (claim,) if claim and not failovers else ()
 
 
 def is_clean(exit_: Exit) -> bool:

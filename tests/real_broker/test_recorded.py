@@ -3,10 +3,15 @@
 from __future__ import annotations
 
 import json
+import lzma
 
 import pytest
 
+from raftfleet.checks import judge
+from raftfleet.journal.reader import parse_journal
 from raftfleet.project.shipped_drills import drills
+from raftfleet.report.verdict_lines import result_rows
+from raftfleet.report.verdict_summary import summarize_verdict
 
 from .expectations import Expected, read_expected
 from .page import PAGE, page
@@ -27,6 +32,13 @@ def test_a_recorded_run_has_the_expected_verdict(expected: Expected) -> None:
 def test_the_findings_are_unchanged(expected: Expected) -> None:
     known = json.loads(FINDINGS.read_text())[expected.name]
     assert found(recorded_answers(expected)) == known, AGAIN
+
+
+def test_a_quick_restart_does_not_hide_an_earlier_change_of_the_leader() -> None:
+    (path,) = FINDINGS.parent.glob("disk-full-leader*.xz")
+    journal = parse_journal(lzma.decompress(path.read_bytes()), path)
+    rows = {row.about: row.text for row in result_rows(summarize_verdict(judge(journal), journal))}
+    assert rows["failover"] == "not timed: n3 replaced n1 as leader"
 
 
 def test_the_table_in_the_documentation_shows_the_recorded_runs() -> None:
