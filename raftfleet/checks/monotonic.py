@@ -89,6 +89,8 @@ def _backwards(window: DrillFacts, name: str, what: str, *, per_process: bool) -
             continue
         seen = True
         key = (view.node, view.group, epoch, view.process if per_process else None)
+        if key in latest and _has_only_indices(view) and not _has_only_indices(latest[key]):
+            continue  # a fallback source, such as a gauge, can lag behind the full status
         replaced = any(c.node == view.node and c.lo <= view.t <= c.hi for c in changes)
         before = number if replaced else highest.get(key, number)
         if (
@@ -115,6 +117,10 @@ def _backwards(window: DrillFacts, name: str, what: str, *, per_process: bool) -
             f"no node reported `{what}` in its Raft status, so raftfleet could not check that it never decreases",
             hint=_HINT_GAP,
         )
+
+
+def _has_only_indices(view: View) -> bool:
+    return view.status.term is None and view.status.role is None
 
 
 def _is_outdated(window: DrillFacts, since: View, before: int) -> bool:

@@ -220,6 +220,15 @@ def test_a_restarted_node_has_to_load_the_state_that_it_reported(term, index, ch
     assert violated(journal) == checks
 
 
+@pytest.mark.parametrize(
+    ("status", "checks"), [({}, {"applied-monotonic"}), ({"term": None, "role": None}, set())]
+)
+def test_a_lagging_gauge_is_no_decrease_of_the_applied_index(status, checks) -> None:
+    story = Story().running().drill("applied-monotonic")
+    story.say("n2", last_log=215, last_applied=214).let(0.1).say("n2", last_applied=211, **status)
+    assert violated(story.end().journal()) == checks
+
+
 def test_a_thread_that_never_sleeps_fails_even_with_little_cpu_time() -> None:
     journal = with_changes(
         as_build_check("b-rejoin"),
