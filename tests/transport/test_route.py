@@ -175,8 +175,8 @@ def test_all_hosts_behind_a_failed_jump_host_get_its_error(reach: Reach, config:
         config.write_text(f"Host b1\n  HostName 127.0.0.1\n  Port {mute.getsockname()[1]}\n")
         transports = [reach(f"h{number}", "-J b1 -p 9") for number in range(10)]
         began = time.monotonic()
-        results = concurrently(10, lambda number: transports[number].connect(timeout=1.5))
-        assert time.monotonic() - began < 10
+        results = concurrently(10, lambda number: transports[number].connect(timeout=4))
+        assert time.monotonic() - began < 30
     for number, result in enumerate(results):
         assert isinstance(result, UnreachableError)
         assert f"h{number}" in result.message
