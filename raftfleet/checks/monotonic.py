@@ -89,8 +89,8 @@ def _backwards(window: DrillFacts, name: str, what: str, *, per_process: bool) -
             continue
         seen = True
         key = (view.node, view.group, epoch, view.process if per_process else None)
-        if key in latest and _has_only_indices(view) and not _has_only_indices(latest[key]):
-            continue  # a fallback source, such as a gauge, can lag behind the full status
+        if number and _has_only_indices(view) and not _has_only_indices(latest.get(key, view)):
+            continue  # a fallback source, such as a gauge, can lag, but a reset to 0 is no lag
         replaced = any(c.node == view.node and c.lo <= view.t <= c.hi for c in changes)
         before = number if replaced else highest.get(key, number)
         if (
