@@ -28,7 +28,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 help:
 	@echo "make demo         run drills A-F on real etcd on three sandbox hosts (under a minute after set-up)"
-	@echo "make test         lint, types, the quick tests and one drill on etcd (about 5 minutes)"
+	@echo "make test         lint, types, the quick tests and one drill on etcd (about 4 minutes)"
 	@echo "make test-all     make test, then make test-rest"
 	@echo "make test-rest    the slow tests, including an audit and a drill of every product"
 	@echo "make lint         ruff, mypy, sqlfluff and shellcheck"
