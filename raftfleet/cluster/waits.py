@@ -142,6 +142,7 @@ class Waits:
         self._cluster = cluster
         self._recorder = cluster.recorder
         self._stop = stop
+        self._awaited_in_vain: set[object] = set()
 
     def agreement(self, timeout: float | None = None) -> str | None:
         """Wait until all live nodes report the same cluster state, such as the leader.
@@ -281,11 +282,19 @@ class Waits:
         return disagreement(self._recorder.cluster_state, nodes=names)
 
     def first_statuses(self, without: Collection[str] = ()) -> None:
-        """Wait briefly for a status from every running node that is not listed in ``without``."""
+        """Wait briefly for a status from every running node that is not listed in ``without``.
+
+        Outside a drill, a process that has not responded since such a wait is not awaited again.
+        """
+
+        def silent(cluster_state: ClusterState) -> dict[object, str]:
+            nodes = (cluster_state.node(n) for n in silent_nodes(cluster_state) if n not in without)
+            return {(node.name, node.incarnation, node.heard): node.name for node in nodes}
 
         def unmet(cluster_state: ClusterState) -> str | None:
-            silent = [name for name in silent_nodes(cluster_state) if name not in without]
-            return f"no status from {', '.join(silent)}" if silent else None
+            skipped = () if cluster_state.drill else self._awaited_in_vain
+            names = [name for key, name in silent(cluster_state).items() if key not in skipped]
+            return f"no status from {', '.join(names)}" if names else None
 
         with self._cluster.observing():
             if any(
@@ -294,6 +303,7 @@ class Waits:
             ):
                 self._cluster.await_fresh_status()  # allow a first poll in flight to finish
             self.until(unmet, "the first status of every running node", _FIRST_STATUS)
+            self._awaited_in_vain = set(silent(self._recorder.cluster_state))
             if _misses_a_learner(self._recorder.cluster_state):
                 self.until(_misses_a_learner, "all nodes to list the learners", _LEARNERS_LISTED)
 

@@ -18,6 +18,7 @@ from raftfleet.journal import Recorder
 from raftfleet.journal.cluster_state import ClusterState, Leader
 from raftfleet.journal.events import (
     CoverageSampled,
+    DrillStarted,
     Event,
     NodeExited,
     NodeFound,
@@ -122,6 +123,27 @@ def test_existing_agreement_ends_the_wait_immediately(scene: Scene) -> None:
     assert scene.ended.met
     began = events_of(scene.recorder, WaitBegan)[-1]
     assert (began.what, began.timeout) == ("agreement of all live nodes", 5)
+
+
+@pytest.mark.parametrize(("in_drill", "second_wait"), [(False, 0), (True, 5)])
+def test_a_silent_process_is_awaited_again_only_in_a_drill(in_drill, second_wait) -> None:
+    scene = Scene()
+
+    def waited() -> float:
+        before = scene.clock.monotonic()
+        scene.waits.first_statuses()
+        return scene.clock.monotonic() - before
+
+    if in_drill:
+        scene.recorder.record(
+            DrillStarted(drill="d", expects=(), forbids=(), evidence={}, budget={}, watch=0)
+        )
+    scene.clock.wait = lambda _, timeout: scene.clock.advance(timeout)
+    scene.recorder.record(NodeFound(node="n3", incarnation=Incarnation(7, 7, 1)))
+    scene.recorder.record(CoverageSampled(polls={"n3": 9}, misses={"n3": 9}, gap={"n3": 9.0}))
+    assert [waited(), waited()] == pytest.approx([5, second_wait])
+    scene.recorder.record(NodeFound(node="n3", incarnation=Incarnation(8, 8, 1)))
+    assert waited() == pytest.approx(5)
 
 
 def test_agreement_comes_when_the_last_node_agrees(scene: Scene) -> None:
