@@ -8,7 +8,16 @@ from typing import TYPE_CHECKING, Final, Self
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = ["LAST_LINES", "Cause", "FaultSkipped", "Reason", "causes_of", "joined", "prefixed"]
+__all__ = [
+    "LAST_LINES",
+    "Cause",
+    "FaultSkipped",
+    "Reason",
+    "causes_of",
+    "joined",
+    "no_steady_state",
+    "prefixed",
+]
 
 LAST_LINES: Final = "its last lines:"
 """The line between the error of a failed start and the node's output. Reports shorten the text there."""
@@ -24,6 +33,8 @@ class Cause(enum.StrEnum):
     AFTER_START_IMPOSSIBLE = "after-start-impossible"
     ALERT_UNUSABLE = "alert-unusable"
     AUDIT_REFUSAL = "audit-refusal"
+    CLUSTER_NOT_FORMED = "cluster-not-formed"
+    """The start of the nodes before a drill was under test, and they did not become ready or agree."""
     COMMAND_LEFT_RUNNING = "command-left-running"
     CONDITION_NOT_SEEN = "condition-not-seen"
     EFFECT_NOT_SEEN = "effect-not-seen"
@@ -87,6 +98,11 @@ def causes_of(*texts: str) -> tuple[Cause, ...]:
 def prefixed(prefix: str, text: str, *causes: Cause) -> Reason:
     """Return "PREFIX: TEXT", with ``causes`` and the causes of ``text``."""
     return Reason(f"{prefix}: {text}", *causes, *causes_of(text))
+
+
+def no_steady_state(text: str) -> Reason:
+    """Return why a drill cannot start, given the symptom of its unhealthy cluster."""
+    return prefixed("no steady state to begin with", text, Cause.NO_STEADY_STATE)
 
 
 def joined(texts: Iterable[str], separator: str = "; ") -> Reason:

@@ -3,6 +3,9 @@
 A node is ready when it listens on all its ports and the cluster reports it as a member. It is
 allowed to take `raft_start_timeout` seconds. A node that does not return from its last start fails
 every drill, even if the drill does not list this check.
+
+`build-check` and `full` also start the whole cluster between their drills. If it does not form, the
+next drill fails without injecting a fault.
 """
 
 from __future__ import annotations
@@ -27,7 +30,7 @@ if TYPE_CHECKING:
     from raftfleet.analysis.drill import DrillFacts
     from raftfleet.analysis.processes import NodeProcess
 
-__all__ = ["STARTS"]
+__all__ = ["STARTS", "unformed_cluster"]
 
 _LONGEST = 200
 
@@ -46,6 +49,14 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             "no node was started during the drill, so there is no start to check",
             hint="add a `raft_start` task for a stopped node to the drill, or remove `starts` from `expects:`",
         )
+
+
+def unformed_cluster(window: DrillFacts) -> Iterator[Finding]:
+    """Yield a violation if the cluster did not form in a start that was under test before the drill."""
+    if window.ended and Cause.CLUSTER_NOT_FORMED in window.ended.causes:
+        text = f"the cluster did not start before this drill: {window.ended.aborted}"
+        hint = "read the node's last output in the error of the failed task. If the node was only slow, raise `raft_start_timeout`"
+        yield Finding("starts", Severity.VIOLATION, text, hint=hint)
 
 
 def _has_not_returned(window: DrillFacts, process: NodeProcess) -> bool:

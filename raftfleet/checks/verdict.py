@@ -51,6 +51,7 @@ from .released_attributes import OfOneDrill
 from .required_evidence import required_evidence
 from .selection import enforced_checks
 from .similar_findings import merge_similar
+from .starts import unformed_cluster
 from .trigger_timing import trigger_findings
 from .unconfirmed_faults import unconfirmed_fault_findings
 from .unread_data import unread_data
@@ -300,7 +301,9 @@ def _drill(window: DrillFacts) -> DrillJudgement:
     limits = tuple(judge_limits(window, findings))
     findings += tuple(limit_findings(limits, findings))
     violated = Verdict.of(findings) is Verdict.FAIL
-    refusal = () if violated else tuple(why_not_started(window))
+    refusal = tuple(unformed_cluster(window)) or (
+        () if violated else tuple(why_not_started(window))
+    )
     findings = refusal or findings  # everything else that is missing follows from the refusal
     return DrillJudgement(
         drill=window.drill.drill,

@@ -97,8 +97,8 @@ class Control:
         self._undoes_faults = False
         self.limit = limit
         self.inconclusive_reason = ""
-        self.unobservable = ""
-        """Why the next drill cannot start, if running nodes are known to return no status."""
+        self.drill_obstacle = ""
+        """Why the next drill cannot start, such as running nodes that return no status."""
         self._stop = stop
         self._claiming = threading.Lock()
 

@@ -19,7 +19,7 @@ from raftfleet.journal.events import (
     WritesAdded,
     WritesSkipped,
 )
-from raftfleet.reasons import Cause, causes_of, prefixed
+from raftfleet.reasons import causes_of, no_steady_state, prefixed
 from raftfleet.workload.participants import Participants
 
 from .convergence import record_disagreement
@@ -52,11 +52,11 @@ class LiveSteps:
         """Lock and observe the cluster, and undo the residue of other runs."""
         control, drill = self._control, self.drill
         control.system.check(control.nodes)
-        if reason := control.unobservable:
-            control.unobservable = ""
+        if reason := control.drill_obstacle:
+            control.drill_obstacle = ""
             control.cluster.describe()
             control.recorder.record(self._started())
-            yield self._no_steady_state(reason)
+            yield reason
             return
         check_access(control, writes=drill.writes)
         control.cluster.settings.compare()
@@ -85,12 +85,8 @@ class LiveSteps:
         control.recorder.record(self._started())
         self._kept_faults = injected(control)  # they were active before the drill
         if unsteady:
-            return self._no_steady_state(unsteady)
+            return no_steady_state(unsteady)
         return control.inconclusive_reason or control.cluster.settings.unknown
-
-    @staticmethod
-    def _no_steady_state(reason: str) -> str:
-        return prefixed("no steady state to begin with", reason, Cause.NO_STEADY_STATE)
 
     def _started(self) -> DrillStarted:
         control, drill = self._control, self.drill

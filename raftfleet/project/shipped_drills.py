@@ -71,6 +71,8 @@ class Step:
     effort: Effort | None = None
     """Set for the playbooks of a run that shows its remaining time."""
     build: BuildUse | None = None
+    tests_start: bool = False
+    """Whether the next drill fails if the nodes that this playbook starts do not form a cluster."""
 
 
 def drills() -> dict[str, str]:
@@ -124,6 +126,10 @@ def restart_step(left_down: Sequence[str] = ("all",)) -> Step:
     return Step(shipped("playbooks", "start.yml"), {"nodes_left_down": list(left_down)})
 
 
+def _start_step(*, tested: bool = True) -> Step:
+    return Step(shipped("playbooks", "start.yml"), tests_start=tested)
+
+
 def full_run(rounds: int | None = None) -> list[Step]:
     """Return the playbooks that `raftfleet drill full` runs, in order.
 
@@ -139,7 +145,7 @@ def full_run(rounds: int | None = None) -> list[Step]:
         Step(playbook_of("d-rolling")),
         Step(playbook_of("e-stress"), more),
         Step(playbook_of("c-shutdown")),
-        Step(shipped("playbooks", "start.yml")),
+        _start_step(),
         Step(playbook_of("f-state-machine"), more),
     ]
 
@@ -161,7 +167,7 @@ def _build_check(rounds: int, given: Mapping[str, Any], *, clean: bool) -> list[
         unset = {key: value for key, value in settings.items() if key not in given}
         return Step(playbook_of(name), unset | variables, effort)
 
-    start, wipe = (Step(shipped("playbooks", name)) for name in ("start.yml", "clean.yml"))
+    start, wipe = _start_step(), Step(shipped("playbooks", "clean.yml"))
     quick = [drill("b-rejoin", Effort(seconds=10)), drill("c-shutdown", Effort(starts=1)), start]
     failovers = [
         drill("e-stress", Effort(1.7 * rounds, 1.2 * rounds, 5), rounds=rounds),
@@ -189,7 +195,7 @@ def steps_of(
     more = {} if rounds is None else {"rounds": rounds}
     steps: list[Step] = []
     if clean:
-        steps = [Step(shipped("playbooks", playbook)) for playbook in ("clean.yml", "start.yml")]
+        steps = [Step(shipped("playbooks", "clean.yml")), _start_step(tested=BUILD_CHECK in names)]
     elif SEQUENCES.keys() & names:
         steps = [restart_step()]
     if BUILD_CHECK in names and UPGRADE not in names:  # an upgrade begins with the previous build

@@ -28,6 +28,7 @@ from raftfleet.errors import (
     RaftfleetError,
     TaskError,
     UsageError,
+    worst,
 )
 from raftfleet.journal import Recorder, make_run_folder, set_latest
 from raftfleet.journal.error_events import all_errors, as_event
@@ -245,7 +246,6 @@ class Session:
                 "this Session object has already run its playbooks, and cannot run again",
                 hint="create a new Session for each run",
             )
-        memory = FactCache() if remember else None
         playbooks = [playbook for _, playbook in prepared]
         self._upgrades = any("raft_upgrade" in playbook.modules for playbook in playbooks)
         keeps_drills = self.folder is not None and any(map(is_drill, playbooks))
@@ -265,16 +265,31 @@ class Session:
         if not begins_with_drill(playbooks) or self._is_observable():
             self.check_failover(playbooks)
         start = index_of_start_playbook(playbooks, self.options.play.start_at_task)
-        for number, (step, playbook) in enumerate(prepared[start:]):
+        self._play_in_order(prepared[start:], FactCache() if remember else None)
+        return self.conclude()
+
+    def _play_in_order(
+        self, prepared: Sequence[tuple[Step, Playbook]], memory: FactCache | None
+    ) -> None:
+        for number, (step, playbook) in enumerate(prepared):
             if self._playing and is_drill(self._playing[1]):
                 self.features.between_playbooks()
             self._playing = step, playbook
             code = self._require_build(step) or self._play(
                 playbook, step.extra_vars, first=number == 0, memory=memory
             )
-            if code is not ExitCode.PASSED:
+            if code is ExitCode.TASK_FAILED and step.tests_start and self._fails_next_drill():
+                continue
+            if worst(self._codes) is not ExitCode.PASSED:
                 break
-        return self.conclude()
+
+    def _fails_next_drill(self) -> bool:
+        """Return whether a failed start is the product's fault. The next drill then records it."""
+        from raftfleet.preflight.before_drill import failed_start  # noqa: PLC0415 - only for drills
+
+        control = self.control()
+        control.drill_obstacle = failed_start(self.recorder.journal())
+        return bool(control.drill_obstacle)
 
     def _require_build(self, step: Step) -> ExitCode:
         """Report an error if a step requires the inventory's build, and the hosts have another."""

@@ -33,7 +33,7 @@ class Scene:
     names = ("n1", "n2", "n3")
     nodes = ()
     reaction = 7.0
-    unobservable = ""
+    drill_obstacle = ""
     only_messages = False
 
     def __init__(

@@ -79,6 +79,17 @@ def test_fail_fast_ends_the_build_check_at_a_hanging_exit(tmp_path: Path) -> Non
         assert made.run("status", *words).code == 0
 
 
+@pytest.mark.release_check
+def test_a_build_that_cannot_start_fails_the_build_check(tmp_path: Path) -> None:
+    binary = tmp_path / "broker-server"
+    binary.write_text("#!/bin/sh\ncase $1 in --version) echo 0.4.11; exit ;; esac\nexit 101\n")
+    binary.chmod(0o755)
+    with sandbox_fleet(tmp_path, f"dies-{os.getpid()}") as made:
+        words = ("--clean", "-e", f"robustmq_binary={binary}")
+        assert violated(made, "build-check", words) == {"starts"}
+        assert len(made.summary()["drills"]) == 1
+
+
 @only_in_soak
 def test_writes_acknowledged_before_fsync_are_reported_lost_after_a_power_failure(
     tmp_path: Path,
