@@ -13,7 +13,7 @@ from raftfleet.errors import TaskError
 from raftfleet.journal.agreement import disagreement
 from raftfleet.journal.events import ProcedureStarted
 from raftfleet.messages import warn
-from raftfleet.reasons import Cause, Reason
+from raftfleet.reasons import Cause, Reason, no_steady_state
 from raftfleet.record import Record
 from raftfleet.redaction import mask_log, without_secrets
 
@@ -99,7 +99,7 @@ class ObservingSteps(LiveSteps):
             unsteady = unsteady or self._await_steady()
             if unsteady or cluster.settings.unknown:
                 control.recorder.record(self._started())
-                yield self._no_steady_state(unsteady or cluster.settings.unknown)
+                yield no_steady_state(unsteady or cluster.settings.unknown)
                 return
             if not is_missing:
                 cleanup.enter_context(setup)
