@@ -6,6 +6,9 @@ while writes continue.
 
 The nodes are compared once more after the drill has deleted its test data, this time without an
 allowance for recent entries. A disagreement that remains then is a warning.
+
+A later restart can hide a stalled replica. It is therefore also a violation if a node lags without
+applying an entry throughout a wait of a minute or more, and still does so when the drill stops it.
 """
 
 from __future__ import annotations
@@ -15,7 +18,7 @@ from typing import TYPE_CHECKING
 from raftfleet.analysis.log_evidence import missing
 from raftfleet.analysis.spans import overlapping
 from raftfleet.journal import events as ev
-from raftfleet.journal.agreement import SETTLES, group_disagreements
+from raftfleet.journal.agreement import SETTLES, group_disagreements, lag, stalled_replicas
 from raftfleet.journal.cleanup_events import DisagreementRemained, SetupReplaced
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.values import reaction_of
@@ -28,17 +31,51 @@ if TYPE_CHECKING:
 
     from raftfleet.analysis.drill import DrillFacts
     from raftfleet.journal.agreement import Disagreement
+    from raftfleet.journal.cluster_state import ClusterState
 
 __all__ = ["CONVERGES"]
 
 _NAME = "converges"
+_STALL = 59.0
+"""The shortest default timeout of a wait, which starts slightly before the wait is recorded."""
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
+    yield from _stalls_ended_by_stop(window)
     at_end = list(_at_end(window))
     yield from at_end
     if not any(finding.severity is Severity.VIOLATION for finding in at_end):
         yield from _after_clean_up(window)
+
+
+def _stalls_ended_by_stop(window: DrillFacts) -> Iterator[Finding]:
+    waits: dict[int, ClusterState] = {}
+    stalled_since: dict[str, ClusterState] = {}
+    for event, before, after, _ in window.notable_steps:
+        if isinstance(event, ev.WaitBegan):
+            waits[event.wait] = after
+        elif isinstance(event, ev.WaitEnded) and not event.met and event.wait in waits:
+            began = waits[event.wait]
+            stalled_since |= dict.fromkeys(_stalled_without_fault(window, began, after), began)
+        elif isinstance(event, ev.NodeStopIntent) and event.node in stalled_since:
+            node, since = event.node, stalled_since.pop(event.node)
+            if node in stalled_replicas(since, before, before.live()):
+                text = (
+                    f"{node} was stalled until the drill stopped it: {lag(before, before.live())}"
+                )
+                hint = f"find out in logs/ why {node} applied no entries"
+                yield Finding(_NAME, Severity.VIOLATION, text, node, t=since.t, hint=hint)
+
+
+def _stalled_without_fault(
+    window: DrillFacts, began: ClusterState, ended: ClusterState
+) -> set[str]:
+    """Return the nodes that were seen to lag and to apply nothing during a long, undisturbed wait."""
+    is_disturbed = any(lo < ended.t and began.t < hi for lo, hi in window.disruptions)
+    if is_disturbed or ended.t - began.t < _STALL:
+        return set()
+    unobserved = overlapping(window.observation_gaps.nodes, ended.t - SETTLES, ended.t)
+    return set(stalled_replicas(began, ended, ended.live())).difference(unobserved)
 
 
 def _after_clean_up(window: DrillFacts) -> Iterator[Finding]:

@@ -248,6 +248,25 @@ def test_a_node_that_stops_applying_entries_is_found(ask: Ask) -> None:
     assert "data: n3 has applied 10 of" in finding.message
 
 
+@pytest.mark.parametrize("excuse", ["", "short wait", "progress", "recovery", "fault"])
+def test_a_restart_does_not_hide_a_stalled_replica(ask: Ask, excuse: str) -> None:
+    cluster = story("converges")
+    grow(cluster.let(1), 20, "n1", "n2")
+    if excuse == "fault":
+        cluster.fault("pause", "n2")
+    with cluster.recorder.waiting("agreement", 60) as wait:
+        grow(cluster.let(20), 11 if excuse == "progress" else 10, "n3")
+        if excuse == "fault":
+            cluster.undo("pause", "n2")
+        cluster.let(1 if excuse == "short wait" else 40)
+        wait.met = False
+    if excuse == "recovery":
+        grow(cluster, 20, "n3")
+    grow(cluster.stop("n3").start("n3"), 20, "n3")
+    findings = ask("converges", cluster.let(1).end().journal())
+    assert [(f.severity, f.node) for f in findings] == [(Severity.VIOLATION, "n3")] * (not excuse)
+
+
 def test_the_reason_for_a_missing_log_is_reported_with_the_nodes_lag(ask: Ask) -> None:
     told = grow(story("converges"), 20, "n1", "n2").let(6).end().collect(missing=["n3"])
     (finding,) = ask("converges", told.journal())
