@@ -136,6 +136,7 @@ def test_the_state_shows_each_kind_of_damage(cluster: Cluster) -> None:
         delete_topic(config, name)
     create_topics(config, {"recreated": ([1, 2, 3], {})})
     expected = [
+        "message counts of 1 partition (aged-0): expiry or consumers can explain",
         "the consumer group shipping/invoices is gone",
         "the partition purged-0 had 1 message",
         "the partition recreated-0 had 1 message",
