@@ -174,6 +174,7 @@ def test_the_state_shows_each_kind_of_damage(cluster: Cluster) -> None:
     cluster.evaluate("n3", 'rabbit_stream_queue:delete_replica(<<"/">>, <<"log">>, node())')
     cluster.evaluate("n3", "ra:stop_server(quorum_queues, {'%2F_stopped', node()})")
     expected = [
+        "message counts of 1 quorum queue (consumed): expiry or consumers can explain",
         "the classic queue tasks had 20 messages",
         "the exchange shop is gone",
         "the quorum queue payments had 20 messages",
