@@ -24,6 +24,8 @@ __all__ = ["TlsTunnel"]
 
 _BLOCK = 64 * 1024
 _SHORT_TIMEOUT = 0.01
+_ALERT_TIMEOUT = 1.0
+"""A read from a closed connection returns immediately, but the thread can be descheduled before it."""
 _CLIENT_CERTIFICATE_ALERT = re.compile("ALERT_.*CERTIFICATE|ALERT_UNKNOWN_CA")
 
 
@@ -103,7 +105,7 @@ class TlsTunnel:
         except ConnectionError:
             # A TLS alert that explains why the server closed the connection may be waiting.
             with contextlib.suppress(OSError):
-                self.recv(1, timeout=_SHORT_TIMEOUT)
+                self.recv(1, timeout=min(timeout, _ALERT_TIMEOUT))
             raise
 
     def recv(self, size: int, *, timeout: float) -> bytes:

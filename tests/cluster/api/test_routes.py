@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import ipaddress
+import itertools
 import socket
 import ssl
 import threading
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from datetime import UTC, datetime, timedelta
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
+from unittest.mock import Mock
 
 import pytest
 from cryptography import x509
@@ -25,7 +27,10 @@ from raftfleet.systems.queries import HttpQuery, TcpQuery
 from raftfleet.testing.system import toy_node
 from raftfleet.testing.transport import FakeTransport
 from raftfleet.transport import LocalOptions, UnreachableTransport, make_transport
+from raftfleet.transport.local import SocketTunnel
+from raftfleet.transport.tls import TlsTunnel
 from tests.cluster.bench import TIMEOUT, until
+from tests.products.waiting import eventually
 from tests.transport.sshd import Sshd
 
 if TYPE_CHECKING:
@@ -295,6 +300,19 @@ def test_a_node_that_rejects_the_client_certificate_is_named(
         node_access = access(wants_certificate, **secured(tmp_path, **files))
         with pytest.raises(CertificateError, match=r"n1: .*status port .*valid client certificate"):
             get(node_access)
+
+
+def test_a_descheduled_thread_still_reads_the_alert(
+    wants_certificate: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    inner = SocketTunnel("127.0.0.1", wants_certificate, timeout=TIMEOUT)
+    context = ssl.create_default_context(cafile=tmp_path / "ca.pem")
+    with closing(TlsTunnel(inner, context, "127.0.0.1", "n1", timeout=TIMEOUT)) as tunnel:
+        eventually(lambda: inner.pending)
+        monkeypatch.setattr(inner, "sendall", Mock(side_effect=ConnectionResetError))
+        monkeypatch.setattr("time.monotonic", itertools.count(step=0.05).__next__)
+        with pytest.raises(CertificateError, match="valid client certificate"):
+            tunnel.sendall(b"GET", timeout=TIMEOUT)
 
 
 @pytest.mark.parametrize(
