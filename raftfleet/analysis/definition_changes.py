@@ -130,9 +130,14 @@ class _Comparison:
             return
         if new.next is None:
             text = f"{label} was restarted, and its value cannot be read before its next use"
-        elif (old.next - new.next) // (old.increment or 1) >= old.cache:
+        elif (excess := (old.next - new.next) // (old.increment or 1) - old.cache) >= 0:
             # Only the first value of a cached range is certain to have been used.
             text = f"{label} went back from {old.next:,} to {new.next:,}"
+            is_other_server = self._before.server != self._after.server
+            if is_other_server and excess < self._before.logged_ahead and not new.unused:
+                yield DataChange(Effect.CHANGED, text)
+                yield _gap(SEQUENCES, "a change of primary can explain a small decrease")
+                return
         else:
             return
         given = self._given

@@ -100,7 +100,8 @@ facts:
   state_schema:
     about: >-
       The list `sequences`, and `tables`, which maps each database to the definitions of its tables by name. `incomplete` explains why
-      databases are missing. Only drills and `observe` read it, on one node.
+      databases are missing. If `server`, which identifies the process, has changed, a sequence is allowed to go back by `logged_ahead`
+      values. Only drills and `observe` read this fact, on one node.
     value: none
   state_lists:
     about: The lengths of the user's lists, such as job queues, and the activity of their consumers. Only `observe` reads it, on one node.

@@ -46,6 +46,8 @@ class _Schema(msgspec.Struct, forbid_unknown_fields=True):
     tables: dict[str, dict[str, Any]] = {}
     sequences: list[_Sequence] = []  # type: ignore[valid-type]
     incomplete: str = ""
+    server: str = ""
+    logged_ahead: int = 0
 
 
 def merged_definitions(
@@ -95,6 +97,8 @@ def _with_schema(definitions: Definitions, outcome: Any) -> Definitions:
         definitions,
         databases=(*schema.tables,),
         sequences=tuple(SqlSequence(*astuple(entry)) for entry in schema.sequences),
+        server=schema.server,
+        logged_ahead=schema.logged_ahead,
         tables={
             database: {name: _checksum(definition) for name, definition in tables.items()}
             for database, tables in schema.tables.items()

@@ -77,6 +77,8 @@ class Definitions(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
         listed_by: The nodes that have listed their accounts. "" stands for the whole cluster.
         unlisted: Why the accounts of a node could not be listed.
         databases: The databases whose sequences and tables were read.
+        server: Identifies the server process from which the sequences were read.
+        logged_ahead: By how many unused values a sequence can differ between two servers.
         tables: The checksum of each table's definition by database, or "" if it was not read.
         schema_error: Why no database could be read.
         omitted: The subjects that were not recorded or only in part, each with the reason.
@@ -87,6 +89,8 @@ class Definitions(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
     unlisted: dict[str, str] = {}
     databases: tuple[str, ...] = ()
     sequences: tuple[SqlSequence, ...] | None = None
+    server: str = ""
+    logged_ahead: int = 0
     tables: dict[str, dict[str, str]] = {}
     schema_error: str = ""
     omitted: dict[str, str] = {}

@@ -32,9 +32,11 @@ def effects(before, after, **given):
     return ", ".join(text.partition(":")[0] for text in changes(before, after, **given))
 
 
-def sequence(value, **others):
+def sequence(value, server="a", **others):
     entry = {"database": "shop", "name": "ids", "table": "orders", "next": value} | others
-    return definitions(schema={"tables": {"shop": {}}, "sequences": [entry]})
+    return definitions(
+        schema={"tables": {"shop": {}}, "sequences": [entry], "server": server, "logged_ahead": 32}
+    )
 
 
 @pytest.mark.parametrize(
@@ -73,6 +75,9 @@ def test_the_accounts_of_a_node_are_compared_with_its_own() -> None:
     [
         (sequence(50), sequence(83), {}, ""),
         (sequence(50), sequence(49), {}, "lost"),
+        (sequence(167), sequence(135, "b"), {}, "changed, not compared"),
+        (sequence(167), sequence(134, "b"), {}, "lost"),
+        (sequence(9), sequence(1, "b", unused=True), {}, "lost"),
         (sequence(50), sequence(1), {"expected": ["orders"]}, "changed"),
         (sequence(50), sequence(1), {"earlier": [Activity("table", "shop.orders", (9, 1), 1)]}, "changed"),
         (sequence(50), sequence(40), {"restored": True}, "changed"),

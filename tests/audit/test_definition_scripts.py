@@ -38,6 +38,7 @@ def test_postgresql() -> None:
             INSERT INTO orders SELECT FROM generate_series(1, 50); SELECT nextval('"it''s %s"'), nextval('cached'), nextval('own.ids')""",
         )
         before = read_postgresql(server)
+        assert float(before.server) > 0
         servers.psql(
             server,
             """ALTER ROLE shop PASSWORD 'rotated'; SELECT setval('orders_id_seq', 51, false), setval('cached', 1);

@@ -10,12 +10,15 @@ import msgspec
 from raftfleet.systems.facts.unknown import UnknownFactError
 
 _PUBLIC: Final = ("0", "PUBLIC", False, "")
+_SEQ_LOG_VALS: Final = 32
+"""The WAL advances a sequence by this many extra values, so a standby is ahead of its former primary."""
 
 
 class _Line(msgspec.Struct):
     """A database's catalog, a batch of its sequences' values, or the final list of roles."""
 
     database: str = ""
+    started: str = ""
     tables: dict[str, int] | None = None
     grants: dict[str, int] = {}
     sequences: list[tuple[str, str, str, int, int, bool]] = []
@@ -74,4 +77,10 @@ def schema(definitions_output: str) -> dict[str, Any]:
                 }
             )
     tables = {database: catalog.tables for database, catalog in catalogs.items()}
-    return {"tables": tables, "sequences": sequences, "incomplete": incomplete}
+    return {
+        "tables": tables,
+        "sequences": sequences,
+        "incomplete": incomplete,
+        "server": max(line.started for line in lines),
+        "logged_ahead": _SEQ_LOG_VALS,
+    }

@@ -34,6 +34,7 @@
       UNION ALL SELECT '', datdba, coalesce(datacl, acldefault('d', datdba)) FROM pg_database WHERE datname = current_database())
     SELECT jsonb_build_object(
       'database', current_database(),
+      'started', extract(epoch FROM pg_postmaster_start_time())::text,
       'tables', (SELECT coalesce(json_object_agg(name, checksum), '{}') FROM (
         SELECT name, sum(hashtext(part)) AS checksum FROM relations JOIN parts USING (oid) WHERE relkind <> 'S' GROUP BY 1) t),
       'grants', (SELECT coalesce(json_object_agg(grantee, checksum), '{}') FROM (
