@@ -37,18 +37,19 @@ class AppliedEntries:
     """The history of the applied index that each node reported for each Raft group.
 
     Some systems roll back applied entries after a failover, so a deposed leader can report a higher
-    index than its successor. In those systems, terms are compared before indices.
+    index than its successor. In those systems, a node has to reach both the term and the index.
+    A restart can lose applied entries, so a status applies only to the process that reported it.
     """
 
     def __init__(self, window: Window) -> None:
-        self._own: defaultdict[tuple[str, str], _TimeSeries] = defaultdict(_TimeSeries)
+        self._own: defaultdict[tuple[str, int, str], _TimeSeries] = defaultdict(_TimeSeries)
         self._most: defaultdict[str, _TimeSeries] = defaultdict(_TimeSeries)
-        self._holds = window.after.holds
+        self._window = window
         discards = window.cluster is not None and window.cluster.discards
         for view in (*window.opening, *window.views):
             term = (view.status.term or 0) if discards else 0
             position, most = (term, view.status.last_applied or 0), self._most[view.group]
-            self._own[view.node, view.group].add(view.t, position)
+            self._own[view.node, view.process, view.group].add(view.t, position)
             most.add(view.t, max(position, most.at(view.t)))
 
     def has(self, node: str, by: float, at: float) -> bool:
@@ -57,8 +58,12 @@ class AppliedEntries:
         The node has to reach, in every Raft group, the highest applied index that any node had
         reported by time ``by``.
         """
+        process = self._window.process_at(node, at)
         return bool(self._most) and all(
-            self._own[node, group].at(at) >= most.at(by)
+            reported >= required
             for group, most in self._most.items()
-            if self._holds(node, group)
+            if self._window.after.holds(node, group)
+            for reported, required in zip(
+                self._own[node, process, group].at(at), most.at(by), strict=True
+            )
         )

@@ -263,7 +263,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
                 observation.since,
                 observation.t,
                 observation.status,
-                self._process_at(name, observation.seen),
+                self.process_at(name, observation.seen),
             )
             for name, node in sorted(self.before.nodes.items())
             if node.process is not ProcessState.DOWN
@@ -289,7 +289,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
         return tuple(
             View(event.node, group, event.since, event.t, status, process)
             for event in self.of(ev.StatusSeen)
-            for process in [self._process_at(event.node, event.t)]
+            for process in [self.process_at(event.node, event.t)]
             for group, status in event.groups.items()
         )
 
@@ -307,7 +307,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
         kept: set[tuple[int, str]] = set()
         rows: dict[tuple[str, int], dict[str, int]] = defaultdict(dict)
         for place, (event, news) in enumerate(responses):
-            last = rows[event.node, self._process_at(event.node, event.t)]
+            last = rows[event.node, self.process_at(event.node, event.t)]
             for group in event.groups:
                 if group not in last:
                     kept.add((place, group))
@@ -318,7 +318,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
         return [self._view(responses[place][0], group) for place, group in sorted(kept)]
 
     def _view(self, event: ev.StatusSeen, group: str) -> View:
-        process = self._process_at(event.node, event.t)
+        process = self.process_at(event.node, event.t)
         return View(event.node, group, event.since, event.t, event.groups[group], process)
 
     def views_from(self, t: float) -> Iterator[View]:
@@ -335,7 +335,8 @@ class Window(Record, frozen=True, eq=False, dict=True):
         """
         return list(accumulate((event.t for event in self.of(ev.StatusSeen)), max))
 
-    def _process_at(self, node: str, t: float) -> int:
+    def process_at(self, node: str, t: float) -> int:
+        """Return the number of a node's process at time ``t``, as in `View.process`."""
         return bisect_right(self.run.beginnings.get(node, ()), t)
 
     @property

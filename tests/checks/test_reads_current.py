@@ -80,6 +80,22 @@ def test_a_deposed_leaders_index_is_not_compared_with_its_successors(ask: Ask) -
     assert ask(NAME, with_changes(journal, discards)) == []
 
 
+@pytest.mark.parametrize(("index", "stale"), [(None, []), (0, []), (99, ["n1"])])
+def test_a_newer_term_does_not_show_that_a_node_has_caught_up(ask: Ask, index, stale) -> None:
+    """A Redis master that returns without its data reports the epoch of its Sentinel."""
+    cluster = begun(latest=False).wrote("1").let(2)
+    cluster.stop("n1").let(2).elect("n2", term=2).start("n1", term=2, last_applied=index)
+    journal = of_product(cluster.let(0.1).got("n1", None).over(), discards=True)
+    assert [finding.node for finding in ask(NAME, journal)] == stale
+
+
+def test_the_index_of_an_earlier_process_does_not_apply_to_a_read(ask: Ask) -> None:
+    cluster = begun(latest=False).wrote("1").let(2)
+    cluster.stop("n3").let(1).spawn("n3").let(0.1).got("n3", None)
+    cluster.say("n3").ready("n3").got("n3", "1")
+    assert ask(NAME, cluster.over().journal()) == []
+
+
 def test_a_write_that_was_acknowledged_meanwhile_may_be_missing(ask: Ask) -> None:
     cluster = begun().wrote("1")
     sent = cluster.now
