@@ -13,7 +13,8 @@ mount -t tmpfs -o size=1m,mode=0755,nosuid raftfleet dev
 cp -a "$directory/seed/dev/." dev
 
 # disk DIRECTORY: mounts a loop-backed ext4 disk there, on which a power loss can be simulated. The loop device is freed
-# when the host's last process exits. The image file is named after the sandbox.
+# when the host's last process exits. The image file is named after the sandbox. Without its entry in fstab, an audit
+# would report the disk as mounted by hand once a power loss has remounted it.
 image=${directory%/*}
 image=../images/${image##*/}
 disk() {
@@ -23,7 +24,8 @@ disk() {
         rm "$image" && # the loop device keeps it open
         rmdir "$1/lost+found" &&
         number=$(mountpoint -d "$1") &&
-        cp -a "/dev/loop${number#*:}" dev
+        cp -a "/dev/loop${number#*:}" dev &&
+        { [ "$init" = plain ] || echo "/dev/loop${number#*:} /$1 ext4 defaults 0 0" >>etc/fstab; }
 }
 
 # Nodes keep their data under /opt and /var/lib. The machine's /var/lib stays visible through symlinks. Directories
