@@ -45,7 +45,11 @@ def note_launch() -> None:
 
 def take_startup_time() -> float:
     """Return the seconds since the command was launched. Every later run of the process gets 0."""
-    return round(time.monotonic() - _launches.pop(), 3) if _launches else 0.0
+    try:
+        launch = _launches.pop()  # a single step, because sessions can open in parallel
+    except IndexError:
+        return 0.0
+    return round(time.monotonic() - launch, 3)
 
 
 def seconds_in(value: object) -> float | None:

@@ -3,8 +3,17 @@
 from __future__ import annotations
 
 import threading
+import time
+from types import SimpleNamespace
 
-from raftfleet.clock import Deadline, FakeClock, HostClock, SystemClock
+from raftfleet.clock import (
+    Deadline,
+    FakeClock,
+    HostClock,
+    SystemClock,
+    note_launch,
+    take_startup_time,
+)
 
 
 def test_a_fake_wait_passes_its_whole_timeout() -> None:
@@ -58,3 +67,18 @@ def test_the_system_clock_wakes_when_notified() -> None:
         condition.notify_all()
     thread.join(30)
     assert woken == [True]
+
+
+def test_only_one_of_two_concurrent_sessions_gets_the_startup_time(monkeypatch) -> None:
+    """An audit opens the sessions of its clusters in parallel, and a thread can switch at any call."""
+    others = []
+
+    def switch_thread() -> float:
+        monkeypatch.undo()
+        others.append(take_startup_time())
+        return time.monotonic()
+
+    note_launch()
+    monkeypatch.setattr("raftfleet.clock.time", SimpleNamespace(monotonic=switch_thread))
+    assert take_startup_time() > 0
+    assert others == [0]
