@@ -229,7 +229,7 @@ rules:
       correct the firewall, the route, the name or the certificate, and repeat the audit. Allow only the cluster's own hosts, and do not flush the
       firewall's connection table meanwhile. If the address is wrong or obsolete, correct the configuration that names it. If a node has
       stopped listening, find the cause in its log and its other findings before you restart it, because it can have data that the others do not
-    fix_restarts: not items | rejectattr('unbound') | list
+    fix_restarts: &no_listener not broken_links | rejectattr('unbound') | list
     refuses:
       node-loss: General.vital_links(items)
       failover: General.vital_links(items)
@@ -246,6 +246,7 @@ rules:
       the node does not rejoin after a crash, a restart or a reboot. {{ voters | difference(affected) | length }} of
       {{ voters | length }} voters could rejoin, and {{ quorum }} are needed
     fix: *open_path
+    fix_restarts: *no_listener
     refuses: [restart, partition]
     out_after_restart: true
 

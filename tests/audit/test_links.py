@@ -96,25 +96,23 @@ def test_an_address_is_parsed_without_its_credentials(address, expected) -> None
 
 
 @pytest.mark.parametrize(("listening", "restarts"), [((), True), ((3888,), False)])
-def test_only_a_port_without_a_listener_needs_a_restart(listening, restarts) -> None:
-    finding = check_rule("etcd", "peer-unreachable", *nodes("13", "closed", listening))
+@pytest.mark.parametrize("rule", ["peer-unreachable", "cannot-rejoin"])
+def test_only_a_port_without_a_listener_needs_a_restart(rule, listening, restarts) -> None:
+    """Otherwise the finding would withhold the fix of its own cause, such as `standalone-server`."""
+    finding = check_rule("etcd", rule, *nodes("13 23", "closed", listening, needed="inbound"))
     assert finding.fix_restarts is restarts
-
-
-def zookeeper_nodes(*arguments):
-    facts, servers = nodes(*arguments), {n: f"h{n}:2888:3888" for n in "123"}
-    for node, server_id in zip(facts, servers, strict=True):
-        election = functions.zookeeper.peer_addresses(servers, None, server_id)[:3]
-        for probe, entry in zip(node["peer_probes"]["probes"], election, strict=True):
-            probe.update(entry)
-    return facts
 
 
 @pytest.mark.parametrize(
     ("broken", "stranded"), [("", None), ("21 31", ("n1",)), ("13 23", None), ("31 32", ("n3",))]
 )
 def test_zookeeper_needs_the_links_from_higher_to_lower_ids(broken, stranded) -> None:
-    finding = check_rule("zookeeper", "cannot-rejoin", *zookeeper_nodes(broken))
+    facts, servers = nodes(broken), {n: f"h{n}:2888:3888" for n in "123"}
+    for node, server_id in zip(facts, servers, strict=True):
+        election = functions.zookeeper.peer_addresses(servers, None, server_id)[:3]
+        for probe, entry in zip(node["peer_probes"]["probes"], election, strict=True):
+            probe.update(entry)
+    finding = check_rule("zookeeper", "cannot-rejoin", *facts)
     assert (finding and finding.nodes) == stranded
 
 

@@ -174,11 +174,6 @@ rules:
     fix_restarts: mode == 'standalone' and nodes | selectattr('mode', 'eq', 'leader') | list
     out_after_restart: true
 
-  # The server with the lowest ID depends on inbound connections, so its own closed election port strands it.
-  cannot-rejoin:
-    extends: true
-    fix_restarts: not broken_links | rejectattr('unbound') | list
-
   absent-voter:
     about: The configuration lists more voters than the inventory, and they are not all connected. They still count towards the quorum.
     kind: placement

@@ -13,8 +13,6 @@ from raftfleet.audit.user_data import merged
 from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.audit import functions
 from tests.audit.given_facts import GivenNode, finding_on
-from tests.audit.helpers import check_rule
-from tests.audit.test_links import zookeeper_nodes
 from tests.products.start_faults import values
 
 if TYPE_CHECKING:
@@ -319,11 +317,3 @@ def test_a_damaged_transaction_log_conflicts_with_the_start() -> None:
     facts = {"data_dir": "", "log_dir": "/log", "properties": {}, "log_damage": "a wrong checksum"}
     finding = finding_on("start-conflicts-with-state", GivenNode("zookeeper", **facts))
     assert finding.observations == ["a wrong checksum"]
-
-
-@pytest.mark.covers("cannot-rejoin")
-@pytest.mark.parametrize(("listening", "restarts"), [((), True), ((3888,), False)])
-def test_a_server_without_its_listener_needs_a_restart(listening, restarts) -> None:
-    """Otherwise the finding would withhold the fix of its own cause, such as `standalone-server`."""
-    facts = zookeeper_nodes("21 31", "closed", listening)
-    assert check_rule("zookeeper", "cannot-rejoin", *facts).fix_restarts is restarts
