@@ -19,6 +19,17 @@ from tests.audit.test_next_start import Node, node  # noqa: F401, TC001 - a fixt
 pytestmark = pytest.mark.root
 
 
+@pytest.fixture
+def port():
+    """A port that has a listener on 127.0.0.7, and on no other address."""
+    # Without the reservation, the kernel can assign the same port to a parallel test on 127.0.0.1.
+    with socket.socket() as reservation:
+        reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reservation.bind(("", 0))
+        with socket.create_server(("127.0.0.7", reservation.getsockname()[1])) as server:
+            yield server.getsockname()[1]
+
+
 def test_a_bind_mount_is_checked_at_its_source(node: Node) -> None:
     (node.data / "key").touch(0o600)
     (node.data / "crt").touch(0o644)
@@ -83,15 +94,13 @@ def test_a_directory_of_the_unit_in_run_has_to_be_created(node: Node, setting: s
     ],
 )
 def test_names_are_resolved_with_the_file_and_user_of_the_node(
-    node: Node, address, mode, probe, problems
+    node: Node, port: int, address, mode, probe, problems
 ) -> None:
     (hosts := node.home / "hosts").write_text(f"{address} own\n")
     hosts.chmod(mode)
     node.script.write_text(f"#!/bin/sh\nOPTS=-Djdk.net.hosts.file={hosts}\n")
-    with socket.create_server(("127.0.0.7", 0)) as server:
-        port = server.getsockname()[1]
-        assert node.problems({"kind": "listen", "value": "own", "port": port}) == problems
-        network = node.check(targets=[("own", port)], timeout=5)["network"]
+    assert node.problems({"kind": "listen", "value": "own", "port": port}) == problems
+    network = node.check(targets=[("own", port)], timeout=5)["network"]
     assert network["probes"][0]["result"] == probe
 
 
@@ -146,12 +155,11 @@ def test_the_scripts_read_a_file_through_the_mounts_of_the_process(node: Node) -
 
 
 @pytest.mark.hosts
-def test_a_listen_name_is_resolved_with_the_hosts_file_of_the_unit(node: Node) -> None:
+def test_a_listen_name_is_resolved_with_the_hosts_file_of_the_unit(node: Node, port: int) -> None:
     (hosts := node.home / "hosts").write_text("127.0.1.1 own\n")
     needs = functions.redis.sentinel_requirements({"bind": "own"}, "")
     (need,) = (need for need in needs if need["kind"] == "listen")
-    with socket.create_server(("127.0.0.7", 0)) as server:
-        need = {**need, "bound_port": server.getsockname()[1]}
-        result = node.check(need, unit=f"BindReadOnlyPaths={hosts}:/etc/hosts")
-    assert "resolves to 127.0.1.1, but the running node listens on 127.0.0.7" in str(result)
+    result = node.check({**need, "bound_port": port}, unit=f"BindReadOnlyPaths={hosts}:/etc/hosts")
+    risks = [problem["text"] for problem in result["problems"] if problem["effect"] == "risk"]
+    assert risks == ["own (bind) resolves to 127.0.1.1, but the running node listens on 127.0.0.7"]
     assert Path("/etc/hosts").read_text() != hosts.read_text()
