@@ -23,9 +23,9 @@ CHANGED = """
         argv: [mariadb, -e, "SET wsrep_on = OFF; UPDATE raftfleet.raftfleet SET value = 'changed' WHERE name LIKE '%-c-%'"]
       when: inventory_hostname == raft.followers[0]
 """
+# Not `wrong clock`: a clock jump is confirmed from an HTTP Date header, and Galera has none.
 MIX_KINDS = (
-    "pause, partition, partition-in, partition-out, kill, "
-    "slow link, full disk, wrong clock, hanging disk, power"
+    "pause, partition, partition-in, partition-out, kill, slow link, full disk, hanging disk, power"
 )
 """CPU load is omitted, because it stalls raftfleet and every other cluster on this machine."""
 
