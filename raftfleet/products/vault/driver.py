@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote, urlsplit
 
@@ -17,9 +18,11 @@ if TYPE_CHECKING:
 
 __all__ = ["VaultClient"]
 
+_RETRY_INTERVAL: Final = 0.2
+_NO_ACTIVE_NODE: Final = "active cluster node not found"
 _REFUSALS: Final = (
     "Vault is sealed",
-    "active cluster node not found",
+    _NO_ACTIVE_NODE,
     "permission denied",
     "rate limit quota exceeded",
 )
@@ -62,9 +65,17 @@ class VaultClient(HttpClient):
         return values
 
     def delete(self, keys: Sequence[str]) -> None:
-        """Delete these secrets with all their versions."""
+        """Delete these secrets with all their versions.
+
+        A standby that was just unsealed takes seconds to find the active node, so a request that
+        fails for that reason is repeated until the timeout.
+        """
+        deadline = time.monotonic() + self.target.timeout
         for key in keys:
             status, content = self._send("DELETE", key)
+            while _NO_ACTIVE_NODE in _reason(status, content) and time.monotonic() < deadline:
+                time.sleep(_RETRY_INTERVAL)
+                status, content = self._send("DELETE", key)
             if status != 204:
                 raise AccessError(_reason(status, content))
 

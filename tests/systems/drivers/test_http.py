@@ -6,14 +6,17 @@ import json
 import threading
 from contextlib import ExitStack, closing, contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.clock import FakeClock
 from raftfleet.products.etcd.driver import EtcdClient
 from raftfleet.products.vault.driver import VaultClient
 from raftfleet.systems import AccessError, Ack, Refused, Unknown
 from raftfleet.systems.client import Target
+from raftfleet.systems.drivers.settings import Settings
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -35,7 +38,7 @@ def responding(status: int, body: str, **headers: str) -> Iterator[tuple[str, li
                 self.end_headers()
                 self.wfile.write(body.encode())
 
-        do_POST = do_GET = do_PUT  # noqa: N815
+        do_POST = do_GET = do_DELETE = do_PUT  # noqa: N815
 
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
@@ -121,3 +124,31 @@ def test_a_proxy_that_returns_404_does_not_make_secrets_look_lost() -> None:
         pytest.raises(AccessError, match="HTTP status 404"),
     ):
         client.read(["k"])
+
+
+NO_ACTIVE_NODE = '{"errors": ["local node not active but active cluster node not found"]}'
+
+
+def test_a_deletion_moves_on_from_a_standby_that_has_not_found_the_active_node(monkeypatch) -> None:
+    monkeypatch.setattr(Settings, "shuffled_servers", lambda settings: [*settings.servers])
+    with (
+        responding(500, NO_ACTIVE_NODE) as (standby, refused),
+        responding(204, "") as (active, deleted),
+        vault(f"{standby},{active}") as client,
+    ):
+        client.delete(["a", "b"])
+    assert refused == ["/v1/cubbyhole/a"]
+    assert deleted == ["/v1/cubbyhole/a", "/v1/cubbyhole/b"]
+
+
+def test_a_deletion_fails_if_no_node_becomes_active(monkeypatch) -> None:
+    clock = FakeClock()
+    fake_time = SimpleNamespace(monotonic=clock.monotonic, sleep=lambda _: clock.advance(10))
+    monkeypatch.setattr("raftfleet.products.vault.driver.time", fake_time)
+    with (
+        responding(500, NO_ACTIVE_NODE) as (standby, refused),
+        vault(standby) as client,
+        pytest.raises(AccessError, match="active cluster node not found"),
+    ):
+        client.delete(["a"])
+    assert len(refused) == 4
