@@ -149,6 +149,7 @@ settings:
 # The query reads only the node's own tables and counters. A deposed leader raises its term just before it changes its role,
 # so each Raft group is read twice, and the second reading counts only if the term has not changed. The queues of
 # `rabbitmq_vhost` have their own names. Other queues are named VHOST_QUEUE. The drills' queues are always observed.
+# The counter of the applied index can stay behind an installed snapshot until the next entry (rabbitmq-server issue 15382).
 status:
   name: metadata
   ask:

@@ -153,6 +153,29 @@ def test_a_drill_names_the_queues_that_were_unavailable(cluster: Cluster) -> Non
     cluster.delete(*ONE_NODE)
 
 
+def test_an_idle_follower_that_installed_a_snapshot_has_caught_up(cluster: Cluster) -> None:
+    member = "{'%2F_idle', node()}"
+
+    def has_snapshot(host: str) -> bool:
+        index = f"maps:get(snapshot_index, ra:key_metrics({member}), 0)"
+        return int(cluster.evaluate(host, index)) > 0
+
+    cluster.declare({"idle": QUORUM})
+    cluster.evaluate("n3", f"ok = ra:stop_server(quorum_queues, {member})")
+    # A checkpoint needs more than 64 entries. That of an empty queue becomes its snapshot.
+    cluster.publish("idle", *[b"x"] * 100)
+    with cluster.channel() as channel:
+        channel.queue_purge("idle")
+    cluster.evaluate("n1", f"ra:cast_aux_command({member}, force_checkpoint)")
+    eventually(lambda: has_snapshot("n1"), 60)
+    cluster.evaluate("n3", f"ok = ra:restart_server(quorum_queues, {member})")
+    eventually(lambda: has_snapshot("n3"), 60)
+    output = cluster.fleet.run("status", "-i", cluster.fleet.inventory)
+    assert output.code == 0, output.text
+    assert " idle " in output.text
+    cluster.delete("idle")
+
+
 def test_the_state_shows_each_kind_of_damage(cluster: Cluster) -> None:
     queues = dict.fromkeys(("consumed", "recreated", "shrunk", "stopped"), QUORUM)
     queues |= {"log": {"x-queue-type": "stream"}, "expiring": {"x-expires": 600_000}, **ONE_NODE}

@@ -9,11 +9,11 @@ Statuses = fun() ->
     Name <- [re:replace(atom_to_binary(Group), {{ ('^' ~ vhost ~ '_') | to_json }}, "", [{return, binary}, unicode])],
     Group == rabbitmq_metadata orelse re:run(Name, Wanted) /= nomatch],
   timer:sleep(1),
-  [{Group, #{name => Name, state => State, term => Term, applied => Applied, learner => Membership /= voter,
+  [{Group, #{name => Name, state => State, term => Term, applied => max(Applied, Snapshot), learner => Membership /= voter,
       leader => case ra_leaderboard:lookup_leader(Group) of {_, Leader} -> Short(Leader); _ -> null end,
       members => case ra_leaderboard:lookup_members(Group) of undefined -> null; All -> [Short(Node) || {_, Node} <- All] end}}
     || {Group, Name, Before = #{term := Term}} <- First,
-      #{state := State, membership := Membership, last_applied := Applied} <-
+      #{state := State, membership := Membership, last_applied := Applied, snapshot_index := Snapshot} <-
         [case Read(Group) of After = #{term := Term} -> After; _ -> Before end],
       not lists:member(State, [init, recover, recovered, noproc, unknown, terminating_leader, terminating_follower])]
 end,
