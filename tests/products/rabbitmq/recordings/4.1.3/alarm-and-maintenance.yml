@@ -4,38 +4,38 @@ rabbitmq:
   disk-free-limit: unchecked
   memory-watermark: unchecked
   resource-alarm:
-    critical: 10.77.192.12
+    critical: 10.77.186.12
     evidence:
     - the node has a memory alarm
   pending-changes:
-    warning: 10.77.192.11, 10.77.192.12
+    warning: 10.77.186.11, 10.77.186.12
     evidence:
-    - '10.77.192.11: disk_free_limit is 600000000 in rabbitmq.conf, but 1194023321 in the running process'
-    - '10.77.192.12: vm_memory_high_watermark is 0.6 in rabbitmq.conf, but 0 in the running process'
+    - '10.77.186.11: disk_free_limit is 600000000 in rabbitmq.conf, but 1190228787 in the running process'
+    - '10.77.186.12: vm_memory_high_watermark is 0.6 in rabbitmq.conf, but 0 in the running process'
     fix_restarts: true
   settings-differ:
-    warning: 10.77.192.11, 10.77.192.12, 10.77.192.13
+    warning: 10.77.186.11, 10.77.186.12, 10.77.186.13
     evidence:
-    - disk_free_limit is 1194023321 on 10.77.192.11; 600000000 on 10.77.192.12, 10.77.192.13
-    - vm_memory_high_watermark is 0.6 on 10.77.192.11, 10.77.192.13; 0 on 10.77.192.12
+    - disk_free_limit is 1190228787 on 10.77.186.11; 600000000 on 10.77.186.12, 10.77.186.13
+    - vm_memory_high_watermark is 0.6 on 10.77.186.11, 10.77.186.13; 0 on 10.77.186.12
     fix_restarts: true
   known-defects:
-    warning: 10.77.192.11, 10.77.192.12, 10.77.192.13
+    warning: 10.77.186.11, 10.77.186.12, 10.77.186.13
     evidence:
     - 'rabbitmq-server#14589 affects 4.1.3: after a partition, a publisher that kept its connection to the partitioned node gets no more confirmations
       (it is fixed in 4.1.5)'
     fix_restarts: true
   near-resource-alarm:
-    warning: 10.77.192.11
+    warning: 10.77.186.11
     evidence:
     - 1.39 GB of disk space are free, and the limit is 1.11 GB
   open-files-limit:
-    warning: 10.77.192.11, 10.77.192.12, 10.77.192.13
+    warning: 10.77.186.11, 10.77.186.12, 10.77.186.13
     evidence:
     - the node is allowed 20000 open files
     fix_restarts: true
   maintenance-mode:
-    warning: 10.77.192.13
+    warning: 10.77.186.13
     evidence:
     - the node is drained
     refuses: node-loss

@@ -1,6 +1,6 @@
 rabbitmq:
   open-files-limit:
-    warning: 10.77.132.11, 10.77.132.12, 10.77.132.13
+    warning: 10.77.123.11, 10.77.123.12, 10.77.123.13
     evidence:
     - the node is allowed 20000 open files
     fix_restarts: true

@@ -1,14 +1,14 @@
 rabbitmq:
   queue-majority-in-one-zone:
-    warning: 10.77.224.11, 10.77.224.12, 10.77.224.13
+    warning: 10.77.93.11, 10.77.93.12, 10.77.93.13
     evidence:
     - the members of payments are rabbit@n1, rabbit@n2, rabbit@n3
   open-files-limit:
-    warning: 10.77.224.11, 10.77.224.12, 10.77.224.13, 10.77.224.14, 10.77.224.15
+    warning: 10.77.93.11, 10.77.93.12, 10.77.93.13, 10.77.93.14, 10.77.93.15
     evidence:
     - the node is allowed 1024 open files
     fix_restarts: true
   feature-flags-disabled:
-    warning: 10.77.224.11, 10.77.224.12, 10.77.224.13, 10.77.224.14, 10.77.224.15
+    warning: 10.77.93.11, 10.77.93.12, 10.77.93.13, 10.77.93.14, 10.77.93.15
     evidence:
     - the feature flag rabbitmq_4.2.0 is disabled
