@@ -148,6 +148,11 @@ def test_a_slot_and_a_table_survive_the_fixes_of_settings_and_a_restart(cluster:
     assert "restarts all replicas" in cluster.findings()["slot-lost-in-failover"].fix
     cluster.configure(slots=DECLARED_SLOT)
     cluster.until_all(HAS_SLOT)
+    # With a loop_wait of 10 s, the DCS can still hold the replicas' state from before the restart.
+    until(
+        lambda: all(cluster.api(host).get("state") == "running" for host in cluster.hosts),
+        "the end of the replicas' restart",
+    )
     cluster.settled()
     cluster.set_parameters(shared_buffers="40MB")
     assert "patronictl switchover" in cluster.findings()["pending-changes"].fix
