@@ -163,6 +163,10 @@ class Cluster(ProductCluster):
     def returning_damaged(self) -> Iterator[str]:
         """The damage is in the data directory, because a container's options cannot be changed."""
         self.on(ALL, f"cd {DATA}/*/member/.. && mkdir proxy && chown --reference member proxy")
+        if self.release == "systemd":
+            # journald attributes messages to a unit only if it saw their process alive (systemd#2913).
+            start = 'ExecStart=/bin/sh -c "echo starting; journalctl --sync; exec /usr/bin/etcd"'
+            self.on(ALL, drop_in("User=root", "ExecStart=", start))
         self.undamaged = TWO
         yield "member and proxy directories exist"
 
