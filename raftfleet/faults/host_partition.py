@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
-from typing import TYPE_CHECKING, ClassVar, Final
+from itertools import product
+from typing import TYPE_CHECKING, ClassVar
 
 from raftfleet.cluster.hosts.host_faults import FaultPlan
-from raftfleet.errors import RaftfleetError
 
 from .host_fault import HostFault, functions_of
 from .link_ends import peer_address
+from .link_probes import Probe, all_blocked, working_probes
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -20,8 +19,6 @@ if TYPE_CHECKING:
     from .link_ends import LinkEnd
 
 __all__ = ["HostPartition"]
-
-_CONNECT_WITHIN: Final = 0.4
 
 
 class HostPartition(HostFault):
@@ -45,7 +42,7 @@ class HostPartition(HostFault):
         self._peers = tuple(peers)
         self._outside = outside
         self._direction = direction
-        self._open: list[tuple[str, tuple[str, int]]] = []
+        self._probes: list[Probe] = []
 
     def missing(self, control: TaskControl) -> str:
         """Return why the hosts cannot be partitioned, or "" if they can."""
@@ -57,8 +54,8 @@ class HostPartition(HostFault):
 
     def inject(self, control: TaskControl) -> bool:
         """Install the firewall rules, and return whether test connections confirm their effect."""
-        probes = dict.fromkeys(end.probes[0] for end in self._outside if end.network.listeners)
-        self._open = _working(control, [(node, probe) for node in self.targets for probe in probes])
+        running = [end for end in self._outside if end.network.listeners]
+        self._probes = working_probes(control, list(product(self.targets, running)))
         return super().inject(control)
 
     def plan(self, control: TaskControl) -> FaultPlan:
@@ -80,25 +77,10 @@ class HostPartition(HostFault):
             functions_of("link", "host_partition"),
             dict.fromkeys(self.targets, variables),
             self._peers,
-            lambda: bool(self._open) and not _working(control, self._open),
+            lambda: all_blocked(control, self._probes),
             does=dict.fromkeys(
                 self.targets,
                 f"partition its host, on all ports except SSH, from {', '.join(addresses)}",
             ),
             rights=("network",),
         )
-
-
-def _working(
-    control: TaskControl, links: Sequence[tuple[str, tuple[str, int]]]
-) -> list[tuple[str, tuple[str, int]]]:
-    """Return the (node, (address, port)) pairs for which the node's host can open a connection."""
-
-    def connects(link: tuple[str, tuple[str, int]]) -> bool:
-        with suppress(OSError, RaftfleetError):
-            control.transport(link[0]).tunnel(*link[1], timeout=_CONNECT_WITHIN).close()
-            return True
-        return False
-
-    with ThreadPoolExecutor(len(links) or 1, "connect") as pool:
-        return [link for link, works in zip(links, pool.map(connects, links), strict=True) if works]

@@ -13,10 +13,9 @@ from raftfleet.errors import RaftfleetError
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from raftfleet.cluster import TaskControl
-    from raftfleet.journal.values import Port
     from raftfleet.systems import Node
 
 __all__ = ["LinkEnd", "link_ends", "peer_address", "runs_on_controller"]
@@ -29,14 +28,14 @@ class LinkEnd(Record, frozen=True):
         machine: The SSH address and port of the node's host.
         addresses: The IP addresses and host names under which peers may reach the node.
         ports: The node's configured ports, and any others on which its process listens.
-        probes: The (address, port) pairs that a test connection can use, the most likely first.
+        probes: The addresses that a test connection can use, by port. The preferred port is first.
         network: The addresses and listening sockets that the node's host reported.
     """
 
     machine: str
     addresses: tuple[str, ...]
     ports: tuple[int, ...]
-    probes: tuple[tuple[str, int], ...]
+    probes: Mapping[int, Sequence[str]]
     network: NodeNetwork
 
 
@@ -80,13 +79,12 @@ def link_ends(control: TaskControl, names: Collection[str], *, query: bool) -> d
         ssh = node.identity.machine.rpartition(":")[2]
         ports = [port for port in control.system.ports(node) if str(port.number) != ssh]
         numbers = [*(port.number for port in ports), *(port for _, port in network.listeners)]
-        ends[name] = LinkEnd(
-            node.identity.machine,
-            addresses,
-            tuple(dict.fromkeys(_without_shared(control, node, numbers))),
-            _probes(addresses, ports, network),
-            network,
+        matched = tuple(dict.fromkeys(_without_shared(control, node, numbers)))
+        tcp = [port.number for port in ports if port.protocol == "tcp"]
+        probes = _probes(addresses, matched, network) or dict.fromkeys(
+            (number for number in tcp if number in matched), addresses[:1]
         )
+        ends[name] = LinkEnd(node.identity.machine, addresses, matched, probes, network)
     return ends
 
 
@@ -112,19 +110,19 @@ def _without_shared(control: TaskControl, node: Node, numbers: Sequence[int]) ->
 
 
 def _probes(
-    addresses: Sequence[str], ports: Sequence[Port], network: NodeNetwork
-) -> tuple[tuple[str, int], ...]:
-    """Return the (address, port) pairs at which another host can open a test connection to a node.
+    addresses: Sequence[str], ports: Sequence[int], network: NodeNetwork
+) -> dict[int, Sequence[str]]:
+    """Return the addresses on which a node listens for other hosts, by port.
 
-    Only the first port that is open to other hosts is used. That is usually the client port, where
-    products do not log a connection that sends nothing as an error.
+    The first port is usually the client port, where products do not log a connection that sends
+    nothing as an error.
     """
-    numbers = [port.number for port in ports if port.protocol == "tcp"]
-    for number in numbers:
-        bound = network.bound_to(number)
+    probes: dict[int, Sequence[str]] = {}
+    for port in ports:
+        bound = network.bound_to(port)
         if reachable := [address for address in addresses if "" in bound or address in bound]:
-            return tuple((address, number) for address in reachable)
-    return ((addresses[0], numbers[0]),)
+            probes[port] = reachable
+    return probes
 
 
 def runs_on_controller(node: Node) -> bool:

@@ -2,15 +2,11 @@
 
 from __future__ import annotations
 
-import time
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
-from typing import TYPE_CHECKING, ClassVar, Self
-
-from raftfleet.errors import RaftfleetError
+from typing import TYPE_CHECKING, Self
 
 from .host_fault import HostFault, functions_of
 from .link_ends import link_ends, peer_address, runs_on_controller
+from .link_probes import Probe, working_probes
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -30,22 +26,17 @@ class LinkFault(HostFault):
     not count as confirmation.
 
     Attributes:
-        connect_within: The timeout of a test connection, in seconds.
-        concurrently: Whether the test connections are opened in parallel, which slows them down.
-        before: The seconds that each test connection took before the fault, or None if it failed.
+        probes: The test connections that worked before the fault.
     """
 
     peers: tuple[str, ...]
-    connect_within: ClassVar[float]
-    concurrently: ClassVar[bool]
 
     def __init__(self, targets: Sequence[str], peers: Sequence[str]) -> None:
         self.targets = tuple(targets)
         self.peers = tuple(peers)
         self._ends: dict[str, LinkEnd] = {}
         self._tried = self.peers
-        self._routes: dict[tuple[str, str], tuple[str, int]] = {}
-        self.before: list[float | None] = []
+        self.probes: list[Probe] = []
 
     @classmethod
     def for_prerequisite_check(cls, nodes: Sequence[str]) -> Self:
@@ -55,13 +46,15 @@ class LinkFault(HostFault):
     def inject(self, control: TaskControl) -> bool:
         """Inject the network fault, and return whether test connections confirm its effect.
 
-        Connection times between the hosts are measured before and after the injection.
+        Raises `PrerequisiteError` and changes nothing if no test connection works beforehand.
         """
         self._ends = link_ends(control, [node.name for node in control.nodes], query=True)
         away = control.host_faults.nodes_with("partition")  # probes to them would only time out
         self._tried = tuple(peer for peer in self.peers if peer not in away) or self.peers
-        self._routes = {}
-        self.before = self.baseline(control)
+        if any(self.remote_peers(control, target) for target in self.targets):
+            links = [(source, self._ends[node]) for source, node in self.links(control)]
+            self.probes = working_probes(control, links)
+        self.measure_baseline(control)
         return super().inject(control)
 
     def ends(self, control: TaskControl) -> dict[str, LinkEnd]:
@@ -72,12 +65,8 @@ class LinkFault(HostFault):
         """
         return self._ends or link_ends(control, [node.name for node in control.nodes], query=False)
 
-    def baseline(self, control: TaskControl) -> list[float | None]:
-        """Measure the TCP connection time between target nodes and peers before the fault.
-
-        Returns the seconds for each test connection, or None for a connection that failed.
-        """
-        return self.connections(control)
+    def measure_baseline(self, control: TaskControl) -> None:
+        """Take any further measurement that has to precede the fault."""
 
     def missing(self, control: TaskControl) -> str:
         """Return why the network fault cannot be injected, or "" if it can.
@@ -135,32 +124,6 @@ class LinkFault(HostFault):
             if peer in self._tried
         ]
         return [*pairs, *((peer, target) for target, peer in pairs)]
-
-    def connections(self, control: TaskControl) -> list[float | None]:
-        """Open a test connection in each direction between every target node and every peer.
-
-        Returns the seconds that each took, or None for a connection that failed.
-        """
-        links = self.links(control)
-        with ThreadPoolExecutor(len(links) or 1 if self.concurrently else 1, "connect") as pool:
-            return list(pool.map(lambda link: self._connect(control, *link), links))
-
-    def _connect(self, control: TaskControl, source: str, destination: str) -> float | None:
-        """Return the seconds needed to connect from one node's host to another node, or None.
-
-        The first address that works is used for all later test connections over the same link.
-        """
-        link = (source, destination)
-        known = self._routes.get(link)
-        probes = (known,) if known else self.ends(control)[destination].probes
-        self._routes[link] = probes[0]
-        for probe in probes:
-            began = time.monotonic()
-            with suppress(OSError, RaftfleetError):
-                control.transport(source).tunnel(*probe, timeout=self.connect_within).close()
-                self._routes[link] = probe
-                return time.monotonic() - began
-        return None
 
 
 def _listed(ports: Sequence[int]) -> str:

@@ -10,6 +10,7 @@ from raftfleet.journal.values import Chooser
 
 from .host_fault import queue_program
 from .link_fault import LinkFault
+from .link_probes import all_blocked
 from .shared_host import connections_to_cut, why_inseparable
 
 if TYPE_CHECKING:
@@ -27,8 +28,6 @@ class Partition(LinkFault):
     """A fault that drops the traffic between the target nodes and their peers."""
 
     kind: ClassVar[str] = "partition"
-    connect_within: ClassVar[float] = 0.4
-    concurrently: ClassVar[bool] = True
 
     def __init__(
         self, targets: Sequence[str], peers: Sequence[str], direction: str = "both"
@@ -46,7 +45,7 @@ class Partition(LinkFault):
             self.functions(),
             {node: {**self.variables(control, node), "drops": drops} for node in self.targets},
             self.peers,
-            lambda: self._cut(control),
+            lambda: all_blocked(control, self.probes),
             rights=("network",),
         )
 
@@ -103,20 +102,10 @@ class Partition(LinkFault):
 
         No connection is tested from a target node that shares its host with an unaffected node. On
         such a host only the target's own processes are blocked, so a test over SSH would succeed.
+        Within one host, the firewall script confirms the partition by counting dropped packets.
         """
         return [
             (source, destination)
             for source, destination in super().links(control)
             if source not in self.targets or not self._neighbours(control, source)
         ]
-
-    def _cut(self, control: TaskControl) -> bool:
-        """Return whether test connections confirm the partition between hosts.
-
-        At least one must have succeeded before the fault, and all must fail now. Within one host,
-        the firewall script confirms the partition instead, by counting the dropped packets.
-        """
-        if not any(self.remote_peers(control, target) for target in self.targets):
-            return True
-        could = any(took is not None for took in self.before)
-        return could and all(took is None for took in self.connections(control))

@@ -8,6 +8,7 @@ from raftfleet.cluster.hosts.host_faults import FaultPlan
 
 from .host_fault import queue_program
 from .link_fault import LinkFault
+from .link_probes import connection_time
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -19,6 +20,7 @@ __all__ = ["SlowLink"]
 _MIN_OBSERVED_FRACTION: Final = 0.8
 """Test connections must slow down by this fraction of the injected delay to confirm the fault."""
 _TRIES: Final = 20
+_TIMEOUT: Final = 5.0
 
 
 class SlowLink(LinkFault):
@@ -29,8 +31,6 @@ class SlowLink(LinkFault):
     """
 
     kind: ClassVar[str] = "slow-link"
-    connect_within: ClassVar[float] = 5.0
-    concurrently: ClassVar[bool] = False
 
     def __init__(
         self,
@@ -42,6 +42,7 @@ class SlowLink(LinkFault):
     ) -> None:
         super().__init__(targets, peers)
         self.delay, self.jitter, self.loss = delay, jitter, loss
+        self.before: list[float | None] = []
 
     def plan(self, control: TaskControl) -> FaultPlan:
         """Return the shell script that slows the network links, and its inputs for each node."""
@@ -66,10 +67,14 @@ class SlowLink(LinkFault):
             rights=("network",),
         )
 
-    def baseline(self, control: TaskControl) -> list[float | None]:
+    def connections(self, control: TaskControl) -> list[float | None]:
+        """Return the seconds that each test connection takes. In parallel, they would be slower."""
+        return [connection_time(control, probe, _TIMEOUT) for probe in self.probes]
+
+    def measure_baseline(self, control: TaskControl) -> None:
         """Measure each link's TCP connection time before the fault, as the basis for comparison.
 
-        Each link is measured repeatedly and the fastest time is returned, because load on a machine
+        Each link is measured repeatedly and the fastest time is kept, because load on a machine
         can only make a connection slower. A link that is down yields None.
         """
         close = (1 - _MIN_OBSERVED_FRACTION) / 2 * self._least
@@ -82,7 +87,7 @@ class SlowLink(LinkFault):
                 for fastest in links
             ):
                 break
-        return [fastest[0] if fastest else None for fastest in links]
+        self.before = [fastest[0] if fastest else None for fastest in links]
 
     @property
     def _least(self) -> float:

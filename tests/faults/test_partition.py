@@ -10,6 +10,7 @@ from typing import Any, cast
 import pytest
 
 from raftfleet.cluster.inspection.node_network import Listener, NodeNetwork
+from raftfleet.errors import ForwardingError, PrerequisiteError, UnreachableError
 from raftfleet.faults import Partition, SlowLink
 from raftfleet.journal.values import Chooser, NodeIdentity, Port, Votes
 from raftfleet.systems import Node
@@ -23,8 +24,10 @@ def node_at(name: str, address: str, **variables: object) -> Node:
 class Links:
     """Two fake hosts that can connect to each other until they are partitioned."""
 
-    def __init__(self, *, forwards: bool, cuts: bool) -> None:
-        self.open, self.cuts = forwards, cuts
+    other_clusters = SimpleNamespace(is_real=True)
+
+    def __init__(self, *, cuts: bool) -> None:
+        self.open, self.cuts = True, cuts
         self.system = SimpleNamespace(ports=lambda _: [Port("peer", 7000)])
         self.host_faults = SimpleNamespace(
             inject=self.inject, nodes_with=lambda _: (), network_of=lambda _: NodeNetwork()
@@ -47,16 +50,9 @@ class Links:
         return cast("bool", plan.in_effect())
 
 
-@pytest.mark.parametrize(
-    ("forwards", "cuts", "seen"),
-    [(True, True, True), (True, False, False), (False, True, False)],
-    ids=["cut", "does nothing", "SSH forwards no connections"],
-)
-def test_a_partition_is_confirmed_only_if_a_working_connection_now_fails(
-    forwards: bool, cuts: bool, seen: bool
-) -> None:
-    links = Links(forwards=forwards, cuts=cuts)
-    assert Partition(["n1"], ["n2"]).inject(cast("Any", links)) is seen
+@pytest.mark.parametrize("cuts", [True, False])
+def test_a_partition_is_confirmed_only_if_a_working_connection_now_fails(cuts: bool) -> None:
+    assert Partition(["n1"], ["n2"]).inject(cast("Any", Links(cuts=cuts))) is cuts
 
 
 class Hosts:
@@ -65,10 +61,14 @@ class Hosts:
     A node's variable `ports` holds its configured ports.
     """
 
+    other_clusters = Links.other_clusters
+
     def __init__(self, *nodes: tuple[Node, NodeNetwork], votes: Votes | None = None) -> None:
         self.nodes = [node for node, _ in nodes]
         self.node = {node.name: node for node in self.nodes}.__getitem__
-        self.unroutable: set[str] = set()
+        self.unroutable: set[str | int] = set()
+        self.error: Exception = OSError("no connection")
+        self.round_trip = 0.0
         self.probed: set[tuple[str, str, int]] = set()
         self.variables: dict[str, dict[str, str]] = {}
         self.system = SimpleNamespace(
@@ -84,9 +84,9 @@ class Hosts:
         )
 
     def transport(self, source: str) -> Any:
-        def connect(address: str, port: int, **_: object) -> Any:
-            if self.variables or address in self.unroutable:
-                raise OSError("no connection")
+        def connect(address: str, port: int, timeout: float) -> Any:
+            if self.variables or self.unroutable & {address, port} or timeout < self.round_trip:
+                raise self.error
             self.probed.add((source, address, port))
             return SimpleNamespace(close=lambda: None)
 
@@ -128,6 +128,41 @@ def test_a_partition_is_confirmed_if_the_hosts_cannot_reach_each_others_ssh_addr
     hosts.unroutable = {"203.0.113.1", "203.0.113.2"}
     assert Partition(["n1"], ["n2"]).inject(cast("Any", hosts))
     assert hosts.probed == {("n1", "198.51.100.2", 1), ("n2", "198.51.100.1", 1)}
+
+
+def with_two_ports() -> Hosts:
+    network = NodeNetwork((), (Listener("", 1), Listener("", 2)))
+    return Hosts(*((node_at(f"n{i}", f"203.0.113.{i}", ports=[1, 2]), network) for i in (1, 2)))
+
+
+@pytest.mark.parametrize("round_trip", [0.0, 0.6])
+def test_the_peer_port_is_probed_if_a_firewall_blocks_the_client_port(round_trip: float) -> None:
+    hosts = with_two_ports()
+    hosts.unroutable, hosts.round_trip = {1}, round_trip
+    assert Partition(["n1"], ["n2"]).inject(cast("Any", hosts))
+    assert hosts.probed == {("n1", "203.0.113.2", 2), ("n2", "203.0.113.1", 2)}
+
+
+@pytest.mark.parametrize("kind", [Partition, SlowLink])
+@pytest.mark.parametrize(
+    ("error", "setting"),
+    [(TimeoutError(), "raft_peer_address"), (ForwardingError("prohibited"), "AllowTcpForwarding")],
+)
+def test_a_fault_that_could_not_be_confirmed_is_not_injected(
+    kind: type[Partition | SlowLink], error: Exception, setting: str
+) -> None:
+    hosts = with_two_ports()
+    hosts.unroutable, hosts.error = {1, 2}, error
+    with pytest.raises(PrerequisiteError, match=setting):
+        kind(["n1"], ["n2"]).inject(cast("Any", hosts))
+    assert not hosts.variables
+
+
+def test_a_lost_ssh_connection_does_not_confirm_a_partition() -> None:
+    hosts = with_two_ports()
+    hosts.error = UnreachableError("connection lost")
+    with pytest.raises(UnreachableError):
+        Partition(["n1"], ["n2"]).inject(cast("Any", hosts))
 
 
 def instance(name: str, host: int, port: int) -> tuple[Node, NodeNetwork]:

@@ -28,7 +28,9 @@ def test_a_busy_machine_does_not_hide_the_delay(
         def connections(self, control: object) -> list[float | None]:  # noqa: ARG002
             return [next(answers, None)]
 
-    assert Link(["n1"], ["n2"], delay=0.02).baseline(cast("Any", None)) == [baseline]
+    link = Link(["n1"], ["n2"], delay=0.02)
+    link.measure_baseline(cast("Any", None))
+    assert link.before == [baseline]
     assert next(answers, None) is None
 
 

@@ -66,10 +66,11 @@ class Idle(Scene):
 
     def __init__(self, **replies: str) -> None:
         super().__init__()
-        links = Links(forwards=True, cuts=False)
+        links = Links(cuts=False)
         self.host_faults = Hosts(self.recorder, **replies).faults  # type: ignore[assignment]
         self.host_faults.network_of = links.host_faults.network_of
         self.transport = links.transport
+        self.other_clusters = SimpleNamespace(**vars(self.other_clusters), is_real=True)
         self.nodes = tuple(map(toy, (1, 2)))  # type: ignore[assignment]
         dated = Dated(0)
         folder = {"data_folders": lambda _: ("/data",)}
