@@ -10,7 +10,7 @@ from xdist.scheduler import LoadFileScheduling
 from tests.products import DIRECTORY, LIVE_FILES
 from tests.requirements import STRICT
 
-pytest_plugins = ["tests.failed_runs"]
+pytest_plugins = ["tests.kept_runs"]
 pytest.register_assert_rewrite("tests.products.contract", "tests.products.cluster")
 
 # Beside a restarting RabbitMQ node, Patroni's drills have long observation gaps. Those of Redis pass.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import os
 import subprocess
 import sys
@@ -31,7 +32,9 @@ def test_passes(record_property):
 @pytest.mark.hosts
 def test_fails(tmp_path):
     (tmp_path / "runs/2-crash/logs").mkdir(parents=True)
+    (tmp_path / "runs/2-crash/journal.jsonl").write_text("failed" if FIRST else "passed")
     (tmp_path / "runs/2-earlier").mkdir()
+    (tmp_path / "runs/2-earlier/journal.jsonl").touch()
     os.utime(tmp_path / "runs/2-earlier", (0, 0))
     assert not FIRST
 
@@ -50,9 +53,10 @@ def test_an_interrupted_check_resumes_with_the_tests_that_have_not_passed(tmp_pa
     (tmp_path / "test_it.py").write_text(TESTS)
     subprocess.run(["git", "init", "-q"], cwd=tmp_path, check=True)
     environment = os.environ | {
-        "PYTEST_ADDOPTS": "-p tests.failed_runs --basetemp=temporary",
+        "PYTEST_ADDOPTS": "-p tests.kept_runs --basetemp=temporary",
         "PYTHONPATH": str(REPOSITORY),
         "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
+        "RAFTFLEET_TEST_JOURNALS": str(tmp_path / "kept"),
     }
 
     def run(*options: str) -> Progress:
@@ -68,6 +72,8 @@ def test_an_interrupted_check_resumes_with_the_tests_that_have_not_passed(tmp_pa
     second = run(*first.remaining)
     assert (second.is_complete, second.versions) == (True, {"etcd": "3.4"})
     assert {path.name for path in tmp_path.glob(".failed-tests/*/*")} == {"2-crash", "call.log"}
+    (journal,) = tmp_path.glob("kept/*/*/*")
+    assert gzip.decompress(journal.read_bytes()) == b"passed"
     (tmp_path / "test_it.py").write_text(TESTS.replace("3.4", "3.5"))
     assert second.discard_outdated("", Digests(tmp_path)) == {"test"}
     assert second.remaining == ["test_it.py::test_passes"]
