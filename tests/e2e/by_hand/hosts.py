@@ -18,6 +18,7 @@ import yaml
 
 from raftfleet import sandbox
 from tests.e2e.conftest import sandbox_hosts
+from tests.e2e.hardening import LOGIN, Hardening, harden
 from tests.requirements import need
 
 if TYPE_CHECKING:
@@ -35,6 +36,7 @@ Host *
   BatchMode yes
   KexAlgorithms curve25519-sha256
 """
+LOGIN_CONFIG = "login_ssh_config"
 NEW_KEY = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
 
 
@@ -52,9 +54,16 @@ class Hosts:
 
     fleet: Fleet
     addresses: dict[str, str]
+    hardening: Hardening | None = None
 
     def __iter__(self) -> Iterator[str]:
         return iter(self.addresses)
+
+    def ssh_address(self, host: str) -> str:
+        """Return the address that raftfleet is given. It differs only with a data network."""
+        if self.hardening:
+            return self.hardening.ssh_address(sandbox.load(self.fleet.name).host(host))
+        return self.addresses[host]
 
     def on(self, host: str, line: str) -> str:
         """Run a shell command as root on a host, and return its output."""
@@ -102,7 +111,7 @@ class Hosts:
 
     def init(self, *options: str) -> Output:
         """Run `raftfleet init` with the hosts' addresses. It writes `hosts.yml`."""
-        return self.fleet.run("init", *self.addresses.values(), *options)
+        return self.fleet.run("init", *map(self.ssh_address, self), *options)
 
     def credentials(self, **variables: object) -> None:
         """Write variables to `group_vars/all.yml`, the only file that a test is allowed to edit."""
@@ -124,12 +133,12 @@ class Hosts:
         if not self.fleet.inventory.exists():
             output = self.init()
             assert output.code == 0, output.text
-        before = self.addresses[leader()]
+        before = self.ssh_address(leader())
         output = self.drill("crash")
         assert output.code == 0, output.text
         summary = self.fleet.summary()
         failover = next(found for found in summary["failovers"] if group in {"", found["group"]})
-        reported = (before, self.addresses[leader()])
+        reported = (before, self.ssh_address(leader()))
         assert (failover["victim"], failover["new_leader"]) == reported, (failover, reported)
         return summary
 
@@ -151,16 +160,31 @@ def only(hosts: Hosts, is_leader: Callable[[str], bool]) -> str:
 
 
 @contextmanager
-def empty_hosts(folder: Path, product: str, *options: str) -> Iterator[Hosts]:
-    """Create the hosts, and an `ansible.cfg` with the SSH settings for them in ``folder``."""
+def empty_hosts(
+    folder: Path, product: str, *options: str, hardening: Hardening | None = None
+) -> Iterator[Hosts]:
+    """Create the hosts, and an `ansible.cfg` with the SSH settings for them in ``folder``.
+
+    The file `ssh_config` logs in as root. On hardened hosts, raftfleet uses `LOGIN_CONFIG` instead.
+    """
     name = f"hand-{product}-{os.getpid()}"
-    with sandbox_hosts(folder, name, *options, systemd=True) as (fleet, text):
-        inventory = yaml.safe_load(text)["all"]
-        login, hosts = inventory["vars"], inventory["children"]["raft"]["hosts"]
-        known_hosts = (
-            login["ansible_ssh_common_args"].partition("UserKnownHostsFile=")[2].split()[0]
-        )
-        key = login["ansible_ssh_private_key_file"]
-        fleet.write("ssh_config", SSH_CONFIG.format(key=key, known_hosts=known_hosts))
-        fleet.write("ansible.cfg", "[ssh_connection]\nssh_common_args = -F ssh_config\n")
-        yield Hosts(fleet, {host: values["ansible_host"] for host, values in hosts.items()})
+    if hardening and hardening.bastion:
+        options = ("--hosts", "4", *options)
+    with sandbox_hosts(folder, name, *options, systemd=True) as (fleet, _):
+        made = sandbox.load(name)
+        as_root = SSH_CONFIG.format(key=made.key_file, known_hosts=made.known_hosts)
+        config, nodes = fleet.write("ssh_config", as_root), made.hosts
+        if hardening:
+            harden(made, hardening)
+            config = fleet.write(LOGIN_CONFIG, _login_settings(made, hardening) + as_root)
+            nodes = hardening.nodes(made)
+        fleet.write("ansible.cfg", f"[ssh_connection]\nssh_common_args = -F {config.name}\n")
+        yield Hosts(fleet, {host.name: host.address for host in nodes}, hardening)
+
+
+def _login_settings(made: sandbox.Sandbox, hardening: Hardening) -> str:
+    jump = made.hosts[-1].address if hardening.bastion else "none"
+    return f"User {LOGIN}\n" + "".join(
+        f"Host {hardening.ssh_address(host)}\n  HostKeyAlias {host.name}\n  ProxyJump {jump}\n"
+        for host in hardening.nodes(made)
+    )

@@ -1,0 +1,95 @@
+"""Hardens sandbox hosts as a company would. harden.sh has the settings, which last until a reboot.
+
+raftfleet logs in as `LOGIN`. A test still runs its own commands as root.
+"""
+
+from __future__ import annotations
+
+import shlex
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from ipaddress import ip_address
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from tests.requirements import need
+
+if TYPE_CHECKING:
+    from raftfleet.sandbox import Sandbox, SandboxHost
+
+LOGIN = "ops"
+
+
+@dataclass(frozen=True)
+class Hardening:
+    """The settings that differ between hardened clusters. Ports are lists such as "80, 90-99"."""
+
+    client_ports: str
+    peer_ports: str = ""
+    """The ports that only the cluster's own hosts can reach."""
+    sudoers: str = f"{LOGIN} ALL=(ALL) NOPASSWD: ALL"
+    unix_groups: str = ""
+    """The login's supplementary Unix groups, separated by commas."""
+    bastion: bool = False
+    """Whether the sandbox's last host is a bastion that forwards only to port 22.
+
+    The nodes then accept the login only from there, and clients only from `application_address`.
+    """
+    data_network: bool = False
+    """Whether the controller can reach only SSH, at each host's separate management address."""
+
+    def ssh_address(self, host: SandboxHost) -> str:
+        # It is within the sandbox's subnet, so that no packet can take the default route.
+        return str(ip_address(host.address) + 190) if self.data_network else host.address
+
+    def nodes(self, made: Sandbox) -> tuple[SandboxHost, ...]:
+        return made.hosts[:-1] if self.bastion else made.hosts
+
+
+def application_address(made: Sandbox) -> str:
+    """Return the source address with which a test's own client reaches nodes behind a bastion."""
+    return str(ip_address(made.gateway) + 1)
+
+
+def harden(made: Sandbox, hardening: Hardening) -> None:
+    """Harden all hosts of a sandbox, with or without systemd."""
+    need("sudo")
+
+    def apply(host: SandboxHost) -> None:
+        command = made.ssh_argv(host.name, [_script(made, host, hardening)])
+        result = subprocess.run(command, input="", capture_output=True, text=True, check=False)
+        assert result.returncode == 0, f"{host.name}: {result.stdout}{result.stderr}"
+
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(apply, made.hosts))
+    if hardening.bastion:
+        address = f"{application_address(made)}/24"
+        subprocess.run(["ip", "address", "add", address, "dev", made.bridge], check=True)
+
+
+def _script(made: Sandbox, host: SandboxHost, hardening: Hardening) -> str:
+    if host in hardening.nodes(made):
+        sshd = f"AllowUsers root {LOGIN}@{made.hosts[-1].address if hardening.bastion else '*'}"
+        sudoers, firewall = hardening.sudoers, _firewall(made, host, hardening)
+    else:
+        sshd, sudoers, firewall = "AllowTcpForwarding local\nPermitOpen *:22", "", ""
+    variables = {"login": LOGIN, "sudoers": sudoers, "sshd": sshd, "firewall": firewall}
+    lines = [f"{name}={shlex.quote(value)}" for name, value in variables.items()]
+    lines.append(Path(__file__).with_name("harden.sh").read_text())
+    if hardening.unix_groups:
+        lines.append(f"usermod --groups {hardening.unix_groups} {LOGIN}")
+    if hardening.data_network:
+        lines.append(f"ip address add {hardening.ssh_address(host)}/26 dev eth0")
+    return "\n".join(lines)
+
+
+def _firewall(made: Sandbox, host: SandboxHost, hardening: Hardening) -> str:
+    peers = ", ".join(node.address for node in hardening.nodes(made))
+    is_private = hardening.bastion or hardening.data_network
+    clients = f"{peers}, {application_address(made)}" if is_private else made.subnet
+    return "\n".join(
+        f"ip saddr {{ {sources} }} ip daddr {host.address} tcp dport {{ {ports} }} accept"
+        for sources, ports in ((clients, hardening.client_ports), (peers, hardening.peer_ports))
+        if ports
+    )
