@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.clock import SystemClock
 from raftfleet.cluster.hosts.host_shell import host_script, number, plain
+from raftfleet.cluster.inspection.hidden_processes import HIDDEN_NODE
 from raftfleet.cluster.supervisors import ExternalContainer, ExternalPod, unit_of
 from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
 from raftfleet.systems.queries import Response
@@ -146,7 +147,9 @@ def _restart_facts(reply: Reply, *, in_container: bool) -> dict[str, Any]:
 def _process_facts(reply: Reply, *, responds: bool) -> dict[str, Any]:
     if "open_files" not in reply:
         process = reply.last("running")
-        if process:
+        if process and "hidepid" in reply:
+            unknown = UnknownFactError(HIDDEN_NODE, ROOT)
+        elif process:
             unknown = UnknownFactError("the login user cannot inspect the node's process", ROOT)
         elif responds:
             unknown = UnknownFactError("the node's supervisor does not report its process")

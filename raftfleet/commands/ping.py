@@ -105,5 +105,5 @@ def _with_privileges(session: Session, host: Host, health: Health, transport: Tr
     refused = [
         str(privilege) for privilege in missing if privilege.use in {"start", "stop", "kill"}
     ]
-    lacks = tuple(privilege.message for privilege in missing if privilege.use == "ask")
+    lacks = tuple(privilege.message for privilege in missing if privilege.use in {"ask", "see"})
     return replace(health, become="root", become_fails="; ".join(refused), lacks=lacks)

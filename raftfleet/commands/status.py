@@ -16,6 +16,7 @@ from raftfleet.cluster import (
     refusals,
     status_errors,
 )
+from raftfleet.cluster.inspection.hidden_processes import HIDDEN_NODE
 from raftfleet.errors import ExitCode, worst
 from raftfleet.journal import ProcessState, failover_obstacles
 from raftfleet.journal.agreement import stalled_replicas
@@ -59,6 +60,8 @@ def look_at_cluster(session: Session) -> ClusterStatus:
     refused = refusals(control.system, control.accesses(), writes=False) if trouble else []
     names = control.cluster.names
     notes = []
+    if hidden := [name for name in names if control.cluster.process(name).hidden]:
+        notes.append(f"{', '.join(hidden)}: {HIDDEN_NODE}")
     if len(before.nodes_in_state(ProcessState.DOWN)) == len(names):
         notes.append(f"no node is up: start them with {_command('up', session.options)}")
     else:

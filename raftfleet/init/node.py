@@ -28,6 +28,7 @@ from raftfleet.journal.values import Role
 from raftfleet.record import Record
 from raftfleet.redaction import secrets_in
 from raftfleet.systems.protocol import AccessError
+from raftfleet.transport.sudo import ROOT_IF_PERMITTED
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -208,10 +209,14 @@ def _commands_for(name: str, running: RunningNode, transport: Transport) -> dict
     """
     place = running.place
     if running.pid:
-        try:
-            return {ExternalCommands.variable: unsupervised_commands(transport, running.pid)}
-        except TaskError as error:
-            place += f", and {error.message}"
+        for become in (None, ROOT_IF_PERMITTED):  # only root can inspect another user's process
+            try:
+                commands = unsupervised_commands(transport, running.pid, become)
+            except TaskError as error:
+                place = f"{running.place}, and {error.message}"
+            else:
+                sudo = {"ansible_become": True} if become else {}
+                return {ExternalCommands.variable: commands, **sudo}
     raise TaskError(
         f"{name}: {running.program} runs {place}. `raftfleet init` therefore cannot write the commands that stop and start it",
         hint=f"specify the commands yourself and try again: -e '{{{ExternalCommands.variable}: {{start: COMMAND, "

@@ -10,6 +10,7 @@ from raftfleet.errors import UnreachableError
 from raftfleet.inventory import load_yaml
 from raftfleet.products import product_sections
 from raftfleet.transport import Command
+from raftfleet.transport.sudo import ROOT_IF_PERMITTED
 
 from .search import in_parallel
 
@@ -17,21 +18,21 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from raftfleet.systems import System
+    from raftfleet.transport import Transport
 
     from .cluster import FoundCluster
 
 __all__ = ["other_databases"]
 
-_PROCESSES: Final = Command("cat /proc/[0-9]*/comm 2>/dev/null | sort -u")
+_PROCESSES: Final = "cat /proc/[0-9]*/comm 2>/dev/null | sort -u; [ -r /proc/1/stat ]"
+"""Lists the names of the visible processes, and fails if /proc hides those of other users."""
 _TIMEOUT: Final = 10.0
 
 
 def other_databases(clusters: Sequence[FoundCluster]) -> Iterator[str]:
     """Yield a note for each well-known database whose processes belong to none of these clusters."""
     hosts, places = clusters[0].searched, dict[str, list[str]]()
-    outputs = in_parallel(
-        [*hosts.values()], lambda host: host.run(_PROCESSES, timeout=_TIMEOUT).out
-    )
+    outputs = in_parallel([*hosts.values()], _list_processes)
     drilled = {
         (node.host.name, name)
         for cluster in clusters
@@ -46,6 +47,13 @@ def other_databases(clusters: Sequence[FoundCluster]) -> Iterator[str]:
                 places.setdefault(products[name], []).append(host)
     for product, found_on in places.items():
         yield f"note: {product} runs on {', '.join(found_on)}, and raftfleet cannot drill it"
+
+
+def _list_processes(host: Transport) -> str:
+    outcome = host.run(Command(_PROCESSES), timeout=_TIMEOUT)
+    if not outcome.ok:
+        outcome = host.run(Command(_PROCESSES, become=ROOT_IF_PERMITTED), timeout=_TIMEOUT)
+    return outcome.out
 
 
 def _process_names(system: System) -> list[str]:

@@ -7,7 +7,9 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
 from raftfleet.cluster import EXTERNAL_SUPERVISORS, listening_services, running_nodes
+from raftfleet.cluster.inspection.hidden_processes import HIDEPID_HINT, HiddenProcessError
 from raftfleet.errors import TaskError, UnreachableError, UsageError
+from raftfleet.messages import warn
 from raftfleet.record import Record
 from raftfleet.systems import system_names
 
@@ -62,7 +64,16 @@ def search(session: Session, hosts: Sequence[Host]) -> Search:
     wanted = next(filter(None, (host.variables.get("raft_system") for host in hosts)), None)
     programs = _programs(session.fleet, wanted)
     transports = session.connections.connect_all(hosts, session.silent_host_timeout(hosts))
-    results = in_parallel(hosts, lambda host: running_nodes(transports[host.name], programs))
+    hidden: list[str] = []
+
+    def visible_nodes(host: Host) -> tuple[RunningNode, ...]:
+        try:
+            return running_nodes(transports[host.name], programs)
+        except HiddenProcessError as error:
+            hidden.append(error.message)
+            return ()
+
+    results = in_parallel(hosts, visible_nodes)
     silent = tuple(result for result in results if isinstance(result, UnreachableError))
     running = {
         host: result
@@ -76,7 +87,11 @@ def search(session: Session, hosts: Sequence[Host]) -> Search:
     }
     required = _programs_of(session.fleet.find_system(wanted)) if wanted else programs
     if systems.keys().isdisjoint(required):
+        if hidden and not silent:
+            raise HiddenProcessError("\n".join(sorted(hidden)), hint=HIDEPID_HINT)
         raise unreachable(silent) if silent else _nothing_found(transports, required)
+    for message in sorted(hidden):
+        warn(message)
     return Search(running, systems, transports, silent)
 
 
@@ -105,7 +120,7 @@ def _nothing_found(
     return TaskError(
         "\n".join(lines),
         hint="to drill another product, describe it in `systems/NAME.yml` and list its process name "
-        "under `programs`: see docs/guides/write-a-description.md. If /proc is mounted with `hidepid`, log in as root",
+        "under `programs`: see docs/guides/write-a-description.md",
     )
 
 

@@ -48,7 +48,7 @@ def privileges_missing_for(
     """
     if any(map(_wipes_nodes, playbooks)):
         return _refuse_wipe(control)
-    uses = {"ask", "read"}
+    uses = {"ask", "see", "read"}
     for playbook in playbooks:
         needed = set().union(*(_USES.get(name, ()) for name in playbook.modules))
         heals = {"start"} if needed and any(play.extensions for play in playbook.plays) else set()

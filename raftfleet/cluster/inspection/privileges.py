@@ -20,6 +20,7 @@ from raftfleet.systems.protocol import OUTPUT
 from raftfleet.transport.passwords import SUDO_PASSWORD_VARIABLES, password_from
 from raftfleet.transport.sudo import SUDO_PASSWORD_HINT
 
+from .hidden_processes import HIDDEN_NODE, HIDEPID_HINT
 from .supervision import read_supervision
 
 if TYPE_CHECKING:
@@ -75,8 +76,8 @@ class MissingPrivilege(Record, frozen=True):
     """A sudo privilege or tool that a drill needs but that is missing on a host.
 
     ``use`` is what it is needed for, such as ``start``, ``stop``, ``kill``, ``ask`` (querying the
-    node) or ``read`` (reading its log). ``sudoers`` is the sudoers line that would allow the
-    command. ``grants`` describes any broader access that this line would give.
+    node), ``see`` (observing its process) or ``read`` (reading its log). ``sudoers`` is the sudoers
+    line that would allow the command. ``grants`` describes any broader access that this line would give.
     ``denied_by_sudo`` is false if sudo is not installed or not used, so that the line is not enough.
     """
 
@@ -114,6 +115,9 @@ def missing_privileges(
     missing = []
     if "pythonless" in reply:
         missing.append(MissingPrivilege(node.name, "ask", f"there is {NO_PYTHON}", INSTALL_PYTHON))
+    if "hidden" in reply:
+        message = f"{HIDDEN_NODE}: the drill would be unable to detect its exit or restart"
+        missing.append(MissingPrivilege(node.name, "see", message, HIDEPID_HINT))
     printed = system.logs is not None and OUTPUT in system.logs.files(node)
     if printed and "blind" in reply and not supervisor.output_file:
         message = (

@@ -26,6 +26,7 @@ from raftfleet.transport.protocol import Command, Exited
 from raftfleet.transport.sudo import ROOT_IF_PERMITTED
 
 from .deployed_node import DeployedNode
+from .hidden_processes import HIDEPID, HIDEPID_HINT, HiddenProcessError
 from .program_names import INTERPRETERS, matching_program, program_name
 
 if TYPE_CHECKING:
@@ -78,28 +79,36 @@ def running_nodes(transport: Transport, programs: Collection[str]) -> tuple[Runn
     """Find the nodes on a host by looking for processes that run one of ``programs``.
 
     Processes in the same systemd unit or container count as one node, and so do a process and its
-    forks. Raises `UnreachableError` if the host does not respond.
+    forks. Raises `UnreachableError` if the host does not respond, and `HiddenProcessError` if it
+    hides processes from the login user and no node is visible.
     """
-    nodes = _running_nodes(transport, programs, None)
-    if any(node.in_container for node in nodes):
-        # The script can inspect root's containers only if it runs as root or sudo needs no password.
-        as_root = _running_nodes(transport, programs, ROOT_IF_PERMITTED)
-        if sum(not node.place for node in as_root) > sum(not node.place for node in nodes):
-            return tuple(
-                replace(node, variables={**node.variables, "ansible_become": True})
-                if node.variables
-                else node
-                for node in as_root
-            )
-    return nodes
+    reply = _list_processes(transport, programs, None)
+    nodes = _nodes_by_pid(reply, programs)
+    # The script can inspect root's containers only if it runs as root or sudo needs no password.
+    if "hidden" in reply or any(node.in_container for node in nodes.values()):
+        reply = _list_processes(transport, programs, ROOT_IF_PERMITTED)
+        for pid, node in _nodes_by_pid(reply, programs).items():
+            if pid not in nodes or (nodes[pid].place and not node.place):
+                become = {"ansible_become": True} if node.variables else {}
+                nodes[pid] = replace(node, variables={**node.variables, **become})
+    if "hidden" in reply and not nodes:
+        raise HiddenProcessError(
+            f"{transport.host}: the login user cannot search the processes of other users for nodes, because {HIDEPID}",
+            hint=HIDEPID_HINT,
+        )
+    by_name: dict[str, RunningNode] = {}
+    for node in nodes.values():
+        by_name.setdefault(node.name, node)
+    return tuple(by_name.values())
 
 
-def _running_nodes(
-    transport: Transport, programs: Collection[str], become: str | None
-) -> tuple[RunningNode, ...]:
+def _list_processes(transport: Transport, programs: Collection[str], become: str | None) -> Reply:
     names = dict.fromkeys(program.partition(" ")[0] for program in programs)
     given = f"interpreters={quote(INTERPRETERS)}; set -- {' '.join(map(quote, names))}"
-    reply = _run(transport, "running.sh", given, IN_MANIFEST, UNIT_OF_CONTAINER, become=become)
+    return _run(transport, "running.sh", given, IN_MANIFEST, UNIT_OF_CONTAINER, become=become)
+
+
+def _nodes_by_pid(reply: Reply, programs: Collection[str]) -> dict[str, RunningNode]:
     processes = _processes(reply)
     matches = {pid: matching_program(programs, *process) for pid, process in processes.items()}
     parents = dict(line.partition(" ")[::2] for line in reply.all("parent"))
@@ -112,11 +121,10 @@ def _running_nodes(
             for cgroup in reply.all("cgroup")
             if cgroup.startswith(f"{pid} ")
         ]
-        node = _deployed(pid, program, reply) or _node(
+        nodes[pid] = _deployed(pid, program, reply) or _node(
             pid, program, processes[pid][0], groups, reply
         )
-        nodes.setdefault(node.name, node)
-    return tuple(nodes.values())
+    return nodes
 
 
 def listening_services(transport: Transport) -> dict[str, list[int]]:

@@ -30,16 +30,21 @@ _UNSAFE: Final = re.compile(r"://[^/\s]*@|\{[{%#]|[\x00-\x1f\x7f\ufffd]")
 """Text that must not get into an inventory: URLs with credentials, templates and binary data."""
 
 
-def unsupervised_commands(transport: Transport, pid: str) -> dict[str, str]:
+def unsupervised_commands(
+    transport: Transport, pid: str, become: str | None = None
+) -> dict[str, str]:
     """Derive shell commands that restart and find a process which was started with, say, `nohup`.
 
     The result has the keys `start` and `pid`, as in the inventory variable `raft_commands`.
+    ``become`` is the user that inspects the process, and that has to run the commands.
 
     Raises `TaskError` if that is unsafe, for example because the process has a supervisor or has
     secrets in its environment. The message is a clause about the process, for use in a longer one.
     """
     script = f"pid={shlex.quote(pid)}\n{host_script('unsupervised.sh')}"
-    reply = Reply.of(transport.run(Command(script, label="unsupervised.sh"), timeout=_TIMEOUT))
+    reply = Reply.of(
+        transport.run(Command(script, become=become, label="unsupervised.sh"), timeout=_TIMEOUT)
+    )
     parent, _, parent_name = reply.last("parent").partition(" ")
     arguments, folder = _words(reply.last("arguments")), reply.last("folder")
     environment = {
@@ -67,7 +72,9 @@ def unsupervised_commands(transport: Transport, pid: str) -> dict[str, str]:
         )
     pattern = shlex.quote(re.sub(r"[][.^$*+?(){}|\\]", r"\\\g<0>", " ".join(arguments)))
     # The pattern must select only this process, or a drill could kill another instance.
-    if transport.run(Command(f"pgrep -xf {pattern}"), timeout=_TIMEOUT).out.split() != [pid]:
+    if transport.run(
+        Command(f"pgrep -xf {pattern}", become=become), timeout=_TIMEOUT
+    ).out.split() != [pid]:
         raise TaskError("`pgrep` cannot identify it uniquely by its command line")
     return {"start": start, "pid": f"pgrep -oxf {pattern}"}
 

@@ -25,8 +25,9 @@ if [ -n "$life_pid" ]; then
 elif [ "$login_uid" != 0 ]; then # the process can be hidden from this user
   if [ -n "$node_unit" ]; then [ "$(unit_property MainPID "$node_unit")" = 0 ]
   elif [ -n "$container" ]; then held_down
-  else [ -e /proc/1 ] && { [ -z "$manifest" ] || [ -n "$(manifest_text)" ]; }
+  else [ -r /proc/1/stat ] && { [ -z "$manifest" ] || [ -n "$(manifest_text)" ]; }
   fi || echo "running hidden"
+  [ -r /proc/1/stat ] || echo "hidepid yes"
 fi
 
 # print_boot UNIT: loads the unit that has to start at boot for the node to return, and prints whether it does.

@@ -1,6 +1,7 @@
 # Prints what `raftfleet init` needs to know about the proxies on this host. It is read-only. $act selects the output:
 # list: `process PID NAME COMMAND_LINE` for each process whose name is in "$@" (the command line is in base64),
 #   `address IP` for each address of the host, and `reached IP` for the address of this SSH connection.
+#   `hidden` if this user cannot see the processes of other users.
 # read: `file PATH CONTENT` (both in base64) for each file that the pattern "$2" matches, as the process "$1" sees it.
 #   A directory stands for its *.cfg files. `denied` reports a file or directory that this user cannot read.
 # resolve: `name NAME IP` for each address of the host names "$@".
@@ -8,6 +9,7 @@ PATH=$PATH:/usr/sbin:/sbin
 encoded() { base64 | tr -d '\n'; }
 case $act in
   list)
+    [ -r /proc/1/stat ] || echo "hidden yes"
     for name; do
       grep -lxF "$name" /proc/[0-9]*/comm 2>/dev/null | while read -r file; do
         folder=${file%/comm}

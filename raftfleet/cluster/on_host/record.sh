@@ -1,5 +1,6 @@
 # Prints the record of a node's latest process, and whether it runs. In: $home (empty for an externally managed node).
 count
+[ -z "$process_hidden" ] || { echo "hidden yes"; exit 0; }
 echo "counter $counter"
 print_record life "$state/life-$counter"
 # The exit is read last, so that it is found even if the process ends in between.

@@ -2,6 +2,7 @@
 # `blind`: the node's output cannot be read.
 # `pythonless`: $python is set, and the host has no Python 3.6 or newer.
 # `root`: the login user is root. Nothing else follows.
+# `hidden`: the login user cannot see the node's process.
 # `login`, and for each command `command.NUMBER` (its expanded words) and `path.NUMBER` (its binary).
 # With ansible_become: `allowed.NUMBER COMMAND` for each permitted command, and each sudoers `rule` of the user.
 # include data_disks.sh
@@ -11,6 +12,11 @@ if [ -n "$python" ]; then
   /usr/bin/python3 -ISc "$enough" 2>/dev/null || python3 -ISc "$enough" 2>/dev/null || echo "pythonless yes"
 fi
 [ "$(id -u)" != 0 ] || { echo "root yes"; exit 0; }
+if hides_processes; then
+  without_records
+  update_record
+  [ -z "$process_hidden" ] || echo "hidden yes"
+fi
 echo "login $(id -un)"
 asks=
 [ -z "$by_sudo" ] || if command -v sudo >/dev/null; then echo "sudo ${asks:=asked}"; else echo "sudo missing"; fi

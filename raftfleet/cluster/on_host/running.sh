@@ -5,6 +5,8 @@
 # `main PID MAIN` with the main process of its systemd unit, and `scripted PID` if that unit starts it through a wrapper.
 # `container HOW ID NAME` for containers (HOW is `login` or `sudo`), and `runner ID UNIT` if a unit runs one.
 # `pod PID MANIFEST` for static pods.
+# `hidden` if this user cannot see the processes of other users.
+[ -r /proc/1/stat ] || echo "hidden yes"
 echo "login $(id -un)"
 [ "$(id -u)" != 0 ] || echo "root yes"
 contained= started=

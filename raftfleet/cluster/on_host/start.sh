@@ -3,6 +3,7 @@
 # $begin (the start script rendered from the inventory), $supervisor_NAME (the functions of each supervisor, see
 # cluster/supervisors/), and waiter.sh on standard input. "$@" are the data directories, in which $marker is ignored.
 # Output: `found` (already running), `refused` or `begun`; `held` (whether there was data); and the process records.
+# `hidden` replaces them if this user cannot see the process.
 # `failed` accompanies `refused` if an external supervisor has attempted the start.
 # include unit.sh
 # include deployed_code.sh
@@ -46,13 +47,15 @@ old=$((counter - 32))
 rm -f -- "$state/life-$old" "$state/exit-$old" "$state/hold"
 start_process || exit 1
 
-started_or_not() { ended || [ -f "$state/life-$counter" ] || start_rejected; }
+started_or_not() { ended || [ -f "$state/life-$counter" ] || [ -n "$process_hidden" ] || start_rejected; }
 within "${start_wait:-800}" started_or_not
 if [ -f "$state/life-$counter" ]; then
   echo begun
   node_is_back
   print_record life "$state/life-$counter"
   print_record exit "$state/exit-$counter"
+elif [ -n "$process_hidden" ]; then
+  echo "hidden yes"
 else
   # A denied command and a manifest that was not restored are no defects of the node.
   if [ -z "$home$manifest" ] && start_rejected; then

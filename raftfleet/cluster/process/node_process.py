@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from raftfleet.cluster.hosts.host_clocks import meet
 from raftfleet.cluster.hosts.host_shell import host_script, plain
 from raftfleet.cluster.hosts.undo_log import UndoLog
+from raftfleet.cluster.inspection.hidden_processes import HiddenProcessError
 from raftfleet.cluster.inspection.supervision import read_supervision
 from raftfleet.cluster.supervisors import SUPERVISORS, supervisor_of, unit_of
 from raftfleet.cluster.supervisors.external import ExternalSupervisor
@@ -82,6 +83,8 @@ class NodeProcess:
         self._recorded_exits: set[tuple[int, int]] = set()
         self._stopping: Incarnation | None = None
         self._lost = ""
+        self.hidden = False
+        """Whether the login user could not see the process at the latest check."""
         self.unassisted = False
         """Whether the node is left to return by itself. `Unassisted` then records its process."""
 
@@ -120,9 +123,13 @@ class NodeProcess:
         """Return whether the node's process is running, and record its state in the journal.
 
         The state is recorded even if it is unchanged, as evidence that the node was not restarted.
+        A ``hidden`` process counts as running, but its state in the journal stays unknown.
         """
         with self._lock:
-            process = self._look()
+            try:
+                process = self._look()
+            except HiddenProcessError:
+                return True
             if process is None or not process.alive:
                 self._reconcile(process)
                 return False
@@ -151,6 +158,9 @@ class NodeProcess:
             return True
         try:
             process = self._look(wait=0.2)
+        except HiddenProcessError:
+            return True
+        else:
             self._reconcile(process)
             return process is not None and process.alive
         finally:
@@ -162,7 +172,10 @@ class NodeProcess:
         except UnreachableError as error:
             self.lost(error)
             raise
-        self._lost = ""
+        except HiddenProcessError:
+            self._lost, self.hidden = "", True
+            raise
+        self._lost, self.hidden = "", False
         return process
 
     def lost(self, error: UnreachableError) -> None:
@@ -283,6 +296,8 @@ class NodeProcess:
         except UnreachableError as error:
             self.lost(error)
             raise
+        if "hidden" in reply:
+            raise HiddenProcessError.of(self.name)
         self.dependents.expect(reply.all("dependent"))
         process = process_in(reply, alive="exit.status" not in reply)
         if process is None:

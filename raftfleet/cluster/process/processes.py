@@ -11,6 +11,7 @@ import posixpath
 from typing import TYPE_CHECKING
 
 from raftfleet.cluster.hosts.host_shell import number, plain
+from raftfleet.cluster.inspection.hidden_processes import HiddenProcessError
 from raftfleet.errors import UsageError
 from raftfleet.journal.values import Incarnation, Interval
 from raftfleet.record import Record
@@ -84,11 +85,14 @@ def latest_process(shell: HostShell, *, wait: float = 0.0) -> Process | None:
     """Return a node's most recent process, running or not, or None if it was never started.
 
     ``wait`` is the number of seconds to wait for the host to record an exit status. Raises
-    `UsageError` if the host or its inventory group was renamed while the node was running.
+    `UsageError` if the host or its inventory group was renamed while the node was running, and
+    `HiddenProcessError` if the login user cannot see the process.
     """
     turns = int(wait * 100)
     home = "" if shell.supervisor and shell.supervisor.externally_managed else str(shell.node.home)
     reply = shell.ask("record.sh", timeout=_TIMEOUT + wait, wait=turns, home=home)
+    if "hidden" in reply:
+        raise HiddenProcessError.of(shell.node.name)
     if "renamed" in reply:
         pid, _, names = plain(reply.last("renamed")).partition(" ")
         group, _, name = names.partition("/")

@@ -112,7 +112,7 @@ class OtherClusters(Generic[ControlT_co]):
             for privilege in missing_privileges(
                 other.live.cluster.system, other.live.cluster.name, shell.node, shell.transport
             )
-            if privilege.use in uses
+            if privilege.use in {"see", *uses}
         ]
         if missing:
             raise TaskError("\n".join(map(str, missing)), hint=missing[0].hint)

@@ -47,12 +47,21 @@ END
   rm -f -- "$state/life-$old" "$state/exit-$old"
 }
 
-# start_time PID: prints the process's start time from /proc. Fails if the process has exited.
-start_time() {
-  { read -r stat <"/proc/$1/stat"; } 2>/dev/null || return 1
+# hides_processes: tests whether /proc is mounted with hidepid, and this user is not exempt.
+hides_processes() { [ ! -r /proc/1/stat ]; }
+
+# read_main_start PID: sets $main_start to the process's start time. Fails if the process has exited. Also fails, and sets
+# $process_hidden, if it exists but this user cannot see it.
+read_main_start() {
+  process_hidden=
+  if ! { read -r stat <"/proc/$1/stat"; } 2>/dev/null; then
+    hides_processes || return 1
+    case $(LC_ALL=C kill -0 "$1" 2>&1) in *[Nn]'o such process'*) ;; *) process_hidden=yes ;; esac
+    return 1
+  fi
   set -- ${stat##*) }
   case $1 in Z | X) return 1 ;; esac
-  echo "${20}"
+  main_start=${20}
 }
 
 # External supervisors keep a node down in how_to_end instead.

@@ -23,7 +23,7 @@ find_main() {
   case $pid_output in
     0 | '') ;;
     *[!0-9]*) [ "$answer" != 0 ] || odd="printed $(echo "$pid_output" | head -n 1)" ;;
-    *) main_start=$(start_time "$pid_output") && main=$pid_output ;;
+    *) read_main_start "$pid_output" && main=$pid_output ;;
   esac
   [ "$answer" -lt 126 ] || odd="ended with status $answer"
 }
@@ -33,7 +33,12 @@ update_record() {
   ! is_alive "$state/life-$number" || return 0
   life_pid=
   find_main
-  [ -z "$main" ] || record_life "$main" "$main_start"
+  if [ -n "$main" ]; then
+    record_life "$main" "$main_start"
+  elif [ "$number" = 0 ] && [ -z "$sudo$starting" ] && hides_processes; then
+    # A search of /proc without a result proves nothing, unless this user has seen the node's process before.
+    case $pid_command in *pgrep* | *pidof* | *[!a-z]ps\ * | */proc/*) process_hidden=yes ;; esac
+  fi
 }
 
 can_start() {
@@ -52,6 +57,7 @@ can_stop() { can_start && can_run "$control_programs"; }
 
 # The command's output is discarded, because the node could keep writing to it for months.
 start_process() {
+  starting=yes process_hidden=
   rm -f "$state/started"
   can_run "$control_programs" >/dev/null || { echo 126 >"$state/started"; return 0; }
   setsid -f sh -c "$sudo$start_command; echo \$? >'$state/started'" </dev/null >/dev/null 2>&1 7>&- 9>&-

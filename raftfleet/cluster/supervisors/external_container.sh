@@ -63,8 +63,8 @@ record_container() {
   ! is_alive "$state/life-$number" || return 0 # faster than querying the engine
   life_pid=
   container_says || return 0
-  if [ "$main" != 0 ] && its_start=$(start_time "$main"); then
-    record_life "$main" "$its_start"
+  if [ "$main" != 0 ] && read_main_start "$main"; then
+    record_life "$main" "$main_start"
     echo "$began" | put began
     return
   fi

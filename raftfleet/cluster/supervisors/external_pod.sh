@@ -21,8 +21,9 @@ find_main() {
   for candidate_pid in $(grep -lxE "$programs" /proc/[0-9]*/comm 2>/dev/null); do
     candidate_pid=${candidate_pid#/proc/} candidate_pid=${candidate_pid%/comm}
     [ -n "$text" ] || text=$(manifest_text)
-    in_manifest "$candidate_pid" "$text" && main_start=$(start_time "$candidate_pid") && main=$candidate_pid && return
+    in_manifest "$candidate_pid" "$text" && read_main_start "$candidate_pid" && main=$candidate_pid && return
   done
+  ! hides_processes || process_hidden=yes
   return 1
 }
 

@@ -29,7 +29,7 @@ has_same_main() {
 update_record() {
   ! has_same_main || { record_life "$main" "$main_start"; return; }
   read_unit_state
-  if [ "$main" != 0 ] && main_start=$(start_time "$main"); then
+  if [ "$main" != 0 ] && read_main_start "$main"; then
     record_life "$main" "$main_start"
     read -r boot </proc/sys/kernel/random/boot_id
     [ "$active" != active ] || printf '%s\n' "$main $main_start $boot $unit" | put main

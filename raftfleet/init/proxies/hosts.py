@@ -11,9 +11,11 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster import listening_services
 from raftfleet.cluster.hosts.host_shell import Reply, host_script, plain
+from raftfleet.cluster.inspection.hidden_processes import HIDEPID
 from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.record import Record
 from raftfleet.transport import Command, Exited
+from raftfleet.transport.sudo import ROOT_IF_PERMITTED
 
 from . import haproxy, keepalived, pgbouncer
 from .listeners import ConfigError, Listener, is_address, is_local, normalized
@@ -57,9 +59,14 @@ def read_proxies(name: str, ssh_address: str, transport: Transport) -> ProxyHost
     reply = _run(transport, "list", *map(str.lower, _PARSERS))
     listeners: dict[str, tuple[Listener, ...]] = {}
     problems = []
+    listing = reply
+    if "hidden" in listing:
+        listing = _run(transport, "list", *map(str.lower, _PARSERS), become=ROOT_IF_PERMITTED)
+    if "hidden" in listing:
+        problems.append(f"the proxies on {name} are unknown, because {HIDEPID}")
     for product, parse in _PARSERS.items():
         command_lines: dict[str, str] = {}  # a master and its workers have the same one
-        for pid, program, encoded in (line.split(" ") for line in reply.all("process")):
+        for pid, program, encoded in (line.split(" ") for line in listing.all("process")):
             if program == product.lower() and encoded:
                 command_lines.setdefault(_decoded(encoded).strip("\0"), pid)
         for line, pid in command_lines.items():
