@@ -13,7 +13,6 @@ from msgspec.structs import replace
 from raftfleet.cluster import missing_privileges
 from raftfleet.cluster.selection import SELECTORS
 from raftfleet.errors import RaftfleetError, TaskError
-from raftfleet.products import product_sections
 from raftfleet.project.clusters import DEFAULT_GROUP
 from raftfleet.record import Record
 from raftfleet.session.session import Session
@@ -46,6 +45,7 @@ from .inventory_file import environment_text, inventory_text
 from .other_databases import other_databases
 from .proxies.search import with_endpoints
 from .search import unreachable
+from .standard_client import with_standard_client
 from .verify import verify
 
 if TYPE_CHECKING:
@@ -146,7 +146,7 @@ def attach(
             hosts, [cluster for cluster, _ in pairs], keeps_hosts=not typed
         )
         pairs = [
-            (_with_standard_client(cluster), used)
+            (with_standard_client(cluster, group), used)
             for cluster, (_, used) in zip(proposed, pairs, strict=True)
         ]
         taken = {*session.inventory.hosts, *session.inventory.groups, *SELECTORS, group, STORE}
@@ -197,17 +197,6 @@ def attach(
     return ClusterInitResult(
         cluster, "" if complete else text, words, missing, store, checked, (*left_out,), (*proxies,)
     )
-
-
-def _with_standard_client(cluster: FoundCluster) -> FoundCluster:
-    """Enable the product's standard client, unless the user's inventory already has the cluster."""
-    known = {"raft_system", "raft_standard_client"}
-    is_new = not any(known & member.host.variables.keys() for member in cluster.nodes)
-    system = cluster.system
-    only_messages = system.messaging and not system.writes
-    if is_new and (only_messages or system.name in product_sections("standard_client")):
-        return with_added(cluster, raft_standard_client=True)
-    return cluster
 
 
 def _with_coordinator(

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from msgspec import field
 
 from raftfleet.audit import RuleSet, load_rules
+from raftfleet.cluster.api.node_tunnels import NodeTunnels
 from raftfleet.features import provided_classes
 from raftfleet.record import Record
 from raftfleet.workload.participants import Participants
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from raftfleet.clock import Clock
     from raftfleet.cluster import Control
@@ -25,7 +27,7 @@ if TYPE_CHECKING:
     from raftfleet.playbook import Playbook
     from raftfleet.project.fleet import Fleet
     from raftfleet.project.options import RunOptions
-    from raftfleet.systems import System
+    from raftfleet.systems import Node, System
     from raftfleet.workload.participants import Participant
 
     from .connections import Connections
@@ -53,6 +55,15 @@ class RunContext(Record, frozen=True):
         if system.name not in self._rules:
             self._rules[system.name] = load_rules(system, self.fleet.system_folders)
         return self._rules[system.name]
+
+    def node_tunnels(self, nodes: Sequence[Node]) -> NodeTunnels:
+        """Return the SSH tunnels with which a client reaches each node through that node's host."""
+        hosts = {n.name: replace(self.fleet.hosts[n.name], variables=n.variables) for n in nodes}
+        return NodeTunnels(
+            nodes,
+            lambda node: self.connections.unconnected(hosts[node.name]),
+            lambda: self.recorder.cluster_state,
+        )
 
 
 class FeatureRun:

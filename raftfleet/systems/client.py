@@ -61,6 +61,11 @@ class Target:
     route: Callable[[str, int], tuple[str, int]] = _direct
     standard: StandardSettings | None = None
 
+    @property
+    def is_tunnelled(self) -> bool:
+        """Whether `route` leads through SSH."""
+        return self.route is not _direct
+
 
 class BaseClient(ABC):  # noqa: B024 - its subclasses have the abstract methods
     """The base class of workload clients. Each instance is one connection to the cluster.

@@ -5,7 +5,7 @@ from __future__ import annotations
 import errno
 import os
 import threading
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
 from raftfleet.errors import UnreachableError
 from raftfleet.transport.retry import CONNECTION_HINT
@@ -15,10 +15,28 @@ if TYPE_CHECKING:
 
     from .protocol import Endpoint, Transport
 
-__all__ = ["Via"]
+__all__ = ["Router", "Via"]
 
 _SSH_TIMEOUT = 15.0
 """The time limit for opening the SSH connection, which can take longer than a client's timeout."""
+
+
+class Router(Protocol):
+    """The SSH tunnels of one client. ``used`` is true once the client has called `route`."""
+
+    used: bool
+
+    def route(self, host: str, port: int) -> tuple[str, int]:
+        """Return the local address and port for the next connection to a server."""
+        ...
+
+    def failure(self) -> UnreachableError | None:
+        """Return an error if a tunnel, and not the server, can have made a request fail."""
+        ...
+
+    def close(self) -> None:
+        """Close the tunnels."""
+        ...
 
 
 class Via:
@@ -26,12 +44,13 @@ class Via:
 
     The client, such as a database driver, runs on the controller. It calls `route` to get a local
     address for each server. ``transport`` is the connection to the SSH host, which also resolves
-    the servers' names. ``timeout`` limits each connection attempt, in seconds. The attribute
-    ``used`` is true once the client has called `route`.
+    the servers' names. ``timeout`` limits each connection attempt, in seconds, and ``ssh_timeout``
+    replaces the default limit for opening the SSH connection.
     """
 
-    def __init__(self, transport: Transport, timeout: float) -> None:
+    def __init__(self, transport: Transport, timeout: float, ssh_timeout: float = 0.0) -> None:
         self.used = False
+        self._ssh_timeout = ssh_timeout
         self._transport = transport
         self._timeout = timeout
         self._lock = threading.Lock()
@@ -49,16 +68,16 @@ class Via:
         """
         self.used = True
         # The caller might give up, and ask for the reason, while SSH is still connecting.
-        self._failure = UnreachableError(
+        self._failure = silent = UnreachableError(
             f"{self._transport.host} does not respond to SSH", hint=CONNECTION_HINT
         )
         try:
             try:
-                self._transport.connect(timeout=_SSH_TIMEOUT)
+                self._transport.connect(timeout=self._ssh_timeout or _SSH_TIMEOUT)
                 endpoint = self._forwarded(host, port)
                 self._is_connected = endpoint.watch()
             except TimeoutError:
-                raise self._failure from None
+                raise silent from None
             self._failure = None
             endpoint.reserve()
         except UnreachableError as error:

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
     from raftfleet.systems.client import BaseClient, Target
     from raftfleet.transport.protocol import Transport
+    from raftfleet.transport.via import Router
 
 __all__ = ["BaseConnection", "ClientError", "Connector", "describe_error"]
 
@@ -88,7 +89,8 @@ class Connector:
     """The state that all workload connections to one address share, such as their client class.
 
     ``on_bug`` is called once, with a description of the first programming error that is detected in
-    the client class. ``transport`` is the SSH connection through which clients connect, if any.
+    the client class. ``transport`` is the SSH connection through which clients connect, if any,
+    or a function that creates a client's tunnels from its timeout.
     ``on_tunnel_failure`` is called with the duration and the error of each call that failed while
     that SSH connection was broken.
     """
@@ -97,7 +99,7 @@ class Connector:
         self,
         client: type[BaseClient],
         on_bug: Callable[[str], object],
-        transport: Transport | None = None,
+        transport: Transport | Callable[[float], Router] | None = None,
         on_tunnel_failure: Callable[[float, str], object] = lambda _seconds, _reason: None,
     ) -> None:
         self.client = client
@@ -107,6 +109,12 @@ class Connector:
         self.capacity = threading.Semaphore(_MOST_CONNECTIONS)
         self._on_bug = on_bug
         self._lock = threading.Lock()
+
+    def router(self, timeout: float) -> Router | None:
+        """Return the SSH tunnels for a new client, or None if it connects directly."""
+        if callable(self.transport):
+            return self.transport(timeout)
+        return Via(self.transport, timeout) if self.transport else None
 
     def report_bug(self, description: str) -> ClientError:
         """Note a bug in the client class, and return an error for the operation that revealed it."""
@@ -128,7 +136,7 @@ class _ClientThread:
         self._calls: SimpleQueue[tuple[Callable[[Any], Any], Future[Any]] | None] = SimpleQueue()
         self.abandoned: Future[Any] = Future()
         self.closed = threading.Event()
-        self.via = Via(connector.transport, target.timeout) if connector.transport else None
+        self.via = connector.router(target.timeout)
         if self.via:
             target = replace(target, route=self.via.route)
         name = f"client of {target.name}"
@@ -234,7 +242,7 @@ class BaseConnection:
             )
         return result
 
-    def _check_tunnel(self, via: Via | None, began: float) -> None:
+    def _check_tunnel(self, via: Router | None, began: float) -> None:
         """After a failed client call, raise `ClientError` if the SSH tunnel ``via`` is broken.
 
         The failure is then attributed to the tunnel and not to the cluster. ``began`` is the

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet import products
 from raftfleet.systems.drivers.settings import plaintext_servers
-from raftfleet.transport.via import Via
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -115,8 +114,8 @@ def _expects_tls(target: Target, connector: Connector) -> bool:
     for server in plaintext_servers(target)[:1]:
         with suppress(OSError), ExitStack() as stack:
             route = target.route
-            if connector.transport:
-                route = stack.enter_context(closing(Via(connector.transport, target.timeout))).route
+            if router := connector.router(target.timeout):
+                route = stack.enter_context(closing(router)).route
             sock = stack.enter_context(socket.create_connection(route(*server), target.timeout))
             try:
                 context.wrap_socket(sock).close()

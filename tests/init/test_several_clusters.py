@@ -102,6 +102,7 @@ def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Environment:
         "cluster.search": fake.search,
         "cluster.found_node": fake.found_node,
         "attach.verify": fake.verify,
+        "standard_client._with_routes": lambda cluster, _group: cluster,
         "attach.missing_privileges": lambda *_: (),
         "environment.chosen_on": chosen_on,
         "environment.with_sentinel_variables": lambda cluster, _: cluster,

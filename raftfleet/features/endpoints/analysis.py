@@ -253,9 +253,13 @@ class _Endpoint:
         gaps = {connection: list(self._gaps(connection)) for connection in self._connections}
         every_gap = [gap for connection in gaps.values() for gap in connection]
         counted = longest_of(gap.counted for gap in every_gap)
-        stalled_on = tuple(event.without for event in self._of(ev.EndpointStalled))
+        stalled_on = tuple(
+            event.without
+            for event in self._of(ev.EndpointStalled)
+            if not any(start <= event.t <= end for start, end in self._via_down)
+        )
         # There is no upper bound if only the undo ended the outage, or a writer was not measured.
-        if counted and (stalled_on or not all(gaps.values())):
+        if counted and (self._of(ev.EndpointStalled) or not all(gaps.values())):
             counted = Interval(counted.lo, math.inf)
         waits = self._of(ev.EndpointAwaited)
         failed = tuple(filter(None, map(self._failed_recovery, waits)))

@@ -62,7 +62,9 @@ class EndpointsRun(FeatureRun):
             name = f"standard-{name}"
         settings = EndpointSettings(name, value if isinstance(value, dict) else {}, mark)
         with_transport = partial(_with_transport, fleet=fleet, connections=self.run.connections)
-        return StandardClient(Declared(**section), settings, fleet, with_transport)
+        return StandardClient(
+            Declared(**section), settings, fleet, with_transport, self.run.node_tunnels
+        )
 
     def check(self) -> None:
         """Raise `UsageError` if `raft_endpoints` or `raft_standard_client` is invalid."""

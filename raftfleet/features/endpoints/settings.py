@@ -20,6 +20,7 @@ from raftfleet.workload.credentials import conceal_passwords, secret_setting_err
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
+    from raftfleet.cluster.api.node_tunnels import NodeTunnels
     from raftfleet.errors import Mark
     from raftfleet.systems.client import Client
     from raftfleet.systems.protocol import System
@@ -46,7 +47,8 @@ class Endpoint:
         recovery_timeout: How long a drill waits for the endpoint to work, in seconds. None means
             the cluster's default timeout for waits.
         write_rate: The writes per second of each writer. It sets the resolution of an outage.
-        transport: The SSH connection to the host ``via``, which is opened on first use.
+        transport: The SSH connection to the host ``via``, which is opened on first use, or the
+            tunnels through the nodes' hosts.
         advice: For the standard client, the explanation of a long outage by error pattern.
         write_only: Whether the client cannot read its writes back.
     """
@@ -56,7 +58,7 @@ class Endpoint:
     via: str = ""
     recovery_timeout: float | None = None
     write_rate: float = _WRITE_RATE
-    transport: Transport | None = None
+    transport: Transport | NodeTunnels | None = None
     advice: Mapping[str, str] = field(default_factory=dict)
     write_only: bool = False
 

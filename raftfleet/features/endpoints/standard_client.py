@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from raftfleet.cluster.api.client_address import client_server, clients_use_ssh
 from raftfleet.cluster.api.routes import is_loopback
 from raftfleet.cluster.api.settings import api_settings_of, certified_name, tls_context
 from raftfleet.products import product_module
@@ -21,6 +22,7 @@ from .settings import Endpoint, EndpointSettings
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
+    from raftfleet.cluster.api.node_tunnels import NodeTunnels
     from raftfleet.cluster.api.settings import ApiSettings
     from raftfleet.project.fleet import Fleet
     from raftfleet.systems.client import Client
@@ -38,6 +40,7 @@ class Declared(Record, frozen=True):
 
     Attributes:
         port: The name of the port to which the client connects.
+        redirects_to: The name of the nodes' port to which the first port sends the client.
         hosts: The variable that lists the hosts of that port, if they are not the nodes.
         address: A format string with ``servers`` and the nodes' variables.
         options: The variable that holds each option of the driver.
@@ -51,6 +54,7 @@ class Declared(Record, frozen=True):
     """
 
     port: str
+    redirects_to: str = ""
     hosts: str = ""
     address: str = "{servers}"
     options: Mapping[str, str] = {}
@@ -64,7 +68,8 @@ class Declared(Record, frozen=True):
 class StandardClient:
     """The standard client of one cluster. The constructor raises `UsageError` for invalid settings.
 
-    ``with_transport`` adds the SSH connection to an endpoint that has `via`.
+    ``with_transport`` adds the SSH connection to an endpoint that has `via`. ``tunnels`` returns
+    the tunnels through the hosts of nodes.
     """
 
     def __init__(
@@ -73,13 +78,14 @@ class StandardClient:
         settings: EndpointSettings,
         fleet: Fleet,
         with_transport: Callable[[Endpoint], Endpoint],
+        tunnels: Callable[[Sequence[Node]], NodeTunnels],
     ) -> None:
         conceal_passwords(settings.given)
         if settings.string("client"):
             hint = "define an endpoint with that client in `raft_endpoints`"
             settings.reject("client", f"`{_VARIABLE}` cannot have another `client`", hint)
         self.name, self.declared = settings.name, declared
-        self._fleet, self._with_transport = fleet, with_transport
+        self._fleet, self._with_transport, self._tunnels = fleet, with_transport, tunnels
         self._listener = fleet.system.messaging.get(declared.publishes)
         self._via = settings.via(fleet.inventory.hosts)
         self._given = settings.target(settings.string("address").strip())
@@ -116,7 +122,8 @@ class StandardClient:
             yield "it needs a client certificate: set `api_cert_file` and `api_key_file`"
         # On the controller, such an address could lead to an unrelated server.
         is_local = any(is_loopback(self.server(node)[0]) for node in nodes)
-        if not self._via and (is_local or any(api.via == "ssh" for api in apis)):
+        is_ambiguous = len({*map(self.server, nodes)}) < len({n.identity.machine for n in nodes})
+        if not self._via and (is_local or is_ambiguous):
             yield f"it needs a host that reaches all nodes: set `{_VARIABLE}: {{via: HOST}}`"
 
     def endpoint(
@@ -149,6 +156,8 @@ class StandardClient:
             advice=declared.advice,
             write_only=bool(self._listener),
         )
+        if not (self._via or self._given.address) and any(map(clients_use_ssh, nodes)):
+            return replace(endpoint, transport=self._tunnels(nodes))
         return self._with_transport(endpoint)
 
     def _from_nodes(self, nodes: Sequence[Node], first: Node) -> StandardSettings:
@@ -182,6 +191,4 @@ class StandardClient:
 
     def server(self, node: Node) -> tuple[str, int]:
         """Return the host and the port at which the client reaches a node."""
-        api, port = self._api(node), self.declared.port
-        host = (api.via == "direct" and api.address) or node.identity.address
-        return host, api.ports.get(port) or self._ports(node)[port]
+        return client_server(self._fleet.system, node, self.declared.port)

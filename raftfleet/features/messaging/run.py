@@ -6,6 +6,8 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.cluster.api.client_address import CLIENT_ADDRESS, CLIENT_VIA, clients_use_ssh
+from raftfleet.cluster.api.routes import is_loopback
 from raftfleet.cluster.api.settings import api_settings_of
 from raftfleet.errors import ExitCode, UnreachableError, UsageError
 from raftfleet.messages import say
@@ -84,13 +86,20 @@ class MessagingRun(FeatureRun):
         variables = variables if name else {}  # they apply only to the product's own ports
         address, number = settings.address, settings.ports.get(name, number)
         tunnel = "" if name in settings.ports else settings.tunnels.get(name, "")
-        if settings.via != "ssh" and tunnel in {"", address or node.identity.address}:
-            return Route(address or node.identity.address, number, None, options, variables)
-        host = replace(self.run.fleet.hosts[node.name], variables=node.variables)
-        if options:
+        given = str(node.variables.get(CLIENT_ADDRESS) or "")
+        public = given or address or node.identity.address
+        is_direct = not clients_use_ssh(node) and tunnel in {"", public}
+        if options and (given or not is_direct):
             options = {"server_name": address or node.identity.address, **options}
+        if is_direct:
+            return Route(public, number, None, options, variables)
+        host = replace(self.run.fleet.hosts[node.name], variables=node.variables)
+        local = (given or address or "127.0.0.1") if settings.via == "ssh" else public
         transport = self.run.connections.for_tunnels(host)
-        return Route(tunnel or address or "127.0.0.1", number, transport, options, variables)
+        public = node.identity.address if is_loopback(public) else public
+        # `api_via` alone does not redirect a library that finds the leaders by itself.
+        tunnels = self.run.node_tunnels if node.variables.get(CLIENT_VIA) == "ssh" else None
+        return Route(tunnel or local, number, transport, options, variables, public, tunnels)
 
     def check(self) -> None:
         """Raise `UsageError` if the messaging settings are invalid."""

@@ -26,6 +26,7 @@ from .events import MessagingOmitted
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
+    from raftfleet.cluster.api.node_tunnels import NodeTunnels
     from raftfleet.drills.declaration import Declaration
     from raftfleet.errors import Mark
     from raftfleet.systems.messaging import MessagingClient
@@ -55,6 +56,10 @@ class Route:
     transport: Transport | None = None
     options: Mapping[str, object] = field(default_factory=dict)
     variables: Mapping[str, str] = field(default_factory=dict)
+    public: str = ""
+    """The node's address for clients on other hosts, if ``host`` is valid only on its own host."""
+    tunnels: Callable[[Sequence[Node]], NodeTunnels] | None = None
+    """Creates the tunnels of a client that connects to all nodes, if it needs any."""
 
 
 @dataclass(frozen=True)
@@ -65,7 +70,7 @@ class Address:
     """
 
     target: Target
-    transport: Transport | None = None
+    transport: Transport | NodeTunnels | None = None
     settings: Mapping[str, str] = field(default_factory=ENDPOINT_SETTINGS.copy)
 
 
@@ -279,14 +284,12 @@ class _Client:
             for node in nodes
         }
         if client.routes_to_leader:
-            # Such a library connects to the addresses that the nodes advertise, never to a tunnel.
-            servers = (
-                _server(node.identity.address if way.transport else way.host, way.port)
-                for node, way in zip(nodes, routes.values(), strict=True)
-            )
+            # Such a library connects to the addresses that the nodes advertise.
+            servers = (_server(each.public or each.host, each.port) for each in routes.values())
+            tunnels = next((each.tunnels(nodes) for each in routes.values() if each.tunnels), None)
             first = addresses[nodes[0].name]
             target = replace(first.target, address=",".join(servers))
-            addresses = {"": Address(target, None, {**first.settings, "tunnel": ""})}
+            addresses = {"": Address(target, tunnels, first.settings)}
         for address in addresses.values():
             self._try_out(client, address.target)
         return Workload(
@@ -343,7 +346,7 @@ class _Client:
         """Return what the user writes to change each connection setting of this client."""
         prefix = f"raft_messaging.{self.name}."
         names = {key: text.replace("options.", prefix) for key, text in ENDPOINT_SETTINGS.items()}
-        names |= {"port": f"{prefix}port", "tunnel": "api_via: ssh"}
+        names |= {"port": f"{prefix}port", "tunnel": "raft_client_via: ssh"}
         variables = {**route.variables, **self.listener.variables}
         return names | {
             key: variable

@@ -8,7 +8,7 @@ import time
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import TYPE_CHECKING, Any, Final
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
@@ -19,6 +19,8 @@ from raftfleet.redaction import conceal, is_secret_name
 from raftfleet.systems.drivers.settings import TRUST_OPTIONS, Settings, invalid, silence
 from raftfleet.systems.messaging import Confirmed, Guarantees, Message, MessagingClient
 from raftfleet.systems.protocol import AccessError, Refused, Unknown, UnsentError
+
+from .proxy import BrokerProxy
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -83,6 +85,7 @@ class KafkaClient(MessagingClient):
         super().__init__(target)
         library = {name: value for name, value in target.options.items() if "." in name}
         options = {name: value for name, value in target.options.items() if "." not in name}
+        options.pop("server_name", None)  # a certificate has its broker's advertised name
         self._settings = settings = Settings(
             replace(target, options=options), {"kafka": False}, 9092, (*_OPTIONS, *TRUST_OPTIONS)
         )
@@ -113,6 +116,7 @@ class KafkaClient(MessagingClient):
         self._library = self._read_library_settings(library)
         self._producer: Any = None
         self._consumer: Any = None
+        self._proxy: BrokerProxy | None = None
         self._last_error = ""
 
     def _count(self, name: str, default: int) -> int:
@@ -141,7 +145,8 @@ class KafkaClient(MessagingClient):
         `server_name` has no effect: a certificate must be valid for its broker's advertised name.
         """
         settings = self._settings
-        protocol = ("SASL_" if settings.user else "") + ("SSL" if settings.tls else "PLAINTEXT")
+        tls = settings.tls and not self.target.is_tunnelled  # otherwise the proxy adds it
+        protocol = ("SASL_" if settings.user else "") + ("SSL" if tls else "PLAINTEXT")
         derived = {
             "security.protocol": protocol,
             "sasl.mechanism": settings.user and "sasl.mechanisms" not in given and "PLAIN",
@@ -193,10 +198,19 @@ class KafkaClient(MessagingClient):
         """Return the names of the partitions in Kafka's usual form, TOPIC-NUMBER."""
         return [f"{self._topic}-{number}" for number in range(self._partitions)]
 
+    def _bootstrap_servers(self) -> list[str]:
+        settings = self._settings
+        if not self.target.is_tunnelled:
+            return [f"[{h}]:{p}" if ":" in h else f"{h}:{p}" for h, p in settings.servers]
+        self._proxy = self._proxy or BrokerProxy(
+            partial(settings.connect, timeout=self.target.timeout),
+            {port for _, port in settings.servers},
+        )
+        return [f"127.0.0.1:{self._proxy.local_port(server)}" for server in settings.servers]
+
     def _config(self, defaults: Mapping[str, object]) -> dict[str, Any]:
-        servers = (f"[{h}]:{p}" if ":" in h else f"{h}:{p}" for h, p in self._settings.servers)
         return {
-            "bootstrap.servers": ",".join(servers),
+            "bootstrap.servers": ",".join(self._bootstrap_servers()),
             "client.id": "raftfleet",
             "allow.auto.create.topics": False,  # a late request must not recreate a deleted topic
             "socket.timeout.ms": _SOCKET_TIMEOUT_MS,
@@ -216,14 +230,15 @@ class KafkaClient(MessagingClient):
             return client.list_topics(self._topic, timeout).topics[self._topic]
         except KafkaException as error:
             client.poll(0)  # delivers the connection errors, which give the cause
-            raise UnsentError(self._last_error or error.args[0].str()) from None
+            cause = (self._proxy and self._proxy.error) or self._last_error
+            raise UnsentError(cause or error.args[0].str()) from None
 
     def open(self) -> None:
         """Connect a producer, and look up the leaders of the partitions."""
-        if any(self.target.route(*server) != server for server in self._settings.servers):
+        if self.target.is_tunnelled and "ssl" in self._library["security.protocol"].lower():
             raise UnsentError(
-                "the Kafka client cannot use an SSH tunnel, because it connects to the addresses that the "
-                "brokers advertise. Run raftfleet on a machine that reaches the brokers directly"
+                "the Kafka client cannot use librdkafka's `security.protocol` for TLS through an SSH tunnel. "
+                "Use the options `tls`, `ca_file`, `cert_file` and `key_file` instead"
             )
         defaults = {"acks": self._acks, "enable.idempotence": self._idempotence, "linger.ms": 0}
         self._producer = Producer(self._config(defaults))
@@ -239,6 +254,9 @@ class KafkaClient(MessagingClient):
         if consumer is not None:
             with suppress(KafkaException):
                 consumer.close()
+        if self._proxy:
+            self._proxy.close()
+            self._proxy = None
 
     def check_permissions(self) -> None:
         """Have the cluster validate the creation of the drill's topic, without creating it."""

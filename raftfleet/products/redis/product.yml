@@ -1,6 +1,7 @@
 driver: {name: redis, class_name: RedisClient, library: redis}
 standard_client:
   port: sentinel
+  redirects_to: redis
   hosts: redis_sentinels
   address: redis+sentinel://{servers}/mymaster
   options:

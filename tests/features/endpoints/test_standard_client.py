@@ -212,3 +212,17 @@ def test_the_losses_of_a_publisher_are_unknown_and_no_limit_applies_to_them(ask)
     journal = story.end().journal()
     assert ask("endpoints", journal) == []
     assert "loss of the standard client's messages" in rows(journal)["unknown"]
+
+
+@pytest.mark.parametrize(
+    ("variables", "host", "is_tunnelled"),
+    [
+        ({"api_via": "ssh", "api_address": "fd00::1"}, "fd00::1", True),
+        ({"api_via": "ssh", "api_address": "::1", "raft_client_via": "direct"}, "127.0.0.1", False),
+        ({"raft_client_address": "db", "api_address": "api", "raft_client_via": "ssh"}, "db", True),
+    ],
+)
+def test_the_client_uses_the_data_network(configured, variables, host, is_tunnelled):
+    feature, nodes = configured("zookeeper", **variables)
+    endpoint = feature.standard_client().endpoint(nodes)
+    assert (endpoint.target.standard.first[0], bool(endpoint.transport)) == (host, is_tunnelled)

@@ -143,7 +143,23 @@ def test_open_reports_why_no_broker_responds() -> None:
             producer.open()
 
 
-def test_a_tunnel_is_refused() -> None:
-    target = Target(name="kafka", address=THREE, route=lambda host, port: (host, port + 1))
-    with pytest.raises(UnsentError, match="cannot use an SSH tunnel"):
+def test_advertised_addresses_are_tunnelled_too(cluster: MockCluster) -> None:
+    routed = set()
+
+    def route(host: str, port: int) -> tuple[str, int]:
+        routed.add(host)
+        return "127.0.0.1", port
+
+    address = cluster.address.replace("127.0.0.1", "127.0.0.2")
+    target = Target(name="kafka", address=address, prefix="rf-1-", timeout=60, route=route)
+    with closing(KafkaClient(target)) as producer:
+        producer.open()
+        assert producer.send("rf-1-messages-0", b"x") == Confirmed(0)
+    assert routed == {"127.0.0.1", "127.0.0.2"}
+
+
+def test_the_librarys_own_tls_cannot_be_tunnelled() -> None:
+    options = {"security.protocol": "ssl"}
+    target = Target(name="kafka", address=THREE, options=options, route=lambda *server: server)
+    with pytest.raises(UnsentError, match="through an SSH tunnel"):
         KafkaClient(target).open()

@@ -20,7 +20,9 @@ if TYPE_CHECKING:
 
 __all__ = ["StandardTraffic"]
 
-_SETTINGS: Final = {key: f"raft_standard_client.{name}" for key, name in ENDPOINT_SETTINGS.items()}
+_SETTINGS: Final = {
+    key: f"raft_standard_client.{name}" for key, name in ENDPOINT_SETTINGS.items()
+} | {"tunnel": "raft_client_via: ssh"}
 _TIMEOUTS: Final = 3
 """The number of its timeouts that the client gets to leave a node that does not serve it."""
 _CHECK_INTERVAL: Final = 0.01
