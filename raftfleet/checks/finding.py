@@ -47,6 +47,7 @@ class Finding(Record, frozen=True):
         effects: If not empty, the only checks whose violations it can explain.
         is_effect: Whether another violation probably caused it. Only `cause_first` sets this.
         broken: The nodes that cannot recover from it by themselves.
+        loses_writes: Whether it reports lost writes, in a check that also examines other things.
         rule: The name of the log rule that matched the quoted line.
         known_defect: The entry of `known_defects` or `accepted_defects` that explains it.
         untested: If it is a note or warning that the check could not examine everything, the
@@ -73,6 +74,7 @@ class Finding(Record, frozen=True):
     rule: str = ""
     known_defect: str = ""
     untested: str = ""
+    loses_writes: bool = False
 
     @property
     def endpoint(self) -> str:

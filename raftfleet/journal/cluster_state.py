@@ -45,7 +45,9 @@ SETTLES = 5.0
 _SILENT_PERIODS = 5
 _SILENT_AT_LEAST = 0.25
 _STALE = 3.0
-"""A node's state is unknown after this many seconds without a recorded response."""
+"""A node's state is unknown after this many seconds without a recorded response, or after
+`_STALE_PERIODS` polling periods if that is longer."""
+_STALE_PERIODS = 3
 
 
 class ProcessState(enum.StrEnum):
@@ -159,14 +161,17 @@ class NodeState(Record, frozen=True):
         reasons = (observation.status.not_ready for observation in self.groups.values())
         return next(filter(None, reasons), "")
 
-    def process_state(self, now: float, silence: float) -> ProcessState:
+    def process_state(
+        self, now: float, silence: float, stale_after: float = _STALE
+    ) -> ProcessState:
         """Return whether the node's process is alive, stopping, down or unknown at time ``now``.
 
-        The state is unknown once status polls have failed for more than ``silence`` seconds.
+        The state is unknown once status polls have failed for more than ``silence`` seconds, or
+        once the latest response is more than ``stale_after`` seconds old.
         """
         if self.process is ProcessState.DOWN:
             return ProcessState.DOWN
-        if self.heard is None or now - self.heard > _STALE:
+        if self.heard is None or now - self.heard > stale_after:
             return ProcessState.UNKNOWN
         if self.silent_since is not None and now - self.silent_since > silence:
             return ProcessState.UNKNOWN
@@ -273,6 +278,11 @@ class ClusterState(Record, frozen=True):
         return max(_SILENT_PERIODS * period, _SILENT_AT_LEAST)
 
     @property
+    def stale_after(self) -> float:
+        """The age in seconds at which a node's latest response no longer shows that it is alive."""
+        return max(_STALE, _STALE_PERIODS * self.cluster.poll_period) if self.cluster else _STALE
+
+    @property
     def votes(self) -> Votes:
         """The cluster's rules for electing a leader and acknowledging a write."""
         return self.cluster.votes if self.cluster else Votes()
@@ -295,7 +305,8 @@ class ClusterState(Record, frozen=True):
 
     def process_state(self, name: str, now: float | None = None) -> ProcessState:
         """Return whether a node is alive, stopping, down or unknown."""
-        return self.node(name).process_state(self.t if now is None else now, self.silence)
+        now = self.t if now is None else now
+        return self.node(name).process_state(now, self.silence, self.stale_after)
 
     def nodes_in_state(self, *wanted: ProcessState, now: float | None = None) -> tuple[str, ...]:
         """Return the sorted names of the nodes that are in one of the ``wanted`` states."""
@@ -333,11 +344,11 @@ class ClusterState(Record, frozen=True):
 
     def views(self, group: str, now: float | None = None) -> dict[str, GroupStatus]:
         """Return the status of a Raft group as each responding node reports it."""
-        now, silence = self.t if now is None else now, self.silence
+        now, silence, stale_after = self.t if now is None else now, self.silence, self.stale_after
         return {
             name: node.groups[group].status
             for name, node in sorted(self.nodes.items())
-            if group in node.groups and node.process_state(now, silence) in _ANSWERING
+            if group in node.groups and node.process_state(now, silence, stale_after) in _ANSWERING
         }
 
     def vote(self, node: str, term: int) -> tuple[int, int, str]:

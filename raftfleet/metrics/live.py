@@ -8,7 +8,7 @@ from raftfleet import __version__
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.dynamic_groups import DYNAMIC, is_changing
 from raftfleet.journal.events import CoverageSampled, DrillEnded, DrillStarted
-from raftfleet.journal.values import Role
+from raftfleet.journal.values import Role, majority
 
 from .definition import Sample
 from .run_samples import cluster_name, cluster_samples
@@ -121,19 +121,45 @@ def _drills(cluster_state: ClusterState, progress: DrillProgress, cluster: str) 
 
 
 def _groups(cluster_state: ClusterState, cluster: str, now: float) -> Iterator[Sample]:
+    unknown = set(cluster_state.nodes_in_state(ProcessState.UNKNOWN, now=now))
+    unknown -= cluster_state.isolated.keys()
     if cluster_state.cluster and cluster_state.cluster.dynamic_groups:
         # One series stands for all of them, because every drill creates Raft groups with new names.
-        states = {cluster_state.process_state(node, now) for node in cluster_state.nodes}
-        led = ProcessState.ALIVE in states and all(
-            cluster_state.leader(group, now) or is_changing(cluster_state, group, now)
+        unled = [
+            group
             for group in cluster_state.dynamic
-        )
-        yield Sample("raftfleet_raft_has_leader", (cluster, DYNAMIC), led)
+            if not (cluster_state.leader(group, now) or is_changing(cluster_state, group, now))
+        ]
+        led = bool(cluster_state.live(now)) and not unled
+        is_hidden = all(_can_hide_leader(cluster_state, unknown, group, now) for group in unled)
+        if led or not (unknown and is_hidden):
+            yield Sample("raftfleet_raft_has_leader", (cluster, DYNAMIC), led)
     for group in cluster_state.fixed_groups:
         leader = cluster_state.leader(group, now)
-        yield Sample("raftfleet_raft_has_leader", (cluster, group), leader is not None)
+        if leader is not None or not _can_hide_leader(cluster_state, unknown, group, now):
+            yield Sample("raftfleet_raft_has_leader", (cluster, group), leader is not None)
         if leader is not None and not cluster_state.leaderless:
             yield Sample("raftfleet_raft_leader_info", (cluster, group, leader.node), 1)
+
+
+def _can_hide_leader(
+    cluster_state: ClusterState, unknown: set[str], group: str, now: float
+) -> bool:
+    """Return whether a Raft group without a confirmed leader can have one that is not observed.
+
+    ``unknown`` names the nodes that neither respond nor are known to be down.
+    """
+    views = cluster_state.views(group, now)
+    if any(view.leader and view.leader not in cluster_state.nodes for view in views.values()):
+        return True  # its ID was not discovered, or it is not in the inventory
+    members = {node for node in cluster_state.voting if cluster_state.holds(node, group)}
+    if not members & unknown:
+        return False
+    dynamic = cluster_state.dynamic.get(group)
+    if cluster_state.votes.elsewhere or cluster_state.leaderless or (dynamic and dynamic.assigned):
+        return True
+    following = {node for node, view in views.items() if view.leader}
+    return len(members & (unknown | following)) >= majority(len(members))
 
 
 def _node(
@@ -151,7 +177,7 @@ def _node(
     if tick is not None and name in tick.polls and now - tick.t <= _RECENT:
         polls, misses = tick.polls[name], tick.misses.get(name, 0)
         # No poll ends in a second if none was due, or if the node does not respond.
-        if polls or tick.gap.get(name, 0.0) > _RECENT:
+        if polls or tick.gap.get(name, 0.0) > cluster_state.stale_after:
             ratio = (polls - misses) / polls if polls else 0.0
             yield Sample("raftfleet_observer_coverage_ratio", labels, ratio)
     if current in {ProcessState.ALIVE, ProcessState.STOPPING}:

@@ -345,7 +345,8 @@ _TABLE = {
                     "voters reports as leader."),
         Metric("raftfleet_raft_has_leader", G, (*_CLUSTER, "group"),
                help="1 if a majority of the live voters reports the same leader, else 0. For "
-                    "leaderless products, 1 if any node accepts writes."),
+                    "leaderless products, 1 if any node accepts writes. Absent if a node that "
+                    "cannot be observed can be the leader."),
         Metric("raftfleet_node_standing", G, (*_NODE, "standing"),
                help="1 for the node's current process state (alive, stopping, down or unknown), 0 "
                     "for the other states."),
@@ -386,6 +387,9 @@ _TABLE = {
                help="1 for the reason why the node's host cannot be queried: unreachable, "
                     "authentication, host_key, certificate, forwarding, or failed (unexpected "
                     "response)."),
+        Metric("raftfleet_serve_drills_suspended", G, _CLUSTER,
+               help="1 while scheduled drills are suspended because one of them found damage or "
+                    "tripped a health probe, else 0."),
         Metric("raftfleet_schedule_active", G, ("schedule",),
                help="1 while the schedule's drills are running, else 0."),
         Metric("raftfleet_schedule_next_timestamp_seconds", G, ("schedule",),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import threading
+import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
@@ -28,7 +29,8 @@ class Auditor:
     """Runs ``audit`` every ``interval`` seconds, and passes each result to ``export``.
 
     A drill stops nodes on purpose. An audit is therefore postponed or discarded while
-    ``is_drilling`` returns true. That function can raise `UnreachableError`.
+    ``is_drilling`` returns true. That function can raise `UnreachableError`. An audit during which
+    ``is_healthy`` returned false is repeated when the cluster recovers, which ends its alerts.
     """
 
     def __init__(
@@ -38,7 +40,9 @@ class Auditor:
         is_drilling: Callable[[], bool],
         interval: float,
         stale_after: float | None = None,
+        is_healthy: Callable[[], bool] = lambda: True,
     ) -> None:
+        self._is_healthy = is_healthy
         self._audit, self._export, self._is_drilling = audit, export, is_drilling
         self._interval, self._stale_after = interval, stale_after
         self._stopped = threading.Event()
@@ -58,7 +62,15 @@ class Auditor:
 
     def _run(self) -> None:
         while not self._stopped.is_set():
-            self._stopped.wait(self._interval if self.run_once() else min(self._interval, _RETRY))
+            was_healthy = self._is_healthy()
+            pause = self._interval if self.run_once() else min(self._interval, _RETRY)
+            was_healthy = was_healthy and self._is_healthy()
+            due = time.monotonic() + pause
+            while (left := due - time.monotonic()) > 0:
+                if self._stopped.wait(min(left, _RETRY)) or (
+                    not was_healthy and self._is_healthy()
+                ):
+                    break
 
     def run_once(self) -> bool:
         """Audit the cluster unless a drill is running, and return whether there is a new result."""

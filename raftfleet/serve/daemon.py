@@ -9,7 +9,7 @@ later, in these cases:
 * The previous run of the same schedule is still in progress.
 * The cluster is not healthy, or a host is unreachable.
 * Another raftfleet process has locked the cluster for its own run.
-* An earlier drill tripped a health probe or left damage, and the configuration was not reloaded.
+* An earlier drill tripped a health probe or left damage, and no SIGHUP has arrived since.
 * The drill was due while this process was not running.
 
 Skipped drills are logged and counted in the metrics.
@@ -41,6 +41,7 @@ if TYPE_CHECKING:
 
     from .self_metrics import SelfMetrics
     from .serve_yml import Schedule
+    from .suspension import Suspension
     from .watch import ClusterMonitor
 
     Reload = Callable[[], tuple[Sequence[Schedule], ClusterMonitor]]
@@ -65,13 +66,13 @@ the main thread starts to wait does not wake it.
 class DrillResult(Record, frozen=True):
     """The result of a scheduled run: its exit code, run directory name and log message.
 
-    ``probe_trip`` names the health probe or the damage that ended the run, if any.
+    ``damage`` names the damage or the tripped health probe that suspends further drills, if any.
     """
 
     code: ExitCode
     run: str = ""
     message: str = ""
-    probe_trip: str = ""
+    damage: str = ""
 
     @property
     def result(self) -> str:
@@ -105,7 +106,8 @@ class Daemon:
 
     ``watch`` monitors the cluster between drills. The function ``reload`` is called after SIGHUP,
     and returns the new schedules and a new cluster monitor. If ``reload`` raises an exception, the
-    old configuration stays in use.
+    old configuration stays in use. The function ``refresh`` is called regularly between drills, and
+    returns the cluster monitor to use from then on.
     """
 
     def __init__(
@@ -117,7 +119,11 @@ class Daemon:
         clock: Clock,
         *,
         reload: Reload,
+        refresh: Callable[[], ClusterMonitor],
+        suspension: Suspension,
     ) -> None:
+        self._refresh = refresh
+        self._suspension = suspension
         self._runner = runner
         self._self_metrics = self_metrics
         self._clock = clock
@@ -125,6 +131,7 @@ class Daemon:
         self._reload = reload
         self._stopping = False
         self._reload_wanted = False
+        self._resume_wanted = False
         self._queue: deque[str] = deque()
         self._live: Live | None = None
         self._ended_drills: set[Labels] = set()
@@ -137,7 +144,6 @@ class Daemon:
         """
         self._scheduled = {schedule.name: schedule for schedule in schedules}
         self._watch = watch
-        self._suspended = ""
         self._queue = deque(name for name in self._queue if name in self._scheduled)
         self.timetable = Timetable(
             {schedule.name: schedule.when for schedule in schedules},
@@ -195,9 +201,11 @@ class Daemon:
         previous_handlers[signal.SIGHUP] = signal.signal(signal.SIGHUP, self._on_hangup)
         try:
             on_ready()
+            self._suspension.log()
             while not self._stopping:
                 wall = self._clock.wall()
                 self._queue_due(wall)
+                self._watch = self._refresh()
                 if self._reload_wanted:
                     self._try_reload(wall)
                 elif not self._queue:
@@ -222,7 +230,7 @@ class Daemon:
 
     def _on_hangup(self, number: int, frame: Any) -> None:
         del number, frame
-        self._reload_wanted = True
+        self._reload_wanted = self._resume_wanted = True
         threading.Thread(target=self._wake, daemon=True).start()
 
     def _wake(self) -> None:
@@ -246,6 +254,8 @@ class Daemon:
             )
             return
         self._use(schedules, watch, wall)
+        if self._resume_wanted:
+            self._suspension.lift()
         self._self_metrics.reloaded(wall)
         _log.info("reloaded", extra={"schedules": len(schedules)})
 
@@ -291,6 +301,7 @@ class Daemon:
         reason, detail = self._obstacle()
         if reason:
             self._skip(name, reason, detail)
+        if reason or self._stopping:
             return None
         since = self._clock.wall()
         code = self._run(self._scheduled[name]).code
@@ -299,9 +310,9 @@ class Daemon:
 
     def _obstacle(self) -> tuple[str, str]:
         """Return (reason, details) if the next drill must be skipped, otherwise ("", "")."""
-        if self._suspended:
-            return "probe", self._suspended
-        problem = self._watch.health_problem()
+        if reason := self._suspension.reason:
+            return "probe", f"{reason}. Send SIGHUP to resume drills"
+        problem = self._watch.lasting_problem()
         if problem is not None:
             return "unsteady", problem
         try:
@@ -337,7 +348,7 @@ class Daemon:
         fields |= {"run": result.run} if result.run else {}
         fields |= {"why": result.message} if result.message else {}
         log("drill ended", extra=fields)
-        if result.probe_trip:
-            self._suspended = f"{result.probe_trip} in {result.run}. Send SIGHUP to resume drills"
-            _log.error("scheduled drills suspended", extra={"why": self._suspended})
+        if result.damage:
+            self._resume_wanted = False  # a SIGHUP during the drill is no response to its damage
+            self._suspension.begin(f"{result.damage} in {result.run}")
         return result

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 
     from raftfleet.clock import Clock
 
+    from .suspension import Suspension
     from .watch import ClusterMonitor
     from .web_server import WebServer
 
@@ -49,6 +50,7 @@ class SelfMetrics:
         self.state_readable = True
         self.http: WebServer | None = None
         self.watch: ClusterMonitor | None = None
+        self.suspension: Suspension | None = None
 
     def answered(self, page: str, status: int) -> None:
         """Count an HTTP request by endpoint and status code."""
@@ -105,6 +107,9 @@ class SelfMetrics:
         if self.watch is None:
             return
         cluster = self.watch.cluster.display_name
+        if self.suspension is not None:
+            is_suspended = bool(self.suspension.reason)
+            yield Sample("raftfleet_serve_drills_suspended", (cluster,), is_suspended)
         steady = self.watch.health_problem() is None
         yield Sample("raftfleet_cluster_steady", (cluster,), steady)
         yield Sample("raftfleet_observer_age_seconds", (cluster,), self.watch.age)

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import logging
+import signal
 import socket
 import sys
+import time
 from contextlib import ExitStack
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -18,10 +20,11 @@ from raftfleet.checks import Severity
 from raftfleet.clock import SystemClock
 from raftfleet.commands.audit import audit_clusters, read_rules
 from raftfleet.drills.declaration import Declaration
-from raftfleet.errors import ExitCode, SourceError, UsageError
+from raftfleet.errors import ExitCode, RaftfleetError, SourceError, UsageError
 from raftfleet.history import history_path
 from raftfleet.journal import Recorder
 from raftfleet.journal.dynamic_groups import DYNAMIC
+from raftfleet.journal.events import HostLost
 from raftfleet.metrics import MetricValues
 from raftfleet.metrics.compact import compacted
 from raftfleet.metrics.state import MetricsState, state_path
@@ -41,8 +44,10 @@ from .log import log_to
 from .pages import Pages
 from .past_drills import PastDrills
 from .probe import Targets, unconnected_transports
+from .rediscovery import FIRST_PAUSE, LONGEST_PAUSE, Rediscovery
 from .self_metrics import SelfMetrics
 from .serve_yml import GRACE, Settings, read_settings
+from .suspension import Suspension, reason_to_suspend
 from .watch import KEPT, ClusterMonitor
 from .web_config import WebConfig, read_web_config
 from .web_server import WebServer
@@ -100,7 +105,7 @@ def serve(options: ServeOptions) -> ExitCode:
     log_to(sys.stderr)
     # A non-root session enters the sandbox's network namespace, so open the port before that.
     with listen(address) as listener:
-        return _Server(options, _read_files(options, web), listener).run()
+        return _Server(options, _read_files(options, web, await_hosts=True), listener).run()
 
 
 def _address(options: ServeOptions) -> Address:
@@ -137,18 +142,55 @@ class _Files(Record, frozen=True):
         return drills
 
 
-def _read_files(options: ServeOptions, web: WebConfig) -> _Files:
-    """Load and validate the settings, inventory and scheduled playbooks, without connecting."""
+def _read_files(options: ServeOptions, web: WebConfig, *, await_hosts: bool = False) -> _Files:
+    """Load and validate the settings, inventory and scheduled playbooks, and discover the nodes."""
     settings = _read_settings(options.config)
     cluster = options.run.cluster or settings.cluster
-    session = Session(replace(options.run, cluster=cluster, keep=False))
-    if not session.fleet.nodes:
-        raise session.fleet.no_cluster()
+    session = _discover(replace(options.run, cluster=cluster, keep=False), await_hosts=await_hosts)
     for schedule in settings.schedules:
         _steps_of(session, schedule)
     if settings.audit_every:
         read_rules(session)
     return _Files(settings, session, web)
+
+
+def _discover(options: RunOptions, *, await_hosts: bool = False) -> Session:
+    """Return a session whose nodes are discovered, and whose connections are closed again.
+
+    With ``await_hosts``, retry for as long as an unreachable host can be the cause of a failure.
+    """
+    pause = FIRST_PAUSE
+    while True:
+        session = Session(options)
+        try:
+            if not session.fleet.nodes:
+                raise session.fleet.no_cluster()
+        except RaftfleetError as error:
+            if not (await_hosts and (hosts := _unreached(session))):
+                raise
+            fields = {"error": str(error), "unreachable": ",".join(sorted(hosts))}
+            _log.error("discovery failed", extra={**fields, "retry_seconds": pause})
+        else:
+            return session
+        finally:
+            session.connections.close()
+        signal.signal(signal.SIGHUP, lambda *_: None)  # every attempt loads the inventory anyway
+        time.sleep(pause)
+        pause = min(2 * pause, LONGEST_PAUSE)
+
+
+def _unreached(session: Session) -> set[str]:
+    return {event.host for event in session.recorder.journal().of(HostLost)}
+
+
+def _listed_nodes(session: Session) -> list[tuple[str, dict[str, str], object, object]]:
+    """Return what identifies the nodes in the inventory, without the results of discovery."""
+    fleet = session.fleet
+    return [
+        (name, fleet.location(name), variables.get("raft_node_id"), variables.get("raft_address"))
+        for name, host in fleet.hosts.items()
+        for variables in [fleet.variables(host)]
+    ]
 
 
 def _read_web_config(options: ServeOptions) -> WebConfig:
@@ -210,6 +252,7 @@ class _Monitor:
             period=files.settings.poll_interval,
         )
         self.targets = Targets(session, self.watch, self._connections)
+        self.rediscovery = Rediscovery(self.watch, _unreached(session), session.clock)
         self._audit_every = files.settings.audit_every
         selected = options.for_group(fleet.group)
         exports = _with_defaults(options.exports, stale_after=(self._audit_every or 0.0) + GRACE)
@@ -219,6 +262,7 @@ class _Monitor:
             self.watch.is_disturbed,
             self._audit_every or 0.0,
             exports.stale_after,
+            lambda: self.watch.lasting_problem() is None and not self.watch.host_errors,
         )
         self._stack = ExitStack()
 
@@ -250,6 +294,9 @@ class _Server:
         self._open_drill_metrics()
         self._self_metrics = SelfMetrics(self._clock, lambda: self._daemon.timetable.due)
         self._self_metrics.watch = self._monitor.watch
+        self._self_metrics.suspension = suspension = Suspension(
+            PROJECT / "serve", lambda: self._monitor.watch.cluster.display_name
+        )
         self._daemon = Daemon(
             schedules=files.settings.schedules,
             watch=self._monitor.watch,
@@ -257,6 +304,8 @@ class _Server:
             self_metrics=self._self_metrics,
             clock=self._clock,
             reload=self._reload,
+            refresh=self._refresh,
+            suspension=suspension,
         )
         self._pages = Pages(
             sources=(self._metric_values,),
@@ -298,15 +347,45 @@ class _Server:
         """Reload the configuration files. Nothing changes unless all of them are valid."""
         web = _read_web_config(self._options)
         files = _read_files(self._options, web)
-        previous, monitor = self._monitor, _Monitor(files, self._options.run)
-        monitor.start()
-        self._files, self._monitor = files, monitor
-        self._self_metrics.watch, self._http.tls = monitor.watch, web.tls
-        self._pages.users, self._pages.targets = web.users, monitor.targets
-        self._pages.groups = tuple(files.session.inventory.groups)
+        self._replace_monitor(files)
+        self._http.tls, self._pages.users = web.tls, web.users
         self._open_drill_metrics()
+        return files.settings.schedules, self._monitor.watch
+
+    def _replace_monitor(self, files: _Files) -> None:
+        previous, monitor = self._monitor, _Monitor(files, self._options.run)
+        with ExitStack() as on_failure:
+            on_failure.callback(monitor.stop)
+            monitor.start()
+            on_failure.pop_all()
+        self._files, self._monitor = files, monitor
+        self._self_metrics.watch, self._pages.targets = monitor.watch, monitor.targets
+        self._pages.groups = tuple(files.session.inventory.groups)
         previous.stop()
-        return files.settings.schedules, monitor.watch
+
+    def _refresh(self) -> ClusterMonitor:
+        """Repeat the discovery of the nodes if that is due, and return the current monitor."""
+        known = self._files.session
+        if known.fleet.externally_managed and self._monitor.rediscovery.is_due():
+            try:
+                session = _discover(known.options)
+                self._require_same_nodes(session)
+                has_changed = session.fleet.nodes != known.fleet.nodes
+                if has_changed or _unreached(known) - _unreached(session):
+                    self._replace_monitor(msgspec.structs.replace(self._files, session=session))
+                    _log.info("nodes discovered again")
+            except RaftfleetError as error:
+                _log.error("discovery failed", extra={"error": str(error)})
+            except Exception:  # noqa: BLE001 - a bug fails one attempt, not the daemon
+                _log.exception("internal error in raftfleet")
+        return self._monitor.watch
+
+    def _require_same_nodes(self, session: Session) -> None:
+        if _listed_nodes(session) != _listed_nodes(self._files.session):
+            raise UsageError(
+                "the nodes in the inventory have changed since `raftfleet serve` loaded it",
+                hint="send SIGHUP (systemctl reload) to make it reload the inventory",
+            )
 
     # --- metrics -------------------------------------------------------------------------------
 
@@ -382,14 +461,15 @@ class _Server:
                 if session.signals.interrupted:
                     daemon.stop()
         directory = result.folder.name if result.folder else ""
-        if result.exit_code is ExitCode.PASSED:
+        if (judgement := result.judgement) is None:
             return DrillResult(result.exit_code, directory)
-        drills = result.judgement.drills if result.judgement else ()
-        every = [finding for drill in drills for finding in drill.findings]
+        damage = reason_to_suspend(judgement, result.journal, self._monitor.watch.lasting_problem)
+        if result.exit_code is ExitCode.PASSED:
+            return DrillResult(result.exit_code, directory, damage=damage)
+        every = [finding for drill in judgement.drills for finding in drill.findings]
         findings = [f.message for f in sorted(every, key=lambda f: f.severity is Severity.NOTE)]
         message = "; ".join(findings[:_FINDINGS_IN_LOG])
-        halted = result.judgement.features.halted if result.judgement else ""
-        return DrillResult(result.exit_code, directory, message, halted)
+        return DrillResult(result.exit_code, directory, message, damage)
 
     def _report_url(self) -> str:
         host, port, *_ = self._listener.getsockname()
@@ -397,12 +477,7 @@ class _Server:
         return f"{'https' if self._files.web.tls else 'http'}://{address}/runs/{{run}}"
 
     def _run_steps(self, session: Session, schedule: Schedule) -> RunResult:
-        watched = [node.identity for node in self._files.session.fleet.nodes]
-        if [node.identity for node in session.fleet.nodes] != watched:
-            raise UsageError(
-                "the nodes in the inventory have changed since `raftfleet serve` loaded it, so the scheduled drill did not run",
-                hint="send SIGHUP (systemctl reload) to make it reload the inventory",
-            )
+        self._require_same_nodes(session)
         steps = [
             replace(step, extra_vars={**step.extra_vars, **schedule.variables})
             for step in _steps_of(session, schedule)

@@ -19,13 +19,14 @@ from raftfleet.clock import Deadline
 from raftfleet.cluster import Cluster, Holder, LockStatus
 from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.journal import Recorder, disagreement
+from raftfleet.journal.cluster_state import SETTLES
 from raftfleet.metrics import Live
 
 from .log import ClusterLog
 from .retry import RetryingTransport, reason_of
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.clock import Clock
     from raftfleet.journal import ClusterState
@@ -46,6 +47,8 @@ _RECOVERY_SECONDS = 60.0
 
 _HOST_CHECK_SECONDS = 15.0
 _OLDEST = 10.0
+_LOOK = 0.1
+_LONGEST_WAIT = 30.0
 _FORKS = 20
 _JOIN = 15.0
 
@@ -144,7 +147,19 @@ class ClusterMonitor:
 
     def health_problem(self) -> str | None:
         """Return why the cluster is unhealthy, such as a node that is down or lagging, or None."""
-        return disagreement(self.cluster_state, nodes=self.names, now=self._clock.monotonic())
+        state, now = self.cluster_state, self._clock.monotonic()
+        # The time since a node's latest poll is not replication lag.
+        age = max((now - (state.node(name).heard or now) for name in state.live(now)), default=0.0)
+        return disagreement(state, nodes=self.names, now=now, settles=SETTLES + age)
+
+    def lasting_problem(self) -> str | None:
+        """Return the cluster's health problem, unless the next polls show that it has ended.
+
+        Directly after a drill or a reload, the latest statuses are outdated or missing.
+        """
+        seconds = min(self.cluster_state.stale_after, _LONGEST_WAIT)
+        self._sleep(seconds, until=lambda: self.health_problem() is None)
+        return self.health_problem()
 
     def locked(self) -> str | None:
         """Return a description of the run that has locked the cluster, or None if there is none.
@@ -217,12 +232,12 @@ class ClusterMonitor:
                 self._hosts_checked = True
             self._sleep(_HOST_CHECK_SECONDS)
 
-    def _sleep(self, seconds: float) -> None:
-        """Sleep for ``seconds``, or return early if monitoring is stopped."""
+    def _sleep(self, seconds: float, until: Callable[[], bool] | None = None) -> None:
+        """Sleep for ``seconds``. Return early if monitoring is stopped or ``until`` returns true."""
         deadline = Deadline.after(seconds, self._clock)
         with self._wakeup:
-            while not (self._ending or deadline.passed):
-                self._clock.wait(self._wakeup, deadline.left)
+            while not (self._ending or deadline.passed or (until and until())):
+                self._clock.wait(self._wakeup, _LOOK if until else deadline.left)
 
     def _check_host(self, name: str) -> None:
         try:

@@ -100,6 +100,25 @@ def test_an_unresponsive_node_is_unknown_and_has_no_raft_metrics() -> None:
     assert silence == pytest.approx(4, abs=0.1)
 
 
+def test_the_leader_is_unknown_while_an_unobserved_node_can_have_a_majority() -> None:
+    story, live = watched()
+    story.running().let(1)
+    story.silent.add("n1")
+    story.let(4)
+    assert live.metric_values().value("raftfleet_raft_has_leader", "raft", "data") is None
+    story.stop("n2").stop("n3")
+    assert live.metric_values().value("raftfleet_raft_has_leader", "raft", "data") == 0
+
+
+def test_a_status_stays_valid_between_rare_polls() -> None:
+    story, live = watched()
+    story.running().record(replace(story.recorder.cluster_state.cluster, poll_period=5.0))
+    story.clock.advance(9)
+    assert live.metric_values().value("raftfleet_raft_has_leader", "raft", "data") == 1
+    story.clock.advance(9)
+    assert live.metric_values().value("raftfleet_node_standing", "raft", "n1", "unknown") == 1
+
+
 def test_a_second_without_a_poll_lowers_only_the_coverage_of_an_unresponsive_node() -> None:
     story, live = watched()
     none = dict.fromkeys(story.running().nodes, 0)

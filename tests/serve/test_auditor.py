@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import queue
+import threading
 from typing import TYPE_CHECKING
 
 import pytest
@@ -26,6 +28,21 @@ def test_an_audit_counts_only_if_no_drill_was_running(drilling: list[bool], coun
     assert auditor.metric_values().value("raftfleet_audit_rules", "raft", "critical") == (
         counts or None
     )
+
+
+def test_an_audit_of_an_unhealthy_cluster_is_repeated_after_its_recovery(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("raftfleet.serve.auditor._RETRY", 0.01)
+    exported, healthy = queue.SimpleQueue(), threading.Event()
+    auditor = Auditor(expiring_certificate, exported.put, lambda: False, 3600, None, healthy.is_set)
+    auditor.start()
+    try:
+        exported.get(timeout=30)
+        healthy.set()
+        exported.get(timeout=30)
+    finally:
+        auditor.stop()
 
 
 def unreachable() -> bool:

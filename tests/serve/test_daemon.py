@@ -6,6 +6,7 @@ import os
 import signal
 import threading
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
 import pytest
@@ -19,6 +20,7 @@ from raftfleet.metrics import MetricValues, Sample
 from raftfleet.serve.daemon import Daemon, DrillResult
 from raftfleet.serve.self_metrics import SelfMetrics
 from raftfleet.serve.serve_yml import Schedule
+from raftfleet.serve.suspension import Suspension
 from raftfleet.serve.timetable import Every
 
 if TYPE_CHECKING:
@@ -28,6 +30,11 @@ if TYPE_CHECKING:
     from raftfleet.serve.watch import ClusterMonitor
 
 HOUR = 3600.0
+
+
+@pytest.fixture(autouse=True)
+def _project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
 
 
 class Watched:
@@ -60,6 +67,7 @@ class Scene:
     live: Watched = field(default_factory=Watched)
     files: dict[str, float] | Exception = field(default_factory=dict)
     read: int = 0
+    damage: str = ""
 
     def __post_init__(self) -> None:
         self.self_metrics = SelfMetrics(self.clock, lambda: self.daemon.timetable.due)
@@ -67,6 +75,8 @@ class Scene:
         self.daemon = Daemon(
             *(schedules, cast("ClusterMonitor", self), self.run, self.self_metrics, self.clock),
             reload=self.reload,
+            refresh=lambda: cast("ClusterMonitor", self),
+            suspension=Suspension(Path("serve"), lambda: "eu/raft"),
         )
 
     def reload(self) -> tuple[list[Schedule], ClusterMonitor]:
@@ -78,7 +88,7 @@ class Scene:
             "ClusterMonitor", self
         )
 
-    def health_problem(self) -> str | None:
+    def lasting_problem(self) -> str | None:
         return self.problem
 
     def locked(self) -> str | None:
@@ -106,7 +116,7 @@ class Scene:
         code = self.codes.get(schedule.name, ExitCode.PASSED)
         if isinstance(code, Exception):
             raise code
-        return DrillResult(code, f"run-{len(self.ran)}")
+        return DrillResult(code, f"run-{len(self.ran)}", damage=self.damage)
 
     def count(self, what: str, *labels: str) -> float | None:
         return self.self_metrics.metric_values().value(f"raftfleet_schedule_{what}", *labels)
@@ -382,12 +392,32 @@ def test_a_signal_during_a_run_ends_the_daemon_though_the_run_passed() -> None:
     assert len(scene.ran) == 1
 
 
-def test_a_probe_that_ended_a_drill_suspends_drills_until_a_reload() -> None:
-    scene = Scene(files={"a": HOUR}, runs=9)
-    scene._ran = lambda *_: DrillResult(ExitCode.DRILL_FAILED, "run", probe_trip="shop failed")
-    for _ in range(3):
-        scene.daemon._run_next("a")
-    assert (len(scene.ran), scene.count("skips", "a", "probe")) == (1, 2)
-    scene.daemon._try_reload(scene.clock.wall())
-    scene.daemon._run_next("a")
-    assert len(scene.ran) == 2
+def test_damage_suspends_drills_across_a_restart_until_sighup(lines: io.StringIO) -> None:
+    first = Scene(runs=9, damage="writes were lost")
+    watched(first, 3)
+    assert len(first.ran) == 1
+    assert first.count("skips", "a", "probe")
+    restarted = Scene()
+    watched(restarted, 2)
+    assert not restarted.ran
+    assert lines.getvalue().count('suspended" why="writes were lost in run-1"') == 2
+    resumed = Scene(files={"a": HOUR}, runs=1)
+    resumed.daemon.run(lambda: signal.raise_signal(signal.SIGHUP))
+    assert "suspension lifted" in lines.getvalue()
+    assert not list(Path("serve").iterdir())
+
+
+def test_sighup_during_the_damaging_drill_reloads_but_does_not_resume() -> None:
+    scene = Scene(
+        files={"a": HOUR}, damage="lost", during=lambda _: signal.raise_signal(signal.SIGHUP)
+    )
+    watched(scene, 3)
+    assert (len(scene.ran), scene.read) == (1, 1)
+
+
+def test_a_suspension_that_cannot_be_stored_still_applies(lines: io.StringIO) -> None:
+    Path("serve").touch()
+    scene = Scene(damage="lost")
+    watched(scene, 3)
+    assert len(scene.ran) == 1
+    assert "cannot store the suspension" in lines.getvalue()

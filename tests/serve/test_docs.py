@@ -16,6 +16,7 @@ from raftfleet.clock import FakeClock
 from raftfleet.metrics import TABLE
 from raftfleet.serve.self_metrics import RESULTS, SKIPS, SelfMetrics
 from raftfleet.serve.serve_yml import read_settings
+from raftfleet.serve.suspension import Suspension
 
 if TYPE_CHECKING:
     from raftfleet.serve.watch import ClusterMonitor
@@ -77,10 +78,11 @@ class Elsewhere:
         return None
 
 
-def test_every_metric_of_serve_has_a_value() -> None:
+def test_every_metric_of_serve_has_a_value(tmp_path: Path) -> None:
     self_metrics = SelfMetrics(FakeClock(), lambda: {"nightly": 1.0})
     self_metrics.watch = cast("ClusterMonitor", Elsewhere())
     self_metrics.http = cast("WebServer", Elsewhere())
+    self_metrics.suspension = Suspension(tmp_path, lambda: "raft")
     self_metrics.answered("/metrics", 200)
     metric_values = self_metrics.metric_values()
     assert metric_values.values.keys() == {metric.name for metric in TABLE["Serve"]}

@@ -18,13 +18,15 @@ groups:
               and time() - raftfleet_drill_last_start_timestamp_seconds > 4 * 86400
           )
 
+      # Only a pass resolves a failure. An inconclusive run does not.
       - record: cluster_drill:raftfleet_drill_failed:last
         expr: |
           max without (instance, job) (raftfleet_drill_verdict{verdict="fail"}) == 1
             unless ignoring (verdict) cluster_drill:raftfleet_drill_muted:group
           or on (cluster, drill) (
             last_over_time(cluster_drill:raftfleet_drill_failed:last[3d]) > 0
-              unless on (cluster, drill) raftfleet_drill_verdict
+              unless on (cluster, drill) raftfleet_drill_verdict{verdict="pass"} == 1
+              unless on (cluster, drill) cluster_drill:raftfleet_drill_muted:group
               unless on (cluster) cluster:raftfleet_retired:group
             or 0 * (last_over_time(cluster_drill:raftfleet_drill_failed:last[3d]) > 0)
           )
@@ -46,6 +48,14 @@ groups:
         annotations:
           summary: "Drill {{ $labels.drill }} was inconclusive on {{ $labels.cluster }}"
           description: "The drill ran, but did not collect enough evidence to pass or fail. Run `raftfleet report --details` to see what is missing."
+
+      - alert: RaftfleetDrillsSuspended
+        expr: max without (instance, job) (raftfleet_serve_drills_suspended) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "Scheduled drills on {{ $labels.cluster }} are suspended"
+          description: "A drill found damage or tripped a health probe. The log of `raftfleet serve` names the run. Repair the cluster, then send SIGHUP to resume drills."
 
       - alert: RaftfleetTimingRegressed
         expr: max without (instance, job) (raftfleet_timing_regression_ratio)
@@ -178,6 +188,7 @@ groups:
             or ignoring (instance, job) raftfleet_audit_timestamp_seconds + 4 * 86400
               unless on (cluster) raftfleet_audit_node_info
           ) > 0
+        for: 5m
         labels:
           severity: warning
         annotations:
@@ -198,8 +209,10 @@ groups:
             or 0 * (last_over_time(cluster:raftfleet_seen_timestamp_seconds:last[3d]) > 0)
           )
 
+      # The delay is in `for`, so that a downtime of Prometheus itself does not count.
       - alert: RaftfleetClusterNotReporting
-        expr: time() - (cluster:raftfleet_seen_timestamp_seconds:last > 0) > 300
+        expr: time() - (cluster:raftfleet_seen_timestamp_seconds:last > 0) > 1
+        for: 5m
         labels:
           severity: warning
         annotations:

@@ -28,6 +28,39 @@ tests:
         eval_time: 3m
         exp_alerts: []
 
+  - name: an inconclusive run does not resolve a failure
+    interval: 1m
+    input_series:
+      - {series: 'raftfleet_drill_verdict{cluster="raft",drill="crash",verdict="fail"}', values: 1 0 0 0}
+      - {series: 'raftfleet_drill_verdict{cluster="raft",drill="crash",verdict="inconclusive"}', values: 0 1 1 0}
+      - {series: 'raftfleet_drill_verdict{cluster="raft",drill="crash",verdict="pass"}', values: 0 0 0 1}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="RaftfleetDrillFailed"})', eval_time: 2m, exp_samples: [{value: 1}]}
+      - {expr: ALERTS, eval_time: 3m}
+
+  - name: a suspension fires until it is lifted
+    interval: 1m
+    input_series:
+      - {series: 'raftfleet_serve_drills_suspended{cluster="raft"}', values: 1 0}
+    alert_rule_test:
+      - alertname: RaftfleetDrillsSuspended
+        eval_time: 0m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: raft}
+            exp_annotations:
+              summary: Scheduled drills on raft are suspended
+              description: A drill found damage or tripped a health probe. The log of `raftfleet serve` names the run. Repair the cluster, then send SIGHUP to resume drills.
+      - {alertname: RaftfleetDrillsSuspended, eval_time: 1m}
+
+  - name: values from before a downtime of Prometheus do not fire before the first scrape
+    interval: 1m
+    input_series:
+      - {series: 'cluster:raftfleet_seen_timestamp_seconds:last{cluster="raft"}', values: _x10 1}
+      - {series: 'cluster:raftfleet_audit_due_timestamp_seconds:last{cluster="raft"}', values: _x10 1}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 14m}
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 16m, exp_samples: [{value: 2}]}
+
   - name: a drill without enough evidence is a warning
     interval: 1m
     input_series:
@@ -318,15 +351,15 @@ tests:
     interval: 1m
     input_series:
       - series: raftfleet_audit_due_timestamp_seconds{cluster="raft"}
-        values: 60x3
+        values: 60x7
     alert_rule_test:
       - alertname: RaftfleetAuditStale
         eval_time: 1m
         exp_alerts: []
       - alertname: RaftfleetAuditStale
-        eval_time: 2m
+        eval_time: 7m
         exp_alerts:
           - exp_labels: {severity: warning, cluster: raft}
             exp_annotations:
-              summary: The audit of raft has been overdue for 1m 0s
+              summary: The audit of raft has been overdue for 6m 0s
               description: The findings and certificate dates are outdated. Check the job that runs `raftfleet audit`, or the log of `raftfleet serve`. If audits run less often, set `--stale-after`.

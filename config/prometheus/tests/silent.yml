@@ -15,11 +15,11 @@ tests:
     alert_rule_test:
       - {alertname: RaftfleetClusterNotReporting, eval_time: 1h}
       - alertname: RaftfleetClusterNotReporting
-        eval_time: 2h
+        eval_time: 3h
         exp_alerts:
           - exp_labels: {severity: warning, cluster: raft}
             exp_annotations:
-              summary: Prometheus has received no metrics of raft for 1h 0m 0s
+              summary: Prometheus has received no metrics of raft for 2h 0m 0s
               description: "Check `raftfleet serve`, node_exporter and its textfile, or the Pushgateway. If the cluster no longer exists, retire it as described in docs/guides/prometheus.md."
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from msgspec.structs import replace
+
 from raftfleet.analysis.limits import meets
 from raftfleet.analysis.outages import longest_bounds
 from raftfleet.checks.data_loss_limit import exceeded_loss_limit, has_loss_limit
@@ -180,8 +182,7 @@ def _outage(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
 
 
 def _losses(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
-    drill, of = window.drill, f"of {endpoint.acknowledged} acknowledged writes"
-    enforced = has_loss_limit(drill) or "writes-survive" in enforced_checks(window)
+    drill = window.drill
     required = has_loss_limit(drill) or "writes-survive" in required_checks(window)
     required &= not endpoint.standard or has_loss_limit(drill)  # the nodes' data is the evidence
     if endpoint.lost is None and not (endpoint.write_only or _is_cut_off(window)):
@@ -190,6 +191,13 @@ def _losses(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
         )
         hint = "check that the endpoint serves reads after the faults, and run the drill again"
         yield _finding(endpoint, Severity.GAP, text, hint, stated=required)
+    for finding in _losses(window, endpoint):
+        yield replace(finding, loses_writes=True)
+
+
+def _losses(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
+    drill, of = window.drill, f"of {endpoint.acknowledged} acknowledged writes"
+    enforced = has_loss_limit(drill) or "writes-survive" in enforced_checks(window)
     if endpoint.lost:
         hint = (
             "check whether the endpoint sent writes to a former leader or reads to a stale replica"
