@@ -4,6 +4,9 @@
 # With $in_unit, it runs as the node's user with the mounts of a unit that has its own files.
 # include as_node.sh
 # include unit_mounts.sh
+# With hidepid, a process that has capabilities is hidden even from its own user, so the guard cannot read its name.
+node_comm=
+{ IFS= read -r node_comm <"/proc/${life_pid:-none}/comm"; } 2>/dev/null
 if [ -n "$in_container" ]; then
   [ -n "$life_pid" ] && container_says || { echo "untrusted the node's container is not running"; exit 0; }
   own_id() { awk -v id="$1" 'id >= $2 && id < $2 + $3 { print id - $2 + $1 }' "/proc/$life_pid/$2"; }
@@ -12,7 +15,7 @@ if [ -n "$in_container" ]; then
   [ -z "$sudo" ] || $sudo -l "$engine" exec --user "$own_user" "$container" sh >/dev/null 2>&1 || { echo "denied $node_user"; exit 0; }
   inside() { as_root "$engine" exec --user "$own_user" "$container" "$@" </dev/null; }
   if ! { [ -d "$node_root/" ] && [ ! -e "$node_root/bin/sh" ] && [ ! -L "$node_root/bin/sh" ]; }; then
-    inside sh -c "cd /proc/$own_pid/cwd 2>/dev/null; $guard" sh "$seconds" "$fact_code" "$fact_binary" "$binary_names" "$own_pid" "$@" ||
+    inside sh -c "cd /proc/$own_pid/cwd 2>/dev/null; $guard" sh "$seconds" "$fact_code" "$fact_binary" "$binary_names" "$own_pid" "$node_comm" "$@" ||
       echo "untrusted a shell cannot run in the node's container"
   elif [ -n "$direct" ] && [ $# = 0 ] && grep -qxE "$binary_names" "/proc/$life_pid/comm"; then
     output=$(eval "inside /proc/$own_pid/exe $direct" 2>&1)
@@ -23,7 +26,7 @@ if [ -n "$in_container" ]; then
   fi
   exit 0
 fi
-set -- "$seconds" "$fact_code" "$fact_binary" "$binary_names" "$life_pid" "$@"
+set -- "$seconds" "$fact_code" "$fact_binary" "$binary_names" "$life_pid" "$node_comm" "$@"
 if [ -n "$in_unit" ] && has_own_files; then
   if can_enter_mounts; then
     in_mounts "$guard" "$@"
