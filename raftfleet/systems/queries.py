@@ -71,6 +71,7 @@ class ProgramQuery:
         runs: The programs and plugins that the program loads. Only root and ``user`` are allowed to
             have write access to them, and to the program.
         on_host: Whether the program runs on the host even if the node is in a container.
+        become: Whether a program without ``user`` runs as root where raftfleet's own scripts do.
     """
 
     program: tuple[str, ...]
@@ -81,6 +82,7 @@ class ProgramQuery:
     timeout: float = 0.0
     runs: tuple[str, ...] = ()
     on_host: bool = False
+    become: bool = False
 
 
 Query: TypeAlias = HttpQuery | TcpQuery | ProgramQuery

@@ -138,7 +138,8 @@ class Connection:
         return Reply.of(SimpleNamespace(out=text, began=sent, ended=received))
 
     def ask(self, question, *, timeout):
-        request = asdict(question) | {"login_until": ""}  # the login's response is not recorded
+        # The login's response is not recorded, and `become` changes nothing for root.
+        request = asdict(question) | {"login_until": "", "become": False}
         return self._call(request, Response, lambda: self._access.ask(question, timeout=timeout))
 
     def latest(self, questions, *, timeout):

@@ -120,6 +120,8 @@ class HostQueries:
     def _prepared(self, question: Query, timeout: float) -> Query:
         """Return a query as the host has to run it. A client program is checked on first use."""
         if isinstance(question, ProgramQuery):
+            if question.become and not (question.user or self._runs_in_container(question)):
+                question = replace(question, user=user_with_sudo(self._variables) or "")
             code = [path for path in (question.program[0], *question.runs) if path != "sh"]
             if code and (question.user, *code) not in self._trusted:
                 self._check_trust(question, code, timeout)
@@ -143,13 +145,12 @@ class HostQueries:
                 hint="make root the owner of that path and remove the write permission of other users, or run the program as its owner",
             )
 
+    def _runs_in_container(self, query: ProgramQuery) -> bool:
+        return bool(self._variables.get(_CONTAINER)) and not query.on_host
+
     def _in_container(self, question: Query) -> Query:
         """Wrap a command-line query so that it runs inside the node's container, if it has one."""
-        if (
-            not isinstance(question, ProgramQuery)
-            or question.on_host
-            or not self._variables.get(_CONTAINER)
-        ):
+        if not (isinstance(question, ProgramQuery) and self._runs_in_container(question)):
             return question
         program = program_inside(self._variables, question.program, question.user)
         # Without a password, the program's own `sudo -n` is sufficient.

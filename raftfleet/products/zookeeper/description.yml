@@ -63,7 +63,12 @@ ways:
   words:
     tcp: client
     denied: {not in the whitelist: "set 4lw.commands.whitelist=srvr,hash in zoo.cfg"}
-  files: {program: [sh], mark: "echo {{ mark }}"}
+  files:
+    program: [sh]
+    become: "true"
+    mark: echo {{ mark }}
+    denied:
+      Permission denied: add the login user to the Unix group of `dataDir`, or allow it sudo for all commands and set `ansible_become`
   client: &client
     program:
       - sh

@@ -193,6 +193,7 @@ class NodeClient:
             way.timeout,
             tuple(filter(None, map(self._render, way.runs))),
             bool(way.on_host and self._scope({}).evaluate(way.on_host, of_file=True)),
+            bool(way.become and self._scope({}).evaluate(way.become, of_file=True)),
         )
         for name, template in way.environment.items():
             if value := self._render(template):

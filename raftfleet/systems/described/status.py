@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.systems.protocol import AccessError
 
-from .client import response_variables
+from .client import UnexpectedResponseError, response_variables
 from .groups import GroupLeaders, GroupsView
 from .host_names import HostNames
 from .prometheus import prometheus
@@ -68,7 +68,14 @@ class StatusView:
         """
         self.responses = responses
         result = self._evaluator(responses)
-        main = self._main_status(result)
+        try:
+            main = self._main_status(result)
+        except UnexpectedResponseError:
+            # The denial of an additional query explains the error better than the expression does.
+            for denial in filter(None, self.denials[1:]):
+                problem = denial.message.removeprefix(f"{self._client.at.node.name}: ")
+                raise AccessError(f"{problem}; {denial.hint}") from None
+            raise
         if self._groups is None or main.not_ready:
             return {self._name: main}
         for name, response in zip(self._part.also, responses[1:], strict=True):

@@ -48,6 +48,19 @@ def test_status_has_role_and_epoch(text: str, epoch: int, status: GroupStatus) -
         assert found.last_applied == status.last_applied
 
 
+def test_an_unreadable_data_directory_names_the_missing_privileges() -> None:
+    def respond(query: Query) -> str:
+        if "srvr" in repr(query):
+            return SRVR % "leader"
+        assert query.become
+        return "\nsh: 130: cannot open /var/lib/zookeeper/version-2/currentEpoch: Permission denied"
+
+    with pytest.raises(
+        AccessError, match="Permission denied; add the login user to the Unix group"
+    ):
+        system_named("zookeeper").status(saying(node("n1"), respond), timeout=1)
+
+
 def test_an_observer_has_no_vote() -> None:
     system = system_named("zookeeper")
     nodes = [node(f"n{number}") for number in range(1, 5)]

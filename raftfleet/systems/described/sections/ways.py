@@ -23,7 +23,16 @@ from raftfleet.systems.described.section import check_pattern
 __all__ = ["ConnectionMethod"]
 
 _FLAGS: Final = re.compile(r"\A\(\?([imsx]+)\)(.*)\Z", re.DOTALL)
-_OF_PROGRAMS: Final = ("mark", "user", "timeout", "runs", "read_only", "on_host", "environment")
+_OF_PROGRAMS: Final = (
+    "mark",
+    "user",
+    "become",
+    "timeout",
+    "runs",
+    "read_only",
+    "on_host",
+    "environment",
+)
 _UNSUPPORTED: Final = {
     "program": ("until", "login_until", "greeting", "hosts"),
     "http": ("until", "login", "login_until", "greeting", "hosts", *_OF_PROGRAMS),
@@ -105,6 +114,8 @@ class ConnectionMethod(Keys, heading="`ways.NAME`"):
 
     on_host = key(expression)
     """With `program`: a condition on the variables. If it is true, the program runs on the host, and not in the node's container."""
+    become = key(expression)
+    """With `program` and without `user`: a condition on the variables. If it is true, the program runs as root on hosts with `ansible_become` and sudo for all commands. It has no effect in a container."""
     read_only = key(template)
     """With `program`: text that makes its session reject writes. It is sent after `login` in the sessions that read the facts of an audit."""
 
