@@ -10,17 +10,17 @@ import math
 from typing import TYPE_CHECKING
 
 from msgspec import field
+from msgspec.structs import replace
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ISOLATING
+from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
 from .exits import plain_signal
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
-
-    from raftfleet.journal.values import Interval
 
     from .processes import NodeProcess
 
@@ -39,6 +39,8 @@ class FaultSpan(Record, frozen=True):
         undone: When the fault was undone, or None if that was not recorded.
         undone_index: The position of the undo event in the journal.
         undone_by: ``deadman`` if the safety timer on the host undid the fault before raftfleet did.
+        interfered: Whether something else ended the fault. ``undone`` then begins when the fault
+            was last seen in force.
         failed: The event that records that the injection failed and was rolled back, if any.
         clock_ahead: The offset of a clock jump, in seconds.
         settings: The parameters of the fault, such as a delay.
@@ -54,6 +56,7 @@ class FaultSpan(Record, frozen=True):
     undone: Interval | None = None
     undone_index: int = -1
     undone_by: str = ""
+    interfered: bool = False
     failed: ev.FaultFailed | None = None
     clock_ahead: int = 0
     settings: Mapping[str, float] = field(default_factory=dict)
@@ -144,30 +147,38 @@ class Absence(Record, frozen=True):
 
 def fault_spans(events: Iterable[tuple[int, ev.Event]]) -> list[FaultSpan]:
     """Return all attempts to inject a fault in order, given a journal's (index, event) pairs."""
-    faults: dict[str, dict[str, object]] = {}
+    faults: dict[str, FaultSpan] = {}
     for index, event in events:
         if isinstance(event, ev.FaultIntent):
-            faults[event.fault] = {
-                "fault": event.fault,
-                "kind": event.kind,
-                "targets": event.targets,
-                "peers": event.peers,
-                "intended": event.t,
-                "index": index,
-                "clock_ahead": event.clock_ahead,
-                "settings": event.settings,
-            }
-        elif isinstance(event, ev.FaultConfirmed) and event.fault in faults:
-            faults[event.fault] |= {"confirmed": event.at, "host_times": event.host_times}
-        elif isinstance(event, ev.FaultUndone) and event.fault in faults:
-            faults[event.fault] |= {
-                "undone": event.at,
-                "undone_index": index,
-                "undone_by": event.by,
-            }
-        elif isinstance(event, ev.FaultFailed) and event.fault in faults:
-            faults[event.fault]["failed"] = event
-    return [FaultSpan(**fields) for fields in faults.values()]  # type: ignore[arg-type]  # built above
+            faults[event.fault] = FaultSpan(
+                event.fault,
+                event.kind,
+                event.targets,
+                event.peers,
+                event.t,
+                index,
+                clock_ahead=event.clock_ahead,
+                settings=event.settings,
+            )
+        elif isinstance(event, ev.FaultInterfered):
+            faults |= {name: _interfered(fault, event) for name, fault in faults.items()}
+        elif isinstance(event, ev.FaultConfirmed) and (fault := faults.get(event.fault)):
+            faults[event.fault] = replace(fault, confirmed=event.at, host_times=event.host_times)
+        elif isinstance(event, ev.FaultUndone) and (fault := faults.get(event.fault)):
+            at = Interval(min(event.at.lo, (fault.undone or event.at).lo), event.at.hi)
+            faults[event.fault] = replace(fault, undone=at, undone_index=index, undone_by=event.by)
+        elif isinstance(event, ev.FaultFailed) and (fault := faults.get(event.fault)):
+            faults[event.fault] = replace(fault, failed=event)
+    return list(faults.values())
+
+
+def _interfered(fault: FaultSpan, event: ev.FaultInterfered) -> FaultSpan:
+    """End a fault at an interference that concerns it. One in another cluster ends a DCS outage."""
+    concerned = fault.kind == "lose-store" if event.cluster else fault.fault == event.fault
+    if not concerned or fault.confirmed is None or fault.undone_by:
+        return fault
+    earliest = max(fault.confirmed.hi, min(event.at.lo, (fault.undone or event.at).lo))
+    return replace(fault, undone=Interval(earliest, max(earliest, event.t)), interfered=True)
 
 
 def downtimes(processes: Mapping[str, list[NodeProcess]]) -> list[Absence]:
@@ -224,7 +235,7 @@ def _time_of_return(processes: Sequence[NodeProcess]) -> float:
         if process.ready is not None:
             return process.ready.t
         if process.started is None:
-            return process.found[0].t if process.restored else process.began
+            return process.found[0].t if process.restored or process.interfered else process.began
     return math.inf
 
 

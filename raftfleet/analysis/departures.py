@@ -54,6 +54,8 @@ class Departure(Record):
     """When the node exited or lost contact, on the clock of its host. None if that is unknown."""
     by_last_contact: bool = False
     """Whether ``gone`` is the node's last response during an observed procedure."""
+    interfered: bool = False
+    """Whether something other than raftfleet ended the pause or partition."""
 
     @property
     def counts_from(self) -> str:
@@ -178,8 +180,15 @@ def _vanished(process: NodeProcess, found_gone: float, following: list[NodeProce
 
 def _cut(fault: FaultSpan, target: str) -> Departure:
     gone = fault.confirmed or Interval(fault.intended, fault.intended)
-    back = fault.undone.hi if fault.undone else None
+    back = (fault.undone.lo if fault.interfered else fault.undone.hi) if fault.undone else None
     host_time = fault.host_times.get(target)
     return Departure(
-        target, fault.intended, gone, fault.kind, back, isolated=True, host_time=host_time
+        target,
+        fault.intended,
+        gone,
+        fault.kind,
+        back,
+        isolated=True,
+        host_time=host_time,
+        interfered=fault.interfered,
     )

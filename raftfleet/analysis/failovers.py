@@ -624,6 +624,11 @@ class _Tracker:
             return
         if self._window.strained(event.since, old[0], event.node, after=reaction):
             return
+        if any(
+            ended.node == old[0] and ended.at.lo <= event.t <= ended.at.hi + reaction
+            for ended in self._window.of(ev.FaultInterfered)
+        ):
+            return  # the fault itself or the interference can have caused this election
         since = self._elected_after(event, group, old[1]) - reaction
         unseen = overlapping(self._observation_gaps.nodes, since, event.t)
         if old[0] in unseen and event.node != old[0]:
@@ -727,6 +732,8 @@ class _Tracker:
         started = [e.t for e in self._window.of(ev.NodeStartIntent) if e.node == node]
         back = [t for t in started if t >= departure.gone.lo and unseen.at_end(node)]
         holes = [lo for lo, _ in within(self._holes, departure.gone.lo, self._window.end)]
+        if departure.interfered and departure.back is not None:
+            back.append(departure.back)
         return min([unseen.last_full_view(but=node), *back, *holes])
 
     def _close(self, pending: _PendingFailover, end: float) -> None:

@@ -77,6 +77,8 @@ class NodeProcess(Record):
     not_before: float = float("-inf")
     restored: bool = False
     """The safety timer on the host started the process, to undo a stop."""
+    interfered: bool = False
+    """Something other than raftfleet started the process while the drill kept the node down."""
     supervisor_kill: str = ""
     """For example "killed by systemd (WatchdogSec=)"; empty unless its supervisor ended it."""
 
@@ -175,7 +177,7 @@ class _Collector:
         self.shown: dict[str, float] = {}  # when each node's process was last confirmed
         self.silent: dict[str, float] = {}  # when each node first stopped responding after that
 
-    def take(self, index: int, event: ev.Event) -> None:
+    def take(self, index: int, event: ev.Event) -> None:  # noqa: C901 - one case per event
         match event:
             case ev.NodeBusy() | ev.CoverageSampled():
                 pass  # these events are the most frequent, so they skip the other cases
@@ -200,8 +202,8 @@ class _Collector:
                 process = self._process(index, event.node, event.incarnation)
                 process.exited, process.exited_index = event, index
                 self._add_intended_signal(process, event)
-            case _:
-                pass
+            case ev.FaultInterfered(fault="", cluster=""):
+                self._interfered(event)
         self._last_sign(event)
 
     def _intended(self, event: ev.NodeStopIntent | ev.MemberChangeIntent) -> None:
@@ -248,6 +250,11 @@ class _Collector:
                 at=Interval(meant.t, event.at.hi),
             )
             process.signals.append(Signal(process.exited_index, sent))
+
+    def _interfered(self, event: ev.FaultInterfered) -> None:
+        for process in self.processes.get(event.node, [])[-1:]:
+            process.interfered = bool(process.found)
+            process.not_before = max(process.not_before, event.at.lo)
 
     def _wiped(self, event: ev.NodeWiped) -> None:
         self.wiped.add(event.node)

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 __all__ = ["Run"]
 
 _WRITERS = (ev.WriterStarted, ev.WriterStopped)
-_FAULTS = (ev.FaultIntent, ev.FaultConfirmed, ev.FaultUndone, ev.FaultFailed)
+_FAULTS = (ev.FaultIntent, ev.FaultConfirmed, ev.FaultInterfered, ev.FaultUndone, ev.FaultFailed)
 
 
 class Run:

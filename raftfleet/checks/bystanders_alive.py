@@ -158,7 +158,8 @@ def _unexplained_starts(window: DrillFacts) -> Iterator[Finding]:
         starts = [
             process.index
             for process in window.processes.get(line.node, ())
-            if process.started is not None and process.index not in explained
+            if process.started or process.restored or process.interfered
+            if process.index not in explained
             if line.at.hi - process.began + _SLACK >= 0 and line.at.lo - process.began <= _SOON
         ]
         if starts:

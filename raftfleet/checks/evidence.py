@@ -27,6 +27,7 @@ from raftfleet.lazy_mapping import LazyMapping
 
 from .finding import Counter, Finding, Severity
 from .incomplete_runs import HINT_COPY, evidence_gap, interruptions
+from .interference import interference_findings
 from .missing_evidence import HINT_CONTROLLER, HINT_STATUS, HINT_VERSION, shortfall
 from .required_evidence import FAULT_COUNTERS, required_evidence
 from .selection import required_checks
@@ -271,6 +272,7 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
     Examples are too few acknowledged writes and an aborted run. These findings affect the verdict
     regardless of the checks that the drill lists under `expects:`.
     """
+    yield from interference_findings(window)
     yield from interruptions(window)
     yield from _undone_early(window)
     for name, wanted in required_evidence(window).items():

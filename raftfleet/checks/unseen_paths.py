@@ -7,24 +7,31 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from msgspec.structs import replace
+
 from raftfleet.journal.takeover import describe_arbitrators
 from raftfleet.journal.values import Role
 
 from .finding import Finding, Severity
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Sequence
+    from collections.abc import Collection, Iterable, Iterator, Sequence
 
+    from raftfleet.analysis.absences import FaultSpan
+    from raftfleet.analysis.drill import DrillFacts
     from raftfleet.analysis.window import View, Window
 
-__all__ = ["arbitrator_notes", "incomplete_partitions"]
+__all__ = ["arbitrator_notes", "discounted_for_leaks", "incomplete_partitions"]
 
 _NAME: Final = "evidence"
 _SETTLED: Final = 1.0
 """Seconds after the start of a partition from which a leader's status is certainly newer than it."""
 _HINT: Final = (
-    "the nodes use an address or a port that raftfleet does not know. Set `raft_peer_address` and "
-    "the product's port variables in the inventory"
+    "if no firewall was reloaded, the nodes use an address or a port that raftfleet does not know. "
+    "Set `raft_peer_address` and the product's port variables in the inventory"
+)
+_ASSUME_PARTITION: Final = frozenset(
+    {"acknowledged-by-majority", "failover-in-interval", "leader-moves", "leader-steps-down"}
 )
 
 
@@ -37,13 +44,33 @@ def arbitrator_notes(window: Window) -> Iterator[Finding]:
         yield Finding(_NAME, Severity.NOTE, describe_arbitrators(count))
 
 
-def incomplete_partitions(window: Window) -> Iterator[Finding]:
+def incomplete_partitions(window: DrillFacts) -> Iterator[Finding]:
     """Yield a finding for each partition that leaked: log entries still reached the other side.
 
     The intended fault was then not tested, so the drill is inconclusive. Only partitions that
     divide all nodes into two sides are checked.
     """
-    nodes = window.after.nodes.keys()
+    return (finding for _, finding in window.derived(_leaks))
+
+
+def discounted_for_leaks(window: DrillFacts, findings: Iterable[Finding]) -> Iterator[Finding]:
+    """Yield the findings, downgrading the violations that assume a partition which leaked."""
+    for finding in findings:
+        assumes = finding.severity is Severity.VIOLATION and finding.check in _ASSUME_PARTITION
+        if assumes and any(
+            finding.node in fault.targets
+            if finding.t is None
+            else fault.lo <= finding.t <= fault.hi
+            for fault, _ in window.derived(_leaks)
+        ):
+            text = f"unconfirmed, because the partition was incomplete: {finding.message}"
+            yield replace(finding, severity=Severity.GAP, message=text, hint=_HINT)
+        else:
+            yield finding
+
+
+def _leaks(window: Window) -> list[tuple[FaultSpan, Finding]]:
+    nodes, leaks = window.after.nodes.keys(), []
     for fault in window.faults:
         if fault.kind != "partition" or fault.confirmed is None or fault.undone is None:
             continue
@@ -58,8 +85,10 @@ def incomplete_partitions(window: Window) -> Iterator[Finding]:
                     f"the partition of {', '.join(fault.targets)} was incomplete: "
                     f"{follower} kept receiving new entries from {leader}"
                 )
-                yield Finding(_NAME, Severity.GAP, text, follower, t=lo, hint=_HINT)
+                finding = Finding(_NAME, Severity.GAP, text, follower, t=lo, hint=_HINT)
+                leaks.append((fault, finding))
                 break
+    return leaks
 
 
 def _replicated_across(views: Sequence[View], side: Collection[str]) -> tuple[str, str] | None:

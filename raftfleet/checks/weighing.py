@@ -13,10 +13,12 @@ from .all_checks import CHECKS, OF_OWN_ACTIONS
 from .evidence import inapplicable
 from .finding import Finding, Severity, Topic
 from .incomplete_runs import discounted_for_damage
+from .interference import discounted_for_interference
 from .known_defects import with_known_defects
 from .missing_evidence import HINT_VERSION
 from .selection import OF_DATA, SAFETY, enforced_checks, has_fault, is_unassisted, required_checks
 from .unconfirmed_faults import discounted_for_unconfirmed_faults
+from .unseen_paths import discounted_for_leaks
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -64,6 +66,8 @@ def run_checks(window: DrillFacts, checks: Iterable[Check]) -> tuple[Finding, ..
     """Return the findings of these checks, with the severity that they have in the verdict."""
     findings = tuple(discounted_for_damage(window, _checked(window, checks)))
     findings = tuple(discounted_for_unconfirmed_faults(window, findings))
+    findings = tuple(discounted_for_interference(window, findings))
+    findings = tuple(discounted_for_leaks(window, findings))
     return tuple(with_known_defects(window.drill, findings))
 
 

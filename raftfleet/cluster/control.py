@@ -309,6 +309,7 @@ class Control:
 
     def release(self) -> None:
         """Release the cluster lock if this run holds it."""
+        self.host_faults.stop_monitoring()
         if self.cluster.lock is not None:
             self.cluster.lock.release()
 

@@ -74,4 +74,6 @@ fault_holds() {
   within 800 has_used_its_share
 }
 
+fault_interference() { each true || echo "a process that generates the load was ended"; }
+
 fault_undo() { end_all; }

@@ -30,6 +30,7 @@ ours() { runs && ! tracers | grep -qvx "$pid"; }
 fault_inject() {
   [ "$life_pid" != 0 ] && before_stall || return
   : >"$running.syncs"
+  echo "$life_pid $life_start" >"$running.node"
   run_apart sys_ptrace strace -f -qq -o "$running.syncs" -e signal=none -e trace="$syncs" -e inject="$syncs:$inject" \
     $(processes | sed 's/^/-p /')
   within 500 ours
@@ -39,4 +40,10 @@ fault_inject() {
 # not affected.
 fault_holds() { within 1000 test -s "$running.syncs"; }
 
-fault_undo() { end_all && rm -f "$running.syncs" && after_stall; }
+# strace also exits with the node, which the fault itself can crash.
+fault_interference() {
+  read -r node_pid node_start <"$running.node" || return
+  runs || ! same_process "$node_pid" "$node_start" || echo "the strace process that intercepts the syncs was ended"
+}
+
+fault_undo() { end_all && rm -f "$running.syncs" "$running.node" && after_stall; }

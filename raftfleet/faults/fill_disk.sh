@@ -133,6 +133,9 @@ fault_inject() { on_each_disk fill_disk; }
 
 fault_holds() { runs && on_each_disk disk_is_full; }
 
+# Free space proves nothing, because the node itself can release some.
+fault_interference() { runs || echo "the process that occupies the disk space was ended"; }
+
 fault_undo() {
   rm -f "$running".*.pipe "$running".*.open
   end_all && on_each_disk remove_filler

@@ -23,6 +23,6 @@ table inet $table {
 END
 }
 
-fault_holds() { as_net_admin nft list table inet "$table" 2>/dev/null | grep -q drop; }
+fault_holds() { drops_packets; }
 
 fault_undo() { delete_table inet; }

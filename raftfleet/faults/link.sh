@@ -50,6 +50,17 @@ firewall_check() {
 # list_rules: prints the rules that drop packets. Listing the whole table can fail if it has a rule for a queue.
 list_rules() { for chain in in out; do as_net_admin nft list chain inet "$table" "$chain" 2>/dev/null; done; }
 
+drops_packets() { case $(as_net_admin nft list table inet "$table" 2>/dev/null) in *drop*) ;; *) false ;; esac; }
+
+# report_unless COMMAND...: reports an interference if COMMAND fails although nft works.
+report_unless() {
+  ! "$@" || return 0
+  as_net_admin nft list tables >/dev/null 2>&1 || return
+  "$@" || echo "its nftables rules were removed, as a firewall reload does"
+}
+
+fault_interference() { report_unless drops_packets; }
+
 # await_dropped_packet: waits up to 12 s until a rule of the fault that has a counter has dropped a packet.
 await_dropped_packet() {
   tries=0

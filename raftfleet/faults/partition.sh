@@ -43,4 +43,6 @@ fault_holds() {
   fi
 }
 
+fault_interference() { if [ -z "$cuts" ]; then report_unless drops_packets; else report_unless filter_runs; fi; }
+
 fault_undo() { delete_table inet && end_all; }

@@ -41,6 +41,14 @@ fault_holds() {
   done
 }
 
+fault_interference() {
+  is_paused "$life_pid"
+  case $? in
+    1) echo "the node was resumed or restarted" ;;
+    2) echo "the node's process was ended" ;;
+  esac
+}
+
 # There is nothing to undo if the process has exited.
 fault_undo() {
   [ "$life_pid" != 0 ] || return 0

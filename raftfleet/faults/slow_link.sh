@@ -68,6 +68,7 @@ queue_serves() {
 }
 
 fault_holds() { as_net_admin nft list chain netdev "$table" late >/dev/null 2>&1 || queue_serves; }
+fault_interference() { report_unless fault_holds; }
 
 # Delete the rules first, so that no packet is sent to a queue or interface that no longer exists.
 fault_undo() {

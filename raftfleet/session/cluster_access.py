@@ -13,7 +13,7 @@ from raftfleet.errors import (
     UnreachableError,
 )
 from raftfleet.journal import Recorder
-from raftfleet.journal.events import Event, LockNotShared
+from raftfleet.journal.events import Event, FaultInterfered, LockNotShared
 from raftfleet.transport import SILENT_HOST_TIMEOUT, add_defaults
 
 if TYPE_CHECKING:
@@ -134,12 +134,12 @@ class ClusterAccess:
     def connect_related(self, fleet: Fleet) -> Control:
         """Connect to a second cluster of the inventory, such as a DCS, and return its `Control`.
 
-        That cluster's events are not part of this run's journal or verdict.
+        Of that cluster's events, only lock warnings and interferences enter this run's journal.
         """
         from raftfleet.cluster import Control  # noqa: PLC0415 - only for a cluster
 
         cluster = self._cluster_of(fleet, Recorder(None, self._run.clock), period=_STORE_PERIOD)
-        cluster.recorder.subscribe(self._forward_lock_warning)
+        cluster.recorder.subscribe(lambda event: self._forward(cluster.name, event))
         return Control(
             cluster,
             self._run.signals.stop,
@@ -147,9 +147,13 @@ class ClusterAccess:
             neighbour=lambda: self._control if self._run.fleet.hosts else None,
         )
 
-    def _forward_lock_warning(self, event: Event) -> None:
+    def _forward(self, cluster: str, event: Event) -> None:
         if isinstance(event, LockNotShared):
             self._run.recorder.record(LockNotShared(host=event.host, directories=event.directories))
+        elif isinstance(event, FaultInterfered):
+            self._run.recorder.record(
+                FaultInterfered(node=event.node, at=event.at, reason=event.reason, cluster=cluster)
+            )
 
     def find_setups(self, fleet: Fleet, variables: Variables) -> Variables:
         """Discover the nodes' configuration on their hosts. Inventory variables take precedence."""

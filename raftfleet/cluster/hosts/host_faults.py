@@ -7,6 +7,7 @@ switch. The switch runs that script if this run stops renewing the cluster lock 
 
 from __future__ import annotations
 
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
@@ -26,6 +27,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.values import REBOOT, Interval
 from raftfleet.record import Record
 
+from .fault_monitor import FaultMonitor
 from .host_clocks import SHELL_TICK
 from .undo_log import UndoLog
 
@@ -61,7 +63,8 @@ class FaultPlan(Record, frozen=True):
         targets: The target nodes.
         functions: A shell script that defines ``fault_check`` (prints ``missing`` and each missing
             prerequisite), ``fault_inject``, ``fault_holds`` (tests whether the fault is in effect)
-            and ``fault_undo`` (must be idempotent).
+            and ``fault_undo`` (must be idempotent). If the fault can be ended from outside, it also
+            defines ``fault_interference`` (see `on_host/fault.sh`).
         variables: The shell variables for these functions, by target node.
         peers: The nodes from which the targets are partitioned.
         in_effect: A callback that checks from outside the hosts that the fault took effect.
@@ -104,6 +107,8 @@ class HostFaults:
         self._missing_by_node: dict[str, tuple[MissingPrivilege, ...]] = {}
         self._forgetting: set[str] = set()
         self._confirmed: dict[str, ev.FaultConfirmed] = {}
+        self._monitored: dict[str, tuple[FaultPlan, FaultMonitor]] = {}
+        self._undoing = threading.Lock()
         self._watchdogs = Watchdogs()
 
     def watchdog(self, node: str) -> Watchdog | None:
@@ -160,7 +165,7 @@ class HostFaults:
         """
         self._cluster.remember_led(plan.targets)
         fault = f"{plan.kind}-{token_hex(4)}"
-        self._recorder.record(
+        intent = self._recorder.record(
             ev.FaultIntent(
                 fault=fault,
                 kind=plan.shown,
@@ -210,7 +215,21 @@ class HostFaults:
         if plan.reboots:
             back = Interval(at.hi, self._cluster.clock.monotonic())
             self._recorder.record(ev.FaultUndone(fault=fault, at=back))
+        elif "fault_interference()" in plan.functions:
+            self._monitor(plan, intent, at.hi)
         return True
+
+    def _monitor(self, plan: FaultPlan, intent: ev.FaultIntent, since: float) -> None:
+        """Watch for interference with a fault. The rest of the fault is then undone on all hosts."""
+        monitor = FaultMonitor(self._recorder, self._cluster.clock, intent, since)
+        self._monitored[intent.fault] = plan, monitor
+        verify = partial(self._on_host, plan, "verify", intent.fault, _NO_MOMENTS)
+        monitor.start(verify, partial(self._undo, intent))
+
+    def stop_monitoring(self) -> None:
+        """Stop watching the faults that stay active when the run ends."""
+        for _, monitor in tuple(self._monitored.values()):
+            monitor.stop()
 
     def _moments(self, plan: FaultPlan, seconds: float) -> dict[str, float]:
         """Schedule a simultaneous fault ``seconds`` from now. Return that instant by target node.
@@ -259,23 +278,21 @@ class HostFaults:
         (store a script with which the host undoes the fault by itself). ``fault`` is the fault's ID.
         ``moments`` maps nodes to a time of injection, so that all hosts act simultaneously.
         """
-        lock = self._cluster.lock
+        return _in_parallel(plan.targets, partial(self._on_host, plan, act, fault, moments))
+
+    def _on_host(
+        self, plan: FaultPlan, act: str, fault: str, moments: Mapping[str, float], node: str
+    ) -> Reply:
+        lock, shell = self._cluster.lock, self._cluster.process(node).shell
         by = lock.holder.lines() if lock else ""
-
-        def step(node: str) -> Reply:
-            shell = self._cluster.process(node).shell
-            variables: dict[str, Any] = {**plan.variables[node], "fault": fault}
-            if node in moments:
-                variables |= {"moment": f"{moments[node]:.6f}"}
-                variables |= self._cluster.process(node).start_again(by)
-            if act == "arm":
-                variables |= shell.dead_man_scripts(
-                    f"{plan.functions}\nfault_undo", by, **variables
-                )
-            ask = shell.ask if act in {"check", "holds"} else shell.change
-            return ask("fault.sh", timeout=_TIMEOUT, act=act, functions=plan.functions, **variables)
-
-        return _in_parallel(plan.targets, step)
+        variables: dict[str, Any] = {**plan.variables[node], "fault": fault}
+        if node in moments:
+            variables |= {"moment": f"{moments[node]:.6f}"}
+            variables |= self._cluster.process(node).start_again(by)
+        if act == "arm":
+            variables |= shell.dead_man_scripts(f"{plan.functions}\nfault_undo", by, **variables)
+        ask = shell.ask if act in {"check", "holds", "verify"} else shell.change
+        return ask("fault.sh", timeout=_TIMEOUT, act=act, functions=plan.functions, **variables)
 
     def nodes_with(self, kind: str) -> tuple[str, ...]:
         """Return the nodes that have an active fault of this kind."""
@@ -283,17 +300,19 @@ class HostFaults:
 
     def undo(self, kind: str, nodes: Sequence[str]) -> None:
         """Undo every fault of this kind that affects any of these nodes, on all its target hosts."""
-
-        def undo(intent: ev.FaultIntent) -> None:
-            at, by = self.undo_on(intent.fault, intent.targets)
-            self._recorder.record(ev.FaultUndone(fault=intent.fault, at=at, by=by))
-            if intent.fault in self._forgetting:
-                self._cluster.remember_logs(intent.targets)
-
         active = [
             intent for intent in self._active(kind) if set(intent.targets).intersection(nodes)
         ]
-        try_all(partial(undo, intent) for intent in active)
+        try_all(partial(self._undo, intent) for intent in active)
+
+    def _undo(self, intent: ev.FaultIntent) -> None:
+        with self._undoing:
+            if intent.fault not in self._recorder.cluster_state.faults:
+                return  # its monitor was first
+            at, by = self.undo_on(intent.fault, intent.targets)
+            self._recorder.record(ev.FaultUndone(fault=intent.fault, at=at, by=by))
+        if intent.fault in self._forgetting:
+            self._cluster.remember_logs(intent.targets)
 
     def record_undone_by_hosts(self) -> None:
         """Record the end of each fault that all its hosts have undone. This needs no cluster lock."""
@@ -321,8 +340,22 @@ class HostFaults:
         Returns (when it was undone, who undid it). The second value is "us" for this call, or
         "deadman" if a host's dead man's switch was first. Raises `NodeError` if the undo fails.
         """
+        # Only the first attempt verifies the fault, because a failed undo can have removed a part.
+        plan, monitor = self._monitored.pop(fault, (None, None))
+        if monitor:
+            monitor.stop()
+        if plan and monitor and self._share_a_host(nodes):
+            # They also share the firewall rules, so the first undo would look like an interference.
+            with suppress(RaftfleetError):
+                for node, reply in self._on_each(plan, "verify", fault).items():
+                    monitor.evaluate(node, reply)
+            monitor = None
 
         def step(node: str) -> Reply:
+            if plan and monitor:
+                reply = self._on_host(plan, "undo", fault, _NO_MOMENTS, node)
+                monitor.evaluate(node, reply)
+                return reply
             shell = self._cluster.process(node).shell
             return shell.change("fault.sh", timeout=_TIMEOUT, act="undo", fault=fault, functions="")
 
@@ -341,6 +374,10 @@ class HostFaults:
                 since_injection = Interval(confirmed.at.hi, ends[node].hi)
                 ends[node] = self._undone_by_host(fault, node) or since_injection
         return _hull(ends.values()), "deadman" if by_host else "us"
+
+    def _share_a_host(self, nodes: Sequence[str]) -> bool:
+        machines = {self._cluster.process(node).shell.node.identity.machine for node in nodes}
+        return len(machines) < len(nodes)
 
 
 def _how_to_allow(refused: Sequence[MissingPrivilege]) -> str:

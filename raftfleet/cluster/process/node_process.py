@@ -28,6 +28,7 @@ from raftfleet.systems.protocol import JOINS, MARKER, needed
 
 from . import stop as stopping
 from .dependent_units import DependentUnits
+from .own_starts import has_started_between, remember_start
 from .processes import Process, latest_process, process_in, program_of
 from .start_script import start_file
 
@@ -83,6 +84,7 @@ class NodeProcess:
         self._recorded_exits: set[tuple[int, int]] = set()
         self._stopping: Incarnation | None = None
         self._lost = ""
+        self._kept_down_since: float | None = None
         self.hidden = False
         """Whether the login user could not see the process at the latest check."""
         self.unassisted = False
@@ -138,14 +140,30 @@ class NodeProcess:
             return True
 
     def _record_running(self, process: Process) -> None:
-        """Record a running process, with its start if the host undid this run's stop by itself."""
-        known, restored = self._recorder.cluster_state.node(self.name), None
+        """Record a running process, with its start if something else has ended this run's stop."""
+        known = self._recorder.cluster_state.node(self.name)
+        restored = interference = None
         if known.stopped_by_us and not same_process(known.incarnation, process.incarnation):
             with suppress(RaftfleetError):
                 restored = UndoLog(self.shell).restart(process.began)
+                interference = self._interference(process) if restored is None else None
+            self._kept_down_since = None
         self._recorder.record(
             ev.NodeFound(node=self.name, incarnation=process.incarnation, restored=restored)
         )
+        if interference:
+            self._recorder.record(interference)
+
+    def _interference(self, process: Process) -> ev.FaultInterfered | None:
+        """Return an event if a new process was started while this run kept the node down."""
+        if self._kept_down_since is None or self.unassisted:
+            return None
+        at = self._clocks.to_controller_time(self.shell, process.began)
+        since, machine = self._kept_down_since, self.shell.node.identity.machine
+        if at.hi < since or has_started_between(machine, since, at.hi):  # a reboot resets the clock
+            return None
+        reason = f"the node was started (pid {process.incarnation.pid}), as configuration management does"
+        return ev.FaultInterfered(node=self.name, at=at, reason=reason)
 
     def reconcile(self, *, blocking: bool = False) -> bool:
         """Return whether the node's process is running, and record any change in the journal.
@@ -265,6 +283,7 @@ class NodeProcess:
         with self._lock:
             self._clocks.fresh(self.shell)
             intent = self._recorder.record(ev.NodeStartIntent(node=self.name))
+            remember_start(self.shell.node.identity.machine, intent.t)
             process, reply = self._launch(begins=begins)
             if "begun" not in reply:
                 self._record_running(process)
@@ -437,11 +456,14 @@ class NodeProcess:
                 self._reconcile(process)
                 return stopping.Stopped(self.name, stopping.Ending.NOT_RUNNING)
             self._reconcile(process)
-            self._stopping = process.incarnation
+            self._stopping, self._kept_down_since = process.incarnation, None
+            began = self._recorder.cluster_state.t
             try:
                 stopped = self._signal(process.incarnation, signal, grace, undo, with_all=with_all)
             finally:
                 self._stopping = None
+            if undo and stopped.ending is stopping.Ending.EXITED and not self.unassisted:
+                self._kept_down_since = began
             self.dependents.expect(stopped.dependents)
             if stopped.status in _SENT_BY_SYSTEMD - {-stopping.signal_number(signal)}:
                 self._record_supervisor_kill(process.incarnation, "watchdog", "timeout")

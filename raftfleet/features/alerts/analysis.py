@@ -29,7 +29,7 @@ __all__ = [
 
 RELEVANT: Final = (
     *(ev.FaultIntent, ev.FaultConfirmed, ev.FaultUndone, ev.NodeSignalled, ev.NodeReady),
-    *(AlertHoldEnded, AlertPolled, AlertRuleRead),
+    *(ev.FaultInterfered, AlertHoldEnded, AlertPolled, AlertRuleRead),
 )
 """The kinds of events that this module reads."""
 
@@ -41,11 +41,13 @@ class Incident(Record, frozen=True):
         at: When the first of them took effect.
         targets: Their target nodes.
         restored: When the last fault of the drill was undone. It is infinite until the hold ends.
+        in_force_until: When something other than raftfleet first ended a fault, or infinity.
     """
 
     at: Interval
     targets: frozenset[str]
     restored: float
+    in_force_until: float = math.inf
 
 
 def incident_in(events: Sequence[ev.Event]) -> Incident | None:
@@ -67,6 +69,9 @@ def incident_in(events: Sequence[ev.Event]) -> Incident | None:
         at=min((at for at, _ in faults), key=lambda at: at.lo),
         targets=frozenset(node for _, targets in faults for node in targets),
         restored=max(end.t for end in ends) if was_held else math.inf,
+        in_force_until=min(
+            (e.at.lo for e in events if isinstance(e, ev.FaultInterfered)), default=math.inf
+        ),
     )
 
 
@@ -129,13 +134,13 @@ class AlertHistory:
         """The time from the fault until the alert fired, without an upper bound if it did not.
 
         The lower bound ends at the first observation gap, in which the alert can have fired and
-        resolved unnoticed.
+        resolved unnoticed, or when the fault is ended from outside the drill.
         """
         at, fired = self.incident.at, self.fired
         longest_gap = self.expected.interval + 2 * self.expected.timeout
         quiet_until = at.hi
         for last, sent in pairwise([at.hi, *(poll.sent for poll in self.until_fired)]):
-            if sent - last > longest_gap:
+            if sent - last > longest_gap or sent > self.incident.in_force_until:
                 break
             quiet_until = max(quiet_until, sent)
         return Interval(quiet_until - at.hi, fired.t - at.lo if fired else math.inf)

@@ -49,6 +49,7 @@ from .faults import (
     FaultDue,
     FaultFailed,
     FaultIntent,
+    FaultInterfered,
     FaultStruck,
     FaultUndone,
 )
@@ -126,6 +127,7 @@ __all__ = [
     "FaultDue",
     "FaultFailed",
     "FaultIntent",
+    "FaultInterfered",
     "FaultStruck",
     "FaultUndone",
     "FindingMade",

@@ -15,6 +15,7 @@ __all__ = [
     "FaultDue",
     "FaultFailed",
     "FaultIntent",
+    "FaultInterfered",
     "FaultStruck",
     "FaultUndone",
 ]
@@ -125,6 +126,23 @@ class FaultFailed(Event, frozen=True, kw_only=True, tag="fault.failed"):
 
     fault: str
     reason: str
+
+
+class FaultInterfered(Event, frozen=True, kw_only=True, tag="fault.interfered"):
+    """Something other than raftfleet ended a fault on ``node``, such as a firewall reload.
+
+    Attributes:
+        fault: The ID of the fault, or "" if a node was started that the drill had stopped or killed.
+        at: When that happened. The fault was last seen in force at the start of the interval.
+        reason: The change that was found on the host.
+        cluster: The node's cluster, unless that is the cluster under test.
+    """
+
+    node: str
+    at: Interval
+    reason: str
+    fault: str = ""
+    cluster: str = ""
 
 
 class FaultUndone(Event, frozen=True, kw_only=True, tag="fault.undone"):

@@ -132,6 +132,7 @@ def _described(fault: FaultSpan) -> str:
     peers = [peer for peer in fault.peers if peer not in fault.targets]
     where = f" from {_names(peers)}" if peers else ""
     by = "; undone automatically by the host's safety timer" if fault.undone_by == "deadman" else ""
+    by = "; ended from outside the drill" if fault.interfered else by
     doubt = "" if fault.confirmed else "; requested, but never confirmed"
     return f"{fault.name}{where}{doubt}{by}"
 
