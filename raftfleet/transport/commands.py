@@ -8,7 +8,7 @@ import threading
 import time
 from contextlib import suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
@@ -28,6 +28,7 @@ from raftfleet.transport.sudo import (
 )
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from pathlib import Path, PurePosixPath
 
     from raftfleet.transport.capture import Sink
@@ -36,6 +37,8 @@ if TYPE_CHECKING:
 
 __all__ = ["CommandTransport"]
 
+T = TypeVar("T")
+_NO_TERMINAL = re.compile(r"sudo: .*\btty\b", re.IGNORECASE)
 _CLOCK = SystemClock()
 _NO_PASSWORD = Password()
 _LIST_SUDO_RULES = Command(
@@ -59,6 +62,7 @@ class CommandTransport(abc.ABC):
         self._host = host
         self._sudo_password = sudo_password
         self._sudo = SudoDialogue(host, place or host, user, sudo_password)
+        self._sudo_needs_terminal = False
         self._sudo_permits_all: bool | None = None
         self._active: set[Running | CommandStream] = set()
         self._active_lock = threading.Lock()
@@ -85,7 +89,19 @@ class CommandTransport(abc.ABC):
         TaskError if sudo cannot switch to the user ``command.become``.
         """
         out = Capture(command.max_output) if command.max_output else Capture()
-        return self._perform(command, BytesFeed(stdin), out, timeout, capture=out)
+        return self._with_terminal_if_required(
+            lambda: self._perform(command, BytesFeed(stdin), out, timeout, capture=out)
+        )
+
+    def _with_terminal_if_required(self, call: Callable[[], T]) -> T:
+        """Make a call again if sudo has just turned out to need a terminal (`Defaults requiretty`)."""
+        had_terminal = self._sudo_needs_terminal
+        try:
+            return call()
+        except TaskError:
+            if had_terminal == self._sudo_needs_terminal:
+                raise
+        return call()
 
     def _prepared(self, command: Command, timeout: float) -> Command:
         """Return a copy of a command with sudo set up and with no secrets in its arguments.
@@ -100,11 +116,16 @@ class CommandTransport(abc.ABC):
             command = replace(command, become="root" if self._sudo_permits_all else None)
         if command.become is not None and self._sudo_password:
             command = replace(command, sudo=self._sudo)
+        if command.become is not None and self._sudo_needs_terminal:
+            command = replace(command, terminal=True)
         return shell.without_secrets_in_arguments(command)
 
     def _permits_all(self, timeout: float) -> bool:
         """Return whether sudo runs any command as root, with the supplied password if it needs one."""
         listing = self._ask_sudo(_LIST_SUDO_RULES, timeout)
+        if not listing.ok and _NO_TERMINAL.search(listing.out):
+            self._sudo_needs_terminal = True
+            listing = self._ask_sudo(replace(_LIST_SUDO_RULES, terminal=True), timeout)
         # sudo lists the rules without a password only if one of them has NOPASSWD.
         if not listing.ok:
             asks = re.search("(password|authentication) is required", listing.out)
@@ -202,6 +223,8 @@ class CommandTransport(abc.ABC):
             lines = (line for line in output.splitlines() if re.search("sudo|not allowed", line))
             reason = "; ".join(re.sub(r".*(?=sudo: )", "", line) for line in lines)
             reason = re.sub(r" '/bin/sh -c .*' as ", " `/bin/sh` as ", reason)
+            if _NO_TERMINAL.search(reason):
+                self._sudo_needs_terminal = True
             return TaskError(
                 f"{self._host}: cannot become {command.become}: {reason}",
                 hint=_sudo_hint(reason, self._sudo_password),
@@ -218,6 +241,9 @@ class CommandTransport(abc.ABC):
 
         Raises UnreachableError if the command has not started within ``timeout`` seconds.
         """
+        return self._with_terminal_if_required(lambda: self._open(command, timeout))
+
+    def _open(self, command: Command, timeout: float) -> CommandStream:
         command = self._prepared(command, timeout)
         log = CommandLog(self._host, command)
         lines = Lines()
@@ -299,15 +325,17 @@ class CommandTransport(abc.ABC):
         ``mode`` is applied even if nothing is uploaded. If the connection breaks, the upload
         resumes over a new connection. Raises TaskError if the host cannot store the file.
         """
-        return files.put(
-            self._host,
-            self._perform,
-            source,
-            target,
-            mode=mode,
-            timeout=timeout,
-            become=become,
-            progress=progress,
+        return self._with_terminal_if_required(
+            lambda: files.put(
+                self._host,
+                self._perform,
+                source,
+                target,
+                mode=mode,
+                timeout=timeout,
+                become=become,
+                progress=progress,
+            )
         )
 
     def get(
@@ -320,14 +348,16 @@ class CommandTransport(abc.ABC):
         become: str | None = None,
     ) -> Transfer:
         """Download a file from byte ``offset`` to its end, replacing the contents of ``target``."""
-        return files.get(
-            self._host,
-            self._perform,
-            source,
-            target,
-            offset=offset,
-            timeout=timeout,
-            become=become,
+        return self._with_terminal_if_required(
+            lambda: files.get(
+                self._host,
+                self._perform,
+                source,
+                target,
+                offset=offset,
+                timeout=timeout,
+                become=become,
+            )
         )
 
 
@@ -338,7 +368,7 @@ def _with_environment(command: Command, feed: Feed) -> Feed:
 def _sudo_hint(sudo_error: str, password: Password) -> str:
     for words, hint in {
         "not found": "install sudo on the host, or log in as that user with ansible_user",
-        "tty": "sudo requires a terminal: remove `Defaults requiretty` from sudoers on the host",
+        "tty": "sudoers has `Defaults requiretty`, and raftfleet provides a terminal only over SSH on a host with python3. Install python3, or add `Defaults:USER !requiretty`",
         "unknown user": "create the user on the host, or change ansible_become_user",
     }.items():
         if words in sudo_error:

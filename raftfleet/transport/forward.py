@@ -15,8 +15,7 @@ from raftfleet.transport.protocol import Endpoint
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    import paramiko
-
+    from raftfleet.transport.multiplexed_channel import Channel
     from raftfleet.transport.ssh_connection import SshConnection
 
 __all__ = ["Forwarder"]
@@ -31,7 +30,7 @@ class Forwarder:
     def __init__(
         self,
         name: str,
-        tunnel: Callable[[], tuple[SshConnection, paramiko.Channel]],
+        tunnel: Callable[[], tuple[SshConnection, Channel]],
         watch: Callable[[], Callable[[], bool]],
         forget: Callable[[Forwarder], None],
     ) -> None:
@@ -41,8 +40,8 @@ class Forwarder:
         self._lock = threading.Lock()
         self._threads: set[threading.Thread] = set()
         self._sockets: set[socket.socket] = set()
-        self._channels: dict[paramiko.Channel, tuple[SshConnection, threading.Event]] = {}
-        self._reserved: list[tuple[SshConnection, paramiko.Channel]] = []
+        self._channels: dict[Channel, tuple[SshConnection, threading.Event]] = {}
+        self._reserved: list[tuple[SshConnection, Channel]] = []
         self._closed = False
         self._listener = socket.create_server(("127.0.0.1", 0), backlog=64)
         port: int = self._listener.getsockname()[1]
@@ -155,7 +154,7 @@ class Forwarder:
         self._forget(self)
 
 
-def _upstream(client: socket.socket, channel: paramiko.Channel) -> bool:
+def _upstream(client: socket.socket, channel: Channel) -> bool:
     """Copy a local client's data to an SSH channel until EOF. Return False if either side fails."""
     try:
         while data := client.recv(_BLOCK):
@@ -170,9 +169,7 @@ def _upstream(client: socket.socket, channel: paramiko.Channel) -> bool:
     return True
 
 
-def _downstream(
-    channel: paramiko.Channel, client: socket.socket, finished: threading.Event
-) -> None:
+def _downstream(channel: Channel, client: socket.socket, finished: threading.Event) -> None:
     with contextlib.suppress(OSError, EOFError):
         while data := channel.recv(_BLOCK):
             client.sendall(data)

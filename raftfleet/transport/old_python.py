@@ -1,15 +1,28 @@
-"""Convert raftfleet's remote Python scripts to syntax that Python 3.6 on a host can run."""
+"""Prepare raftfleet's Python scripts for a host, which can have a Python as old as 3.6."""
 
 from __future__ import annotations
 
 import ast
 import threading
+import zlib
 from functools import cache
 from typing import Final
 
 from raftfleet.disk_cache import DiskCache
 
-__all__ = ["for_old_python"]
+__all__ = ["NO_PYTHON_STATUS", "PYTHON_FROM_STDIN", "for_old_python", "program_input"]
+
+NO_PYTHON_STATUS: Final = 96
+PYTHON_FROM_STDIN: Final = f"""
+for python in /usr/bin/python3 python3; do
+  command -v "$python" >/dev/null 2>&1 && exec "$python" -I -S -c 'import sys
+sys.version_info < (3, 6) and sys.exit({NO_PYTHON_STATUS})
+import zlib
+exec(zlib.decompress(sys.stdin.buffer.read(int(sys.stdin.buffer.readline()))))' raftfleet
+done
+exit {NO_PYTHON_STATUS}
+"""
+"""A command that runs the program in its `program_input`. Send further input only after its first output."""
 
 _CONVERTED: Final = DiskCache(__file__)
 _PARSING: Final = threading.Lock()
@@ -47,6 +60,13 @@ class _Downgrader(ast.NodeTransformer):
 
     def visit_ImportFrom(self, node: ast.ImportFrom) -> ast.AST | None:
         return None if node.module in {"__future__", "typing"} else node
+
+
+@cache
+def program_input(program: str) -> bytes:
+    """Return the input of `PYTHON_FROM_STDIN`. Compressed, it fits into TCP's initial window."""
+    compressed = zlib.compress(program.encode())
+    return b"%d\n%s" % (len(compressed), compressed)
 
 
 @cache

@@ -45,8 +45,10 @@ from raftfleet.transport.wire import IDLE, Wire
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from raftfleet.transport.multiplexed_channel import Channel
 
-__all__ = ["FixedTransport", "close_channel", "keep_alive"]
+
+__all__ = ["FixedTransport", "Wakeup", "close_channel", "keep_alive"]
 
 
 class FixedTransport(paramiko.Transport):
@@ -125,6 +127,32 @@ class FixedTransport(paramiko.Transport):
             self._parse_channel_open_success(message)
         else:
             self._send_user_message(_close_message(remote_id))
+
+
+class Wakeup(threading.Event):
+    """A threading event that signals activity on an SSH channel, and that paramiko cannot clear."""
+
+    def clear(self) -> None:
+        """Do nothing, so that paramiko cannot clear this threading event while output is unread.
+
+        stdout and stderr share one event. paramiko clears it when either buffer becomes empty, even
+        if the other buffer still holds data.
+        """
+
+    def reset(self) -> None:
+        """Clear this event, which signals activity on an SSH channel.
+
+        Check the channel for output after this call and before waiting again. Otherwise output that
+        arrived just before the call would go unnoticed.
+        """
+        super().clear()
+
+    def attach(self, channel: Channel) -> None:
+        """Make a channel non-blocking, and have it set this event on every activity."""
+        channel.settimeout(0.0)
+        channel.wakeup = self  # type: ignore[union-attr]
+        channel.in_buffer.set_event(self)
+        channel.in_stderr_buffer.set_event(self)
 
 
 def keep_alive(transport: FixedTransport, wire: Wire, seconds: float, unanswered: int) -> None:

@@ -32,7 +32,7 @@ _SLOW_SHELL = 0.03
 _MAX_CLOCK_OFFSET = 0.5
 _TICK = 0.01
 
-# The login shell execs this process, so the process's age is the login shell's startup time.
+# Without the multiplexer, the login shell execs this process, whose age is then the shell's startup time.
 _AGE = "read -r up _ </proc/uptime; read -r s </proc/$$/stat; set -- ${s##*) }; echo $up ${20}"
 
 _FACTS = r"""
@@ -184,7 +184,7 @@ def concerns(health: Health) -> Iterator[str]:
         yield f"the login shell adds {cost * 1e3:.0f} ms to every command: {where}"
     if health.preamble.strip():
         first = health.preamble.strip().splitlines()[0]
-        yield f"the login shell prints text before every command, which is ignored: {first[:100]}"
+        yield f"the login shell prints text before it runs a command, which is ignored: {first[:100]}"
     if not health.programs & {"python3", "perl"}:
         yield (
             "neither python3 nor perl is installed, so process exits are timed only to 10 ms. "
@@ -200,7 +200,7 @@ def concerns(health: Health) -> Iterator[str]:
     if not health.tmp_runs:
         yield "cannot run programs from /tmp (noexec or full), so `script` tasks need an `executable`"
     if health.one_session:
-        yield "sshd's MaxSessions is 1: commands run one at a time and cannot be killed on timeout"
+        yield "sshd's MaxSessions is 1, and python3 is missing: commands run one at a time and cannot be killed on timeout"
     if health.clock and (
         health.clock[0] > _MAX_CLOCK_OFFSET or health.clock[1] < -_MAX_CLOCK_OFFSET
     ):

@@ -70,6 +70,7 @@ class Command:
         max_output: The bytes of stdout to keep, instead of the default of 4 MiB.
         longest_timeout: The seconds to which the timeout is extended at most, if the host has been
             slow to start commands.
+        terminal: Give sudo a controlling terminal, for `Defaults requiretty`. The transport sets it.
     """
 
     line: str
@@ -84,6 +85,7 @@ class Command:
     sudo: SudoPrompt | None = field(default=None, compare=False, repr=False)
     max_output: int | None = None
     longest_timeout: float = field(default=0.0, compare=False)
+    terminal: bool = field(default=False, compare=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -315,7 +317,8 @@ class Transport(Protocol):
 
         No local port is opened. Raises `ConnectionRefusedError` if that machine cannot connect, and
         `TimeoutError` on timeout. Raises `raftfleet.errors.ForwardingError` if its sshd prohibits
-        forwarding, and the base class `UnreachableError` if the machine itself is unreachable.
+        forwarding and it has no python3, and the base class `UnreachableError` if the machine
+        itself is unreachable.
         """
         ...
 

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from raftfleet.transport.protocol import Command
 
 __all__ = [
+    "arguments",
     "compare_script",
     "download_script",
     "environment_line",
@@ -66,6 +67,9 @@ def wrapper_script(command: Command, prelude: str = "") -> str:
         return run
     # Minimal hosts may not have sudo. It is not needed by the target user or by root.
     user, shell = quote(command.become), f'/bin/sh -c {quote(run)} sh "$1"'
+    if command.terminal:
+        # Only sudo gets the terminal. Its hangup would end the command and its background children.
+        shell = f"/bin/sh -c 'setsid \"$@\"; exit' sh {shell}"
     asking = f"-S -p {quote(command.sudo.prompt_option)}" if command.sudo else "-n"
     return (
         f'test "$(id -un)" = {user} || {{ test "$(id -u)" != 0 || command -v sudo >/dev/null || '
@@ -163,16 +167,26 @@ def login_line(command: Command, token: str) -> bytes:
     Just before the command starts, the line prints a marker with ``token`` and the process group
     ID. The marker separates the login shell's output from the command's output.
     """
+    line = _for_any_shell(_marking_script(command, token), command.line)
+    encoded = line.encode("utf-8", "surrogateescape")
+    if len(encoded) > MAX_COMMAND_BYTES:
+        raise _too_long(line)
+    return encoded
+
+
+def arguments(command: Command, token: str) -> list[bytes]:
+    """Return the arguments of a process that runs ``command`` like `login_line`, without a login shell."""
+    words = ("/bin/sh", "-c", _marking_script(command, token), "sh", command.line)
+    return [word.encode("utf-8", "surrogateescape") for word in words]
+
+
+def _marking_script(command: Command, token: str) -> str:
     # The process group ID is read from /proc, because the login shell may have forked. The marker
     # is printed after sudo, so a command that sudo rejects counts as not started. It is assembled
     # from two strings, so that a shell trace (set -x) cannot be mistaken for it.
     print_marker = f'echo "rf""-{token} ${{4:-$$}}"'
     prelude = f'read -r s </proc/$$/stat; set -- "$1" ${{s#*) }}; {print_marker}; {print_marker} >&2; set -- "$1"; unset s'
-    line = _for_any_shell(wrapper_script(command, prelude), command.line)
-    encoded = line.encode("utf-8", "surrogateescape")
-    if len(encoded) > MAX_COMMAND_BYTES:
-        raise _too_long(line)
-    return encoded
+    return wrapper_script(command, prelude)
 
 
 def _too_long(line: str) -> UsageError:

@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from raftfleet.transport.capture import Sink
+    from raftfleet.transport.multiplexed_channel import Channel
     from raftfleet.transport.options import SshOptions
     from raftfleet.transport.protocol import Command, Endpoint, Outcome
     from raftfleet.transport.running_command import Feed, Running
@@ -174,7 +175,7 @@ class SshTransport(CommandTransport):
         """
         self.connect(timeout=timeout)
 
-        def tunnel() -> tuple[SshConnection, paramiko.Channel]:
+        def tunnel() -> tuple[SshConnection, Channel]:
             return self._open_channel(host, port, timeout)
 
         def watch() -> Callable[[], bool]:
@@ -190,23 +191,21 @@ class SshTransport(CommandTransport):
         """Open a TCP connection to ``host:port`` through the SSH server, like ``ssh -W``.
 
         The tunnel does not count against sshd's MaxSessions. Raises `ConnectionRefusedError` if the
-        server cannot connect, `ForwardingError` if it prohibits forwarding, `UnreachableError` if
-        the SSH connection fails, and `TimeoutError` on timeout.
+        server cannot connect, `ForwardingError` if it prohibits forwarding and has no python3,
+        `UnreachableError` if the SSH connection fails, and `TimeoutError` on timeout.
         """
         return ChannelTunnel(*self._open_channel(host, port, timeout))
 
-    def _open_channel(
-        self, host: str, port: int, timeout: float
-    ) -> tuple[SshConnection, paramiko.Channel]:
+    def _open_channel(self, host: str, port: int, timeout: float) -> tuple[SshConnection, Channel]:
         deadline = Deadline.after(timeout, _CLOCK)
         link = self._connected(deadline)
         try:
-            channel = link.tunnel(host, port, deadline)
+            channel = link.connect_from_host(host, port, deadline)
         except Prohibited as error:
             raise ForwardingError(
                 f"the sshd of {self._host} does not forward connections to {host}:{port}: {error}",
-                hint=f"allow forwarding in the sshd_config of {self._host} (AllowTcpForwarding, PermitOpen, "
-                "DisableForwarding), or set `api_via: direct` to connect without SSH",
+                hint=f"install python3 on {self._host}, allow forwarding in its sshd_config (AllowTcpForwarding, "
+                "PermitOpen, DisableForwarding), or set `api_via: direct` to connect without SSH",
             ) from error
         except Refused as error:
             _log.debug("%s: cannot open a tunnel to %s:%d: %s", self._host, host, port, error)
@@ -241,7 +240,7 @@ class ChannelTunnel:
     three more thread switches per request (measured by `tests/bench/bench_api_via.py`).
     """
 
-    def __init__(self, link: SshConnection, channel: paramiko.Channel) -> None:
+    def __init__(self, link: SshConnection, channel: Channel) -> None:
         self._link = link
         self._channel = channel
 

@@ -1,4 +1,4 @@
-"""Run one command in one SSH session.
+"""Run one command on a channel of the host's multiplexer, or else in an SSH session of its own.
 
 The calling thread sends the command's input and reads its output without blocking on either. It
 always drains both stdout and stderr, because they share one SSH flow control window and unread data
@@ -20,6 +20,8 @@ from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import TaskError
 from raftfleet.transport import shell
 from raftfleet.transport.capture import Capture, StartMarkerFilter
+from raftfleet.transport.multiplexed_channel import MultiplexedChannel
+from raftfleet.transport.paramiko_fixes import Wakeup
 from raftfleet.transport.protocol import Command, Exited, Lost, Outcome, Signalled
 from raftfleet.transport.running_command import (
     SILENCE,
@@ -57,27 +59,8 @@ _DELAYED_OUTPUT_TIMEOUT = (
 )
 
 
-class _Wakeup(threading.Event):
-    """A threading event that signals activity on an SSH channel, and that paramiko cannot clear."""
-
-    def clear(self) -> None:
-        """Do nothing, so that paramiko cannot clear this threading event while output is unread.
-
-        stdout and stderr share one event. paramiko clears it when either buffer becomes empty, even
-        if the other buffer still holds data.
-        """
-
-    def reset(self) -> None:
-        """Clear this event, which signals activity on an SSH channel.
-
-        Check the channel for output after this call and before waiting again. Otherwise output that
-        arrived just before the call would go unnoticed.
-        """
-        super().clear()
-
-
 class SshCommand:
-    """A command that runs in its own SSH session."""
+    """A command that runs over an SSH connection."""
 
     def __init__(
         self,
@@ -89,10 +72,9 @@ class SshCommand:
         *,
         spare: bool = False,
     ) -> None:
-        """Open the command's SSH session, or raise `TimeoutError`, `ConnectionLostError` or `Refused`."""
+        """Open the command's channel, or raise `TimeoutError`, `ConnectionLostError` or `Refused`."""
         token = secrets.token_hex(8)
-        self._line = shell.login_line(command, token)
-        self._become, self._sudo = command.become, command.sudo
+        self._command, self._token = command, token
         self._may_leave = command.may_leave_children
         self._detached = False
         self._link = link
@@ -101,23 +83,32 @@ class SshCommand:
         self._err = Capture()
         self._streams = [StartMarkerFilter(shell.mark(token), sink) for sink in (out, self._err)]
         self._began = time.monotonic()
-        self._wakeup = _Wakeup()
+        self._wakeup = Wakeup()
         self._feed: Feed | None = None
         self._piece = b""
         self._closing = threading.Lock()
         self._open = True
-        self._channel = link.session(deadline, spare=spare)
-        self._channel.settimeout(0.0)
-        self._channel.wakeup = self._wakeup  # type: ignore[attr-defined]
-        self._channel.in_buffer.set_event(self._wakeup)
-        self._channel.in_stderr_buffer.set_event(self._wakeup)
+        self._multiplexer = link.multiplexer(deadline, checked=True)
+        self._channel = (
+            self._multiplexer.channel()
+            if self._multiplexer
+            else link.session(deadline, spare=spare)
+        )
+        self._wakeup.attach(self._channel)
+        self._sent = time.monotonic()
 
     def start(self, feed: Feed | None, deadline: Deadline) -> None:
         """Start the command, with ``feed`` as its stdin. None keeps stdin open for later writes.
 
         Raises `TimeoutError`, `ConnectionLostError` (connection lost) or `Refused` (rejected by sshd).
         """
-        self._link.execute(self._channel, self._line, deadline)
+        channel, command = self._channel, self._command
+        if not isinstance(channel, MultiplexedChannel):
+            self._link.execute(channel, shell.login_line(command, self._token), deadline)
+        elif self._multiplexer:
+            self._streams[0].feed(self._multiplexer.preamble)
+            arguments = shell.arguments(command, self._token)
+            self._multiplexer.run(channel, arguments, deadline, terminal=command.terminal)
         self._feed = feed
 
     def supply(self, feed: Feed) -> None:
@@ -170,8 +161,10 @@ class SshCommand:
         `Command.may_leave_children` is set, one second without output after the exit therefore
         marks the command as finished.
         """
-        timeout = SILENCE if self._may_leave else math.inf
+        timeout = SILENCE if self._may_leave or not self.started else math.inf
         woken = self._wakeup.wait(min(deadline.left, timeout))
+        if not woken and not self.started and deadline.left > GRACE:
+            self._link.abort_if_silent(self._sent)
         exited = self._may_leave and self._channel.status_event.is_set()
         if exited and not woken and not deadline.passed:
             # The silence may be a stalled connection. If so, the delayed output arrives with the
@@ -261,6 +254,8 @@ class SshCommand:
         if signal is not None:
             return Signalled(signal=signal, **fields)
         if channel.exit_status == _NO_EXIT_STATUS:
+            if failure := getattr(channel, "failure", ""):
+                return Lost(reason=f"the host did not start the command: {failure}", **fields)
             return Lost(reason="the channel was closed without an exit status", **fields)
         return Exited(status=channel.exit_status, **fields)
 
@@ -277,7 +272,7 @@ class SshCommand:
         return self._end_group(group)
 
     def close(self) -> None:
-        """Release the SSH session. Safe to call more than once."""
+        """Release the channel. Safe to call more than once."""
         with self._closing:
             if not self._open:
                 return
@@ -288,8 +283,9 @@ class SshCommand:
         output = Capture()
         command = Command(
             shell.kill_script(group),
-            become=self._become,
-            sudo=self._sudo,
+            become=self._command.become,
+            terminal=self._command.terminal,
+            sudo=self._command.sudo,
             label=f"kill process group {group}",
         )
         try:
@@ -301,7 +297,7 @@ class SshCommand:
         return output.value() == b"gone\n"
 
     def _run_ending(self, command: Command, output: Capture) -> None:
-        """Run the script that kills this command's process group, in a second SSH session.
+        """Run the script that kills this command's process group, on a second channel.
 
         Raises TimeoutError if the script does not start within 2 s or finish within 5 s. A slow
         host gets more time, because the new login after a timeout would add to its load.
@@ -314,8 +310,8 @@ class SshCommand:
         )
         try:
             ending.start(None, response_deadline)
-            if self._sudo:
-                self._sudo.answer(ending, deadline)
+            if self._command.sudo:
+                self._command.sudo.answer(ending, deadline)
             ending.supply(BytesFeed(b""))
             if not ending.drive(deadline):
                 raise TimeoutError("timed out killing a command")

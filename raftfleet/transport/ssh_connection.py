@@ -9,17 +9,20 @@ import contextlib
 import logging
 import threading
 import time
-from typing import TYPE_CHECKING, Any
+from functools import partial
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import fabric
 import paramiko
 
 from raftfleet.clock import Deadline
+from raftfleet.transport.multiplexed_channel import Channel, MultiplexedChannel
+from raftfleet.transport.multiplexer import Multiplexer
 from raftfleet.transport.paramiko_fixes import FixedTransport, close_channel, keep_alive
 from raftfleet.transport.running_command import ConnectionLostError, Prohibited, Refused
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from raftfleet.transport.authentication import Keyring
     from raftfleet.transport.host_keys import HostKeyPolicy
@@ -33,6 +36,7 @@ SILENCE = 5.0  # seconds without a reply after which the peer is considered dead
 SESSION_RETRY_SECONDS = 0.5  # seconds to retry when a host refuses the only session
 SESSIONS = 8  # sshd allows 10 (MaxSessions); the other two are reserved for killing commands
 _PROHIBITED = 1  # RFC 4254, section 5.1
+T = TypeVar("T")
 
 # Without this handler every lost connection would print a traceback to the terminal.
 logging.getLogger("paramiko").addHandler(logging.NullHandler())
@@ -47,6 +51,8 @@ class SshConnection:
         self._sessions = threading.BoundedSemaphore(SESSIONS)
         self._freed = threading.Condition()
         self._in_use = 0
+        self._multiplexer: Multiplexer | None = None
+        self._forwards = True
         self.wire = wire
 
     @classmethod
@@ -121,6 +127,22 @@ class SshConnection:
         client: paramiko.SSHClient = self._connection.client
         return client
 
+    def multiplexer(self, deadline: Deadline, *, checked: bool = False) -> Multiplexer | None:
+        """Return the host's multiplexer, starting it if necessary, or None if it cannot run there.
+
+        ``checked`` makes sure that it has responded recently. Raises `TimeoutError` at the deadline,
+        and `ConnectionLostError` if the connection is lost.
+        """
+        with self._freed:
+            if self._multiplexer is None or self._multiplexer.needs_restart:
+                self._multiplexer = Multiplexer(self)
+            multiplexer = self._multiplexer
+        if not multiplexer.available(deadline):
+            return None
+        if checked:
+            self._reply(multiplexer.check, deadline, immediate=True)
+        return multiplexer
+
     def session(self, deadline: Deadline, *, spare: bool = False) -> paramiko.Channel:
         """Open an SSH session channel for one command. The caller must close it with `release`.
 
@@ -161,7 +183,7 @@ class SshConnection:
                     self._freed.wait(min(pause, deadline.left))
                 pause = min(pause * 2, 0.2)
 
-    def release(self, channel: paramiko.Channel, *, spare: bool = False) -> None:
+    def release(self, channel: Channel, *, spare: bool = False) -> None:
         """Close an SSH session, so that another command can run within the connection's session limit.
 
         ``spare`` must have the value that was passed to `session` when the session was opened.
@@ -169,7 +191,8 @@ class SshConnection:
         try:
             self.shut(channel)
         finally:
-            self._free_slot(spare=spare)
+            if not isinstance(channel, MultiplexedChannel):
+                self._free_slot(spare=spare)
 
     def _free_slot(self, *, spare: bool) -> None:
         with self._freed:
@@ -185,8 +208,24 @@ class SshConnection:
         """
         return self._channel("direct-tcpip", (host, port), deadline)
 
-    def shut(self, channel: paramiko.Channel) -> None:
+    def connect_from_host(self, host: str, port: int, deadline: Deadline) -> Channel:
+        """Like `tunnel`, but if sshd forwards nothing, the login user's multiplexer connects."""
+        if self._forwards:
+            with contextlib.suppress(Prohibited):
+                return self.tunnel(host, port, deadline)
+        multiplexer = self.multiplexer(deadline)
+        self._forwards = multiplexer is None
+        if multiplexer is None:
+            if not self.alive:
+                raise ConnectionLostError(self.reason)
+            raise Prohibited("administratively prohibited")
+        return self._reply(partial(multiplexer.connect, host, port), deadline, immediate=False)
+
+    def shut(self, channel: Channel) -> None:
         """Close a channel without blocking, even if the peer has stopped reading."""
+        if isinstance(channel, MultiplexedChannel):
+            channel.close()
+            return
         with (
             self.wire.limit(time.monotonic() + GRACE),
             contextlib.suppress(EOFError, OSError, paramiko.SSHException),
@@ -204,24 +243,30 @@ class SshConnection:
     def _channel(
         self, kind: str, target: tuple[str, int] | None, deadline: Deadline
     ) -> paramiko.Channel:
-        """Open an SSH channel for a command session or a TCP tunnel.
-
-        A healthy host confirms a session immediately, so 5 s without any data raises `ConnectionLostError`
-        (connection lost). A tunnel is allowed to take until the deadline, because the host must
-        first connect to the tunnel's target.
-        """
+        """Open an SSH channel for a command session or a TCP tunnel."""
         source = None if target is None else ("127.0.0.1", 0)
+        return self._reply(
+            lambda seconds: self._transport.open_channel(kind, target, source, timeout=seconds),
+            deadline,
+            immediate=target is None,
+        )
+
+    def _reply(self, request: Callable[[float], T], deadline: Deadline, *, immediate: bool) -> T:
+        """Call ``request`` with a timeout, and keep track of whether the host responds.
+
+        If a healthy host replies immediately, 5 s without any data raises `ConnectionLostError`. A
+        tunnel is allowed to take until the deadline, because the host must first connect to its target.
+        """
         silence_deadline = Deadline.after(SILENCE, deadline.clock)
-        detect_silence = kind == "session" and silence_deadline.at < deadline.at
+        detect_silence = immediate and silence_deadline.at < deadline.at
         for until in (silence_deadline, deadline) if detect_silence else (deadline,):
             sent = time.monotonic()
             try:
                 with self._translated(until):
-                    seconds = max(until.left, 0.001)
-                    return self._transport.open_channel(kind, target, source, timeout=seconds)
+                    return request(max(until.left, 0.001))
             except TimeoutError:
                 # A jump host that is waiting for the next host still replies to keepalives.
-                if target is None or not self.answers():
+                if immediate or not self.answers():
                     self.wire.mark_unanswered(sent)
                 if until is deadline:
                     raise
@@ -230,6 +275,11 @@ class SshConnection:
                     self.wire.abort(reason)
                     raise ConnectionLostError(reason) from None
         raise AssertionError  # pragma: no cover - the last iteration returns or raises
+
+    def abort_if_silent(self, since: float) -> None:
+        """Abort the connection if sshd has sent nothing for 5 s after a request at ``since``."""
+        if self.wire.last_received < since < time.monotonic() - SILENCE and not self.answers():
+            self.wire.abort(f"no data was received for {SILENCE:g} s")
 
     def answers(self) -> bool:
         """Return whether the host is responsive, sending a keepalive if it was silent for 1 s."""
@@ -267,3 +317,5 @@ class SshConnection:
         self.wire.close()
         if threading.current_thread() is not self._transport:
             self._transport.join(2.0)
+        if self._multiplexer:
+            self._multiplexer.join(2.0)

@@ -22,12 +22,19 @@ from raftfleet.transport import SshOptions
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    import pytest
+
 SSHD = Path("/usr/sbin/sshd")
 
 
 def missing() -> str | None:
     """Say why no sshd can be started here, or None."""
     return None if SSHD.exists() else f"{SSHD} is not installed (openssh-server)"
+
+
+def without_multiplexer(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make the multiplexer fail to start on new connections, as on a host without python3."""
+    monkeypatch.setattr("raftfleet.transport.multiplexer.PYTHON_FROM_STDIN", "exit 96")
 
 
 def free_port() -> int:

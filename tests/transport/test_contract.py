@@ -33,7 +33,7 @@ from tests.transport.lab import (
     SshLab,
     echo_server,
 )
-from tests.transport.sshd import Sshd, missing
+from tests.transport.sshd import Sshd, missing, without_multiplexer
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -47,7 +47,7 @@ SHORT = 1.0  # seconds given to a call that must fail
 SLACK = 15.0  # seconds after which a call that should have come back is taken for hanging
 
 
-@pytest.fixture(params=["ssh", "local", "fake"])
+@pytest.fixture(params=["ssh", "ssh without python3", "local", "fake"])
 def lab(
     request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[Lab]:
@@ -65,6 +65,8 @@ def lab(
     else:
         if reason := missing():
             pytest.skip(reason)
+        if request.param != "ssh":
+            without_multiplexer(monkeypatch)
         (tmp_path / "sshd").mkdir()
         with Sshd(tmp_path / "sshd") as sshd:
             ssh = SshLab(make_transport("h1", sshd.options()), folder, sshd)

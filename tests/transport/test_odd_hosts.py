@@ -20,8 +20,10 @@ from raftfleet.errors import SandboxError, TaskError, UnreachableError
 from raftfleet.sandbox.tools import require_machine
 from raftfleet.transport import Command, Exited, SshOptions, TimedOut, make_transport
 from raftfleet.transport.probe import concerns, probe
+from raftfleet.transport.sudo import ROOT_IF_PERMITTED
 from tests.requirements import need
 from tests.transport.lab import concurrently
+from tests.transport.sshd import without_multiplexer
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -143,7 +145,10 @@ def test_what_bashrc_prints_is_left_out_and_named_by_ping(odd: Odd) -> None:
     assert [warning for warning in concerns(health) if "prints text before" in warning]
 
 
-def test_a_slow_login_shell_is_measured_and_named(odd: Odd) -> None:
+def test_a_slow_login_shell_is_measured_and_named(
+    odd: Odd, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    without_multiplexer(monkeypatch)
     slow = probe(odd.transport(odd.user(bashrc="sleep 0.3\n")), become=None)
     quick = probe(odd.transport(odd.user()), become=None)
     assert slow.shell_cost >= 0.29
@@ -230,15 +235,9 @@ def test_become_works_for_a_user_other_than_root(odd: Odd, admin: str) -> None:
         ("{name} ALL=(ALL) ALL", "root", "a password is required", "NOPASSWD"),
         ("", "root", "a password is required", "NOPASSWD"),
         ("{name} ALL=(www-data) NOPASSWD: ALL", "root", "password is required", "NOPASSWD"),
-        (
-            "Defaults:{name} requiretty\n{name} ALL=(ALL) NOPASSWD: ALL",
-            "root",
-            "tty",
-            "requiretty",
-        ),
         ("{name} ALL=(ALL) NOPASSWD: ALL", "nobody-here", "unknown user", "become_user"),
     ],
-    ids=["a password", "no rule", "another user's rule", "requiretty", "unknown user"],
+    ids=["a password", "no rule", "another user's rule", "unknown user"],
 )
 def test_a_become_failure_reports_its_cause(
     odd: Odd, rule: str, user: str, message: str, hint: str
@@ -254,6 +253,36 @@ def test_a_become_failure_reports_its_cause(
         transport.put(b"x", PurePosixPath("/x"), mode=0o600, timeout=TIMEOUT, become=user)
     assert message in probe(transport, become=user).become_fails
     assert transport.run(Command("true"), timeout=TIMEOUT).ok
+
+
+@pytest.mark.parametrize("defaults", ["requiretty, use_pty", "requiretty, !use_pty"])
+@pytest.mark.parametrize("user", ["root", ROOT_IF_PERMITTED])
+def test_sudo_gets_a_terminal_if_it_requires_one(odd: Odd, defaults: str, user: str) -> None:
+    name = odd.user()
+    odd.sudoers(f"Defaults {defaults}\n{name} ALL=(ALL) NOPASSWD: ALL\n")
+    transport, data = odd.transport(name), bytes(range(256))
+    line = "id -un; cat; (: </dev/tty) 2>/dev/null || echo detached >&2; exit 3"
+    outcome = transport.run(Command(line, become=user), timeout=TIMEOUT, stdin=data)
+    assert (outcome.status, outcome.stdout, outcome.err) == (3, b"root\n" + data, "detached\n")
+    assert transport.run(Command("sleep 600", become=user), timeout=1.0).ended_remote
+    target = PurePosixPath("/root", name)
+    assert odd.transport(name).put(data, target, mode=0o600, timeout=TIMEOUT, become=user).changed
+
+    # The terminal hangs up when the connection breaks.
+    line = f"kill $(ps -u {name} -o pid=,comm= | awk '/sshd/ {{print $1}}'); sleep 1; echo survived"
+    outcome = transport.run(Command(line, become=user, resumable=True), timeout=TIMEOUT)
+    assert outcome.out == "survived\n"
+
+
+def test_requiretty_is_named_on_a_host_without_python(
+    odd: Odd, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    without_multiplexer(monkeypatch)
+    name = odd.user()
+    odd.sudoers(f"Defaults requiretty\n{name} ALL=(ALL) NOPASSWD: ALL\n")
+    with pytest.raises(TaskError, match=r"n1: cannot become root: .*tty") as info:
+        odd.transport(name).run(Command("true", become="root"), timeout=TIMEOUT)
+    assert "requiretty" in str(info.value.hint)
 
 
 def test_a_host_without_sudo_is_named(odd: Odd, admin: str) -> None:
@@ -360,7 +389,10 @@ def strange_sshd(odd: Odd) -> Iterator[int]:
     odd.do("kill $(cat /run/strange.pid)")
 
 
-def test_one_session_at_a_time_is_enough(odd: Odd, strange_sshd: int) -> None:
+def test_one_session_at_a_time_is_enough(
+    odd: Odd, strange_sshd: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    without_multiplexer(monkeypatch)
     transport = odd.transport("root", strange_sshd)
     outcome = transport.run(Command("echo one"), timeout=TIMEOUT)
     assert (outcome.out, outcome.preamble) == ("one\n", b"")

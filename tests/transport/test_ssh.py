@@ -23,6 +23,7 @@ from raftfleet.transport.ssh import SshTransport
 from raftfleet.transport.ssh_connection import SshConnection
 from raftfleet.transport.start_latency import StartLatency
 from tests.transport.lab import assert_ended_since, concurrently
+from tests.transport.sshd import without_multiplexer
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -168,7 +169,10 @@ def test_two_names_of_one_machine_can_send_the_same_file_at_once(
     assert [path.name for path in folder.iterdir()] == ["file"]
 
 
-def test_sessions_in_use_make_others_wait_until_their_deadline(ssh: MakeTransport) -> None:
+def test_sessions_in_use_make_others_wait_until_their_deadline(
+    ssh: MakeTransport, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    without_multiplexer(monkeypatch)
     transport = ssh()
     streams = [transport.open(Command("sleep 600"), timeout=TIMEOUT) for _ in range(8)]
     assert isinstance(transport.run(TRUE, timeout=0.3), TimedOut)
@@ -180,15 +184,15 @@ def test_sessions_in_use_make_others_wait_until_their_deadline(ssh: MakeTranspor
         stream.close()
 
 
-def test_a_connection_keeps_one_thread_and_none_after_close(ssh: MakeTransport) -> None:
+def test_a_connection_keeps_two_threads_and_none_after_close(ssh: MakeTransport) -> None:
     before = set(threading.enumerate())
     transport = ssh()
     for _ in range(5):
         transport.run(Command("cat"), timeout=TIMEOUT, stdin=bytes(3_000_000))
-    assert len(set(threading.enumerate()) - before) == 1
+    assert len(set(threading.enumerate()) - before) == 2
     with transport.open(Command("echo x; sleep 600"), timeout=TIMEOUT):
         endpoint = transport.forward("127.0.0.1", 1, timeout=TIMEOUT)
-        assert len(set(threading.enumerate()) - before) == 2
+        assert len(set(threading.enumerate()) - before) == 3
         assert is_reset((endpoint.host, endpoint.port))
     transport.close()
     assert_ended_since(before, TIMEOUT)
@@ -206,7 +210,10 @@ def test_failed_connections_leak_nothing(sshd: Sshd, ssh: MakeTransport) -> None
     assert_ended_since(before, TIMEOUT)
 
 
-def test_an_open_that_came_too_late_frees_its_session(sshd: Sshd, ssh: MakeTransport) -> None:
+def test_an_open_that_came_too_late_frees_its_session(
+    sshd: Sshd, ssh: MakeTransport, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    without_multiplexer(monkeypatch)
     transport = ssh()
     assert transport.run(TRUE, timeout=TIMEOUT).ok
     assert isinstance(transport, SshTransport)

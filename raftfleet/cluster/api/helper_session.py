@@ -24,7 +24,12 @@ from raftfleet.journal.values import Interval
 from raftfleet.systems.protocol import AccessError, UnsentError
 from raftfleet.systems.queries import Response
 from raftfleet.transport.capture import LONGEST_LINE
-from raftfleet.transport.old_python import for_old_python
+from raftfleet.transport.old_python import (
+    NO_PYTHON_STATUS,
+    PYTHON_FROM_STDIN,
+    for_old_python,
+    program_input,
+)
 from raftfleet.transport.protocol import Command, Exited, TimedOut
 
 if TYPE_CHECKING:
@@ -49,16 +54,6 @@ _SKIPPED_ROUNDS: Final = 4
 # The host times out before the controller, which distinguishes a hung node from a hung host.
 _HOST_TIMEOUT_SHARE: Final = 0.8
 _REPORT_MARGIN: Final = 0.05  # seconds for the host to report its own timeout
-_NO_PYTHON_STATUS: Final = 96
-_PYTHON: Final = f"""
-for python in /usr/bin/python3 python3; do
-  command -v "$python" >/dev/null 2>&1 && exec "$python" -I -S -c 'import sys
-sys.version_info < (3, 6) and sys.exit({_NO_PYTHON_STATUS})
-source = sys.stdin.buffer.read(int(sys.stdin.buffer.readline()))
-exec(compile(source, "ask_node.py", "exec"))' raftfleet
-done
-exit {_NO_PYTHON_STATUS}
-"""
 
 _Message = dict[str, Any]
 
@@ -327,11 +322,13 @@ class HelperSession:
     def _work(self) -> None:
         reason = "the connection to its host was closed"
         try:
-            command = Command(_PYTHON, become=self._become, keeps_input=True, label="ask_node.py")
+            command = Command(
+                PYTHON_FROM_STDIN, become=self._become, keeps_input=True, label="ask_node.py"
+            )
             with self._transport.open(command, timeout=_START) as stream:
-                source = program_for_hosts("ask_node.py").encode()
+                source = program_input(program_for_hosts("ask_node.py"))
                 with suppress(BrokenPipeError):  # it exited early; its status gives the reason
-                    stream.send(b"%d\n%s" % (len(source), source), timeout=_START)
+                    stream.send(source, timeout=_START)
                 self._stream = stream
                 if not self._closed:
                     reason = self._listen(stream)
@@ -366,7 +363,7 @@ class HelperSession:
                     due = received + _PING
                     self._ping(stream, received)
             outcome = stream.outcome(timeout=0.0)
-            if isinstance(outcome, Exited) and outcome.status == _NO_PYTHON_STATUS:
+            if isinstance(outcome, Exited) and outcome.status == NO_PYTHON_STATUS:
                 raise TaskError(f"{self._transport.host} has {NO_PYTHON}", hint=INSTALL_PYTHON)
             if not isinstance(outcome, TimedOut):
                 stderr_lines = plain(outcome.err).strip().splitlines()

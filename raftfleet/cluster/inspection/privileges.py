@@ -223,6 +223,12 @@ def _why(reply: Reply, node: Node) -> tuple[str, str]:
             )
             hint = f"{_PAGE} lists what sudo must allow without a password. {alternative}"
             return "sudo does not allow", hint
+        case "requiretty":
+            hint = (
+                f"add `Defaults:{plain(reply.last('login'))} !requiretty` to sudoers, because the host undoes a fault "
+                "without a terminal. That is not needed if sudo permits all commands and the host has python3"
+            )
+            return "`Defaults requiretty` in sudoers prevents", hint
         case "missing":
             return "there is no sudo for", "install sudo there, or log in as root"
     hint = f"set ansible_become: true in the inventory; {_PAGE} lists what sudo must allow"

@@ -517,7 +517,9 @@ def test_helper_processes_exit_when_the_controller_stops_sending() -> None:
 
 
 def test_a_host_without_python_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(helper_session, "_PYTHON", f"exit {helper_session._NO_PYTHON_STATUS}")
+    monkeypatch.setattr(
+        helper_session, "PYTHON_FROM_STDIN", f"exit {helper_session.NO_PYTHON_STATUS}"
+    )
     node = asking(make_transport("h1", LocalOptions()))
     with pytest.raises(TaskError, match="h1 has no python3") as caught:
         node.latest([program_query("pid")], timeout=TIMEOUT)

@@ -31,7 +31,7 @@ from raftfleet.transport.local import SocketTunnel
 from raftfleet.transport.tls import TlsTunnel
 from tests.cluster.bench import TIMEOUT, until
 from tests.products.waiting import eventually
-from tests.transport.sshd import Sshd
+from tests.transport.sshd import Sshd, without_multiplexer
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -154,9 +154,14 @@ def test_a_closed_port_counts_as_a_missed_poll(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("rule", ["AllowTcpForwarding no\n", "PermitOpen 127.0.0.1:2\n"])
 @pytest.mark.needs("ssh", "sshd")
-def test_an_sshd_that_does_not_forward_is_named(tmp_path: Path, rule: str) -> None:
+def test_an_sshd_that_does_not_forward_is_named_if_python_is_missing(
+    tmp_path: Path, rule: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     with Sshd(tmp_path, environment=f"SetEnv SHLVL=3\n{rule}") as sshd, server() as port:
         transport = make_transport("n1", sshd.options())
+        assert get(access(port, transport, api_via="ssh")) == b"ok"
+        transport.close()
+        without_multiplexer(monkeypatch)
         with pytest.raises(ForwardingError, match="the sshd of n1 does not forward") as caught:
             get(access(port, transport, api_via="ssh"))
         assert "AllowTcpForwarding" in str(caught.value)

@@ -16,7 +16,7 @@ from raftfleet.playbook.module import Result, Status
 from raftfleet.transport import make_transport
 from tests.cluster.api.test_routes import certificate
 from tests.modules.ansible.web import FILE, HttpClient, serving, told
-from tests.transport.sshd import Sshd, missing
+from tests.transport.sshd import Sshd, missing, without_multiplexer
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -299,11 +299,16 @@ class TestThroughSsh:
             assert (tmp_path / "got").read_bytes() == FILE
             transport.close()
 
-    def test_disabled_forwarding_gets_a_specific_error(
-        self, bench: Bench, web: HttpClient, tmp_path: Path
+    def test_disabled_forwarding_is_an_error_only_without_python(
+        self, bench: Bench, web: HttpClient, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         with Sshd(tmp_path, environment="AllowTcpForwarding no\n") as sshd:
             transport = make_transport("h1", sshd.options())
+            over = replace(bench, transport=transport)
+            over.run("get_url", url=f"{web.url}/f.bin", dest=f"{tmp_path}/got", mode="0600")
+            assert (tmp_path / "got").read_bytes() == FILE
+            transport.close()
+            without_multiplexer(monkeypatch)
             error = replace(bench, transport=transport).failure("uri", url=web.url)
             assert "sshd_config" in error
             assert "curl" in error

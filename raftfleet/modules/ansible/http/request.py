@@ -3,7 +3,7 @@
 The connection uses the host's DNS, routes and loopback interface, while the HTTP client runs on the
 controller. The host therefore needs no curl, wget or Python, responses are parsed the same way for
 every host, and no password appears on a command line. The drawbacks are that downloads pass through
-the controller and that the host's sshd needs `AllowTcpForwarding`.
+the controller and that a host without python3 needs sshd's `AllowTcpForwarding`.
 """
 
 from __future__ import annotations
@@ -187,7 +187,7 @@ def _translate_errors() -> Iterator[None]:
     except ForwardingError as error:
         raise TaskError(
             f"{error.message}. The task needs it, because raftfleet tunnels HTTP requests through its SSH connection",
-            hint="set `AllowTcpForwarding yes` in that host's sshd_config, or replace the task with `command: curl -fsS URL`",
+            hint="install python3 on that host, set `AllowTcpForwarding yes` in its sshd_config, or replace the task with `command: curl -fsS URL`",
         ) from error
     except CertificateError as error:
         raise NoResponseError(error.message) from error

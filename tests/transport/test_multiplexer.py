@@ -1,0 +1,156 @@
+"""One SSH session carries all commands and connections of a host, on a real sshd."""
+
+from __future__ import annotations
+
+import os
+import secrets
+import signal
+import socket
+import time
+from contextlib import ExitStack, closing
+from pathlib import Path
+
+import pytest
+
+from raftfleet.transport import Command, Lost, TimedOut, make_transport, multiplexer
+from raftfleet.transport import multiplexer_on_host as frames
+from tests.transport.lab import concurrently
+from tests.transport.proxy import Proxy
+from tests.transport.sshd import Sshd, without_multiplexer
+
+pytestmark = pytest.mark.needs("sshd")
+TIMEOUT = 30.0
+
+
+@pytest.fixture
+def hardened(tmp_path):
+    settings = "SetEnv SHLVL=3\nMaxSessions 1\nDisableForwarding yes\n"
+    with (
+        Sshd(tmp_path, environment=settings) as sshd,
+        closing(make_transport("h1", sshd.options())) as transport,
+    ):
+        yield transport
+
+
+@pytest.fixture
+def distant(monkeypatch):
+    """Make every host count as distant, so that no check precedes a command."""
+    monkeypatch.setattr(multiplexer, "_NEAR", 0.0)
+    monkeypatch.setattr(multiplexer, "_RECENT", 600.0)
+
+
+def output(transport, line):
+    return transport.run(Command(line), timeout=TIMEOUT).out
+
+
+def until(condition):
+    deadline = time.monotonic() + TIMEOUT
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.01)
+
+
+def test_one_session_suffices_and_unread_output_blocks_no_other_command(hardened):
+    with ExitStack() as stack:
+        for _ in range(3):
+            stack.enter_context(hardened.open(Command("cat /dev/zero"), timeout=TIMEOUT))
+        assert output(hardened, "echo served") == "served\n"
+        assert hardened.run(Command("sleep 600"), timeout=1).ended_remote
+
+
+def test_the_host_connects_if_sshd_forwards_nothing(hardened):
+    data = os.urandom(3 * frames.WINDOW)
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        address = server.getsockname()
+        endpoint = hardened.forward(*address, timeout=TIMEOUT)
+        client = socket.create_connection((endpoint.host, endpoint.port), TIMEOUT)
+        peer, _ = server.accept()
+
+    def exchange(side):
+        with (client, peer)[side] as end, end.makefile("rb") as reader:
+            end.sendall(reader.read() if side else data)
+            end.shutdown(socket.SHUT_WR)
+            return reader.read()
+
+    assert concurrently(2, exchange)[0] == data
+    with pytest.raises(ConnectionRefusedError):
+        hardened.tunnel(*address, timeout=TIMEOUT)
+
+
+def test_no_descriptor_and_no_process_is_left(hardened):
+    helper = Path("/proc", output(hardened, "echo $PPID").strip())
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        for _ in range(5):
+            hardened.tunnel(*server.getsockname(), timeout=TIMEOUT).close()
+            hardened.run(Command("exit 1"), timeout=TIMEOUT, stdin=bytes(2 * frames.WINDOW))
+        output(hardened, ":")
+        until(lambda: len(list((helper / "fd").iterdir())) == 5)  # stdio and the wake-up pipe
+    hardened.close()
+    until(lambda: not (helper / "exe").exists())
+
+
+def test_a_command_starts_as_in_a_session_of_its_own(ssh, monkeypatch):
+    line = "env | grep -v -e ^SSH_C -e ^_= | sort; pwd; umask; ulimit -a; ls /proc/self/fd; grep -e SigIgn -e SigBlk /proc/self/status"
+    multiplexed = output(ssh(), line)
+    without_multiplexer(monkeypatch)
+    assert multiplexed == output(ssh(), line)
+    assert "SigIgn" in multiplexed
+
+
+def test_a_script_is_sent_once_until_the_cache_is_full(sshd, ssh):
+    with Proxy("127.0.0.1", sshd.port) as router:
+        passed = [0]
+        router.watch = lambda flow: passed.append(flow.passed)
+        transport = ssh(port=router.port)
+
+        def cost(script, argument):
+            before = passed[-1]
+            assert output(transport, f"a={argument}\n\n: {script}; echo $a") == f"{argument}\n"
+            return passed[-1] - before
+
+        script = secrets.token_hex(50_000)
+        assert cost(script, 1) > 50_000
+        assert cost(script, 2) < 5_000
+        for number in range(11):
+            cost(secrets.token_hex(50_000), number)
+        assert cost(script, 3) > 50_000
+
+
+@pytest.mark.usefixtures("distant")
+def test_a_command_that_arrives_after_its_timeout_is_not_started(sshd, ssh, folder):
+    transport = ssh()
+    output(transport, ":")
+    sshd.freeze()
+    assert isinstance(transport.run(Command(f": >{folder}/late"), timeout=0.2), TimedOut)
+    delivered = []
+    session = transport._link._multiplexer
+    session.feed = lambda data, feed=session.feed: (delivered.append(data), feed(data))
+    sshd.thaw()
+    assert output(transport, f"ls {folder}") == ""
+    assert frames.take_frames(bytearray(b"".join(delivered)))[0][0] == frames.FAILED
+
+
+@pytest.mark.usefixtures("distant")
+def test_a_command_does_not_wait_for_its_timeout_on_a_dead_connection(sshd, ssh, monkeypatch):
+    transport = ssh()
+    output(transport, ":")
+    monkeypatch.setattr("raftfleet.transport.ssh_connection.SILENCE", 0.5)
+    sshd.freeze()
+    outcome = transport.run(Command(":"), timeout=TIMEOUT)
+    assert isinstance(outcome, Lost)
+    assert "no data was received" in outcome.reason
+
+
+def test_a_killed_helper_is_replaced_and_its_command_is_resumed(ssh, folder):
+    transport = ssh()
+    line = (
+        f"echo x >>{folder}/runs; kill -9 {int(output(transport, 'echo $PPID'))}; cat {folder}/runs"
+    )
+    assert transport.run(Command(line, resumable=True), timeout=TIMEOUT).out == "x\n"
+    os.kill(int(output(transport, "echo $PPID")), signal.SIGKILL)
+    assert output(transport, "cat /proc/$PPID/comm") == "python3\n"
+
+
+def test_a_python_wrapper_that_prints_text_is_not_used(ssh, monkeypatch):
+    monkeypatch.setattr(multiplexer, "PYTHON_FROM_STDIN", "echo notice; cat >/dev/null")
+    assert output(ssh(), "cat /proc/$PPID/comm").startswith("sshd")
