@@ -7,6 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster import check_access, is_setup_missing
+from raftfleet.cluster.inspection.hidden_processes import HiddenProcessError
 from raftfleet.drills.live_steps import LiveSteps
 from raftfleet.drills.setup import set_up
 from raftfleet.errors import TaskError
@@ -125,6 +126,9 @@ class ObservingSteps(LiveSteps):
         failed = control.look_at_reachable()
         if len(failed) == len(control.nodes):
             raise next(iter(failed.values()))
+        for name in control.cluster.names:
+            if control.cluster.process(name).hidden:  # its restarts would go unnoticed
+                raise HiddenProcessError.of(name)
 
         def unmet(state: ClusterState) -> str | None:
             return disagreement(state, nodes=state.answering())

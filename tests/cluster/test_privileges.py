@@ -159,6 +159,10 @@ def test_without_become_only_root_has_privileges() -> None:
     assert missing("login ops\n")["kill"].startswith(f"n1: ops may not run `{KILL}`")
 
 
+def test_a_hidden_process_is_a_missing_privilege() -> None:
+    assert "hidepid" in missing("login ops\nhidden yes\n")["see"]
+
+
 WORDS = """
 id() { echo ops; }
 on_host() { echo "$1"; }

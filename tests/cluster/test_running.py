@@ -6,9 +6,10 @@ from base64 import b64encode
 
 import pytest
 
+from raftfleet.cluster.inspection.hidden_processes import HiddenProcessError
 from raftfleet.cluster.inspection.running import running_nodes
 from raftfleet.testing.transport import FakeTransport
-from raftfleet.transport import Exited
+from raftfleet.transport import Command, Exited
 
 ID = "0123456789abcdef" * 4
 
@@ -21,6 +22,27 @@ def found(*lines: str, login: str = "login ops") -> dict[str, dict[str, object]]
         running_node.name: dict(running_node.variables)
         for running_node in running_nodes(transport, ["db"])
     }
+
+
+def test_hidden_processes_are_searched_as_root() -> None:
+    own = f"process 5 ZGI= db\ncgroup 5 0::/libpod-{ID}.scope\n"
+    as_login = f"hidden yes\n{own}container login {ID} rootless"
+    as_root = f"root yes\n{own}process 7 ZGI= db\ncgroup 7 0::/db.service\nmain 7 7"
+
+    def respond(command: Command, _: bytes) -> Exited:
+        return Exited(status=0, stdout=(as_root if command.become else as_login).encode())
+
+    transport = FakeTransport("n1")
+    transport.on("*", respond)
+    assert [node.variables for node in running_nodes(transport, ["db"])] == [
+        {"raft_container": "rootless"},
+        {"raft_service": "db.service", "ansible_become": True},
+    ]
+
+
+def test_a_host_that_hides_processes_is_not_reported_as_empty() -> None:
+    with pytest.raises(HiddenProcessError, match="hidepid"):
+        found("hidden yes")
 
 
 @pytest.mark.parametrize(

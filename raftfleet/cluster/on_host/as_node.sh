@@ -1,8 +1,8 @@
 # Functions for looking at a host as the node's process does. They change nothing.
 # Out: $node_user; $node_root, the prefix of the node's paths on the host, which is empty outside containers.
 # include node_pid.sh
-[ -z "$life_pid" ] || life_pid=$(behind "$life_pid")
-node_user= node_root= login_uid=$(id -u)
+[ -z "$life_pid" ] || [ -z "$container" ] || life_pid=$(behind "$life_pid")
+node_user= node_root= login_uid=$own_uid
 if [ -n "$life_pid" ]; then
   while read -r key first second others; do
     case $key in

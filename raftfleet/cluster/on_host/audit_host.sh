@@ -44,6 +44,19 @@ print_boot() {
   fi
 }
 
+# print_paths SETTING VALUES PATTERN: prints the setting with the path of each value that matches, unless that is a glob.
+print_paths() {
+  while IFS= read -r value; do
+    # shellcheck disable=SC2254 # it is a pattern
+    case $value in $3) ;; *) continue ;; esac
+    value=${value#'{ path='}
+    value=${value%% ; *}
+    case $value in *\**) ;; *) printf '%s\n' "$1 ${value% (ignore_errors=no)}" ;; esac
+  done <<END
+$2
+END
+}
+
 print_unit() {
   print_boot "$1"
   echo "service $u_Id"
@@ -63,10 +76,9 @@ print_unit() {
   done
   [ -z "$u_RootDirectory$u_RootImage" ] || return 0
   {
-    binaries='s|^{ path=\(/[^;]*\) ; .*ignore_errors=no.*|'
-    printf '%s\n' "$u_ExecStartPre" | sed -n "${binaries}ExecStartPre \\1|p"
-    printf '%s\n' "$u_ExecStart" | sed -n "${binaries}ExecStart \\1|p"
-    printf '%s\n' "$u_EnvironmentFiles" | sed -n 's|^\([^*]*\) (ignore_errors=no)$|EnvironmentFile \1|p'
+    print_paths ExecStartPre "$u_ExecStartPre" '{ path=/* ; *ignore_errors=no*'
+    print_paths ExecStart "$u_ExecStart" '{ path=/* ; *ignore_errors=no*'
+    print_paths EnvironmentFile "$u_EnvironmentFiles" '* (ignore_errors=no)'
     case $u_WorkingDirectory in /run/*) ;; /*) echo "WorkingDirectory $u_WorkingDirectory" ;; esac
   } | while read -r setting path; do
     # A command that precedes ExecStart can write an environment file under /run.

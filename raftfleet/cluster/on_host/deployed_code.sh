@@ -4,7 +4,7 @@
 
 # root_can_trust PATH...: fails, and prints the reason, if this script runs as root and another user can change a PATH.
 root_can_trust() {
-  [ "$(id -u)" = 0 ] || return 0
+  [ "$own_uid" = 0 ] || return 0
   untrusted=$(check_trust 0 "$@") && return
   printf '%s\n' "refused ${untrusted#untrusted }" \
     "hint make that path writable only by root, or deploy the node as the user that owns $home"

@@ -6,7 +6,11 @@
 # Times are hundredths of a second on this host's boot clock. Until `holds`, no other controller can take the lock.
 # Until `acts`, the holder's commands are accepted. lock.py explains why they differ.
 command -v flock >/dev/null || { echo "there is no flock on this host (util-linux)" >&2; exit 1; }
-private_directory "$lock" || exit 1
+private_directory "$lock" || {
+  echo "cannot create $lock: this user needs write access and free space in its home directory, /var/tmp or /tmp" >&2
+  exit 1
+}
+[ -z "$home_is_local" ] || echo "$boot" >"$root/local"
 exec 8>>"$lock/guard"
 flock -w 3 8 || { echo "busy another step of the lock is running"; exit 0; }
 now

@@ -6,7 +6,7 @@ cd -- "$home" 2>/dev/null || { echo "no_home $home"; exit 0; }
 # Lines are lost on a full disk. Root can also use the reserved blocks, except for the last 16 MB on ext4.
 df -Pk . | {
   read -r _ && read -r _ size used available _ || exit
-  [ "$(id -u)" != 0 ] || [ "$available" -ge 1024 ] || available=$((size - used - 16384))
+  [ "$available" -ge 1024 ] || [ "$(id -u)" != 0 ] || available=$((size - used - 16384))
   [ "$available" -ge 1024 ] || echo "full $home"
 }
 # closed_above PATH: prints `closed GROUP DIRECTORY` if the nearest existing parent directory is not accessible.

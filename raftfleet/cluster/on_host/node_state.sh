@@ -3,7 +3,8 @@
 echo "kernel $(uname -r)"
 echo "cpus $(nproc 2>/dev/null)"
 if [ -n "$life_pid" ]; then
-  binary=/proc/$(behind "$life_pid")/exe
+  [ -z "$container" ] || life_pid=$(behind "$life_pid")
+  binary=/proc/$life_pid/exe
   # The start of a binary holds its build ID and the sizes of its sections.
   [ ! -r "$binary" ] || echo "binary $(head -c 65536 "$binary" | cksum)"
 fi

@@ -2,8 +2,9 @@
 # $since is empty, it prints only the current time and whether the output is readable. Output of more than $limit bytes
 # (default: 1 MB) loses its middle, which is replaced by the line `skipped BYTES`.
 if [ -z "$since" ]; then
-  date '+now %s'
-  print_output "@$(($(date +%s) - 604800))" | head -n 1 | grep -q . && echo "readable yes"
+  unix_time=$(date +%s)
+  echo "now $unix_time"
+  print_output "@$((unix_time - 604800))" | grep -q . && echo "readable yes"
 else
   print_output "@$since" | LC_ALL=C awk -v limit="${limit:-1000000}" '
     { size = length($0) + 1 }

@@ -10,13 +10,13 @@ reservation=
 # enter_reservation: changes into our reservation. After a reboot, another user can have created its path.
 enter_reservation() { [ -n "$reservation" ] && cd -P "$reservation" && [ "$PWD" = "$reservation" ] && [ -O . ]; } 2>/dev/null
 
-write_reservation() (
+write_reservation() {
   enter_reservation && ln -sfn "$boot/$((now + ttl))/$controller/$node_keys/$public_holder" part && mv -f part record
-) 2>/dev/null
+} 2>/dev/null
 
 withdraw_reservation() {
   [ -n "$reservation" ] || return 0
-  (enter_reservation && rm -f part record && rmdir "$reservation")
+  enter_reservation && rm -f part record && cd / && rmdir "$reservation"
   rm -f "$lock/reservation"
   reservation=
 }
@@ -25,7 +25,7 @@ withdraw_reservation() {
 publish_reservation() {
   [ -n "$node_keys" ] && ! write_reservation || return 0
   for shared in $shared_directories; do
-    case $(stat -L -c %u:%a "$shared" 2>/dev/null) in 0:1777 | "$(id -u):1777") ;; *) continue ;; esac
+    case $(stat -L -c %u:%a "$shared" 2>/dev/null) in 0:1777 | "$own_uid:1777") ;; *) continue ;; esac
     created=$({ cd -P "$shared" && mktemp -d "$PWD/raftfleet-lock.XXXXXXXX"; } 2>/dev/null) || continue
     if (reservation=$created && chmod 755 "$created" && write_reservation); then
       withdraw_reservation
@@ -76,5 +76,5 @@ reserve() {
 
 # renew_reservation: ignores later reservations, unless ours was deleted, which no other unprivileged user can do.
 renew_reservation() {
-  if [ -z "$reservation" ] || (enter_reservation); then publish_reservation; else reserve; fi
+  if [ -z "$reservation" ] || enter_reservation; then publish_reservation; else reserve; fi
 }

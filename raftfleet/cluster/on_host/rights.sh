@@ -11,7 +11,7 @@ if [ -n "$python" ]; then
   enough='import sys; sys.exit(sys.version_info < (3, 6))'
   /usr/bin/python3 -ISc "$enough" 2>/dev/null || python3 -ISc "$enough" 2>/dev/null || echo "pythonless yes"
 fi
-[ "$(id -u)" != 0 ] || { echo "root yes"; exit 0; }
+[ "$own_uid" != 0 ] || { echo "root yes"; exit 0; }
 if hides_processes; then
   without_records
   update_record

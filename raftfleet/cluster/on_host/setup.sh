@@ -20,18 +20,18 @@ if [ $# -gt 0 ]; then
 fi
 addresses=$(hostname -I 2>/dev/null) && echo "addresses $addresses"
 if [ -n "$life_pid" ]; then
-  life_pid=$(behind "$life_pid")
+  [ -z "$container" ] || life_pid=$(behind "$life_pid")
   read -r name <"/proc/$life_pid/comm"
   echo "program $name"
-  echo "arguments $(encoded <"/proc/$life_pid/cmdline")"
-  environment=$(encoded 2>/dev/null <"/proc/$life_pid/environ")
+  echo "arguments $(base64 -w 0 <"/proc/$life_pid/cmdline")"
+  environment=$(base64 -w 0 2>/dev/null <"/proc/$life_pid/environ")
   [ -z "$environment" ] || echo "environment $environment"
   folder=$(readlink "/proc/$life_pid/cwd" 2>/dev/null) && echo "folder $folder"
   output=$(readlink "/proc/$life_pid/fd/2" 2>/dev/null) && [ -z "$container" ] && [ -f "$output" ] && echo "output $output"
   # The name of a log begins with a letter, unlike those of Kafka's segments.
   [ -z "$folder" ] || ls -l "/proc/$life_pid/fd" 2>/dev/null |
     sed -nE '1s/.*/lists_logs yes/p; s,^l.w.* -> (/.*/[A-Za-z][^/]*[.](log|json))$,log \1,p'
-  owner=$(awk '$1 == "Uid:" { print $2 }' "/proc/$life_pid/status")
+  while read -r key owner _ && [ "$key" != Uid: ]; do :; done <"/proc/$life_pid/status"
   if [ -n "$container" ]; then # a container has its own user names, and can have its own IDs
     awk -v id="$owner" 'id >= $2 && id < $2 + $3 { print "user", id - $2 + $1 }' "/proc/$life_pid/uid_map"
   else

@@ -1,14 +1,8 @@
 # The prelude of every host script: locates this node's records, and defines functions that identify a process.
 # Input: $cluster, $node and $root (empty for the default). Only the user who started the nodes can read the records.
-# The prelude itself starts no subprocess, because the host may be overloaded.
-if [ -n "$root" ]; then :
-elif { [ -w /run ] && root=/run/raftfleet; } || { [ -w /var/lib ] && root=/var/lib/raftfleet; }; then
-  # The records include scripts that are run later. In some containers, every user can write to /run.
-  [ ! -e $root ] || [ -O $root ] || { echo "$root is owned by another user: remove it, or log in as its owner" >&2; exit 1; }
-else root=$HOME/.raftfleet
-fi
-state=$root/clusters/$cluster/$node
-lock=$root/locks/$cluster
+# The prelude itself avoids subprocesses, because the host may be overloaded.
+while read -r key _ own_uid _ && [ "$key" != Uid: ]; do :; done </proc/self/status
+# include state_directory.sh
 newline='
 '
 
@@ -88,11 +82,12 @@ count() {
 unrecorded_pid=
 without_records() {
   put() { cat >/dev/null; }
+  put_lines() { :; }
   record_life() { unrecorded_pid=$1 unrecorded_start=$2; }
 }
 
 # private_directory PATH: creates a directory that only this user can access.
-private_directory() { [ -d "$1" ] || (umask 077 && mkdir -p "$1"); }
+private_directory() { [ -d "$1" ] || (umask 077 && exec mkdir -p "$1"); }
 
 # print_record PREFIX FILE: prints a record, line by line.
 print_record() {
@@ -134,7 +129,7 @@ arm() {
   part=$state/$$.part # several faults may be armed at the same time
   printf '%s\n' "# boot $boot" "$undo_script" >"$part" && mv -f "$part" "$state/armed/$1" || return 1
   printf '%s\n' "$deadman" >"$part" && mv -f "$part" "$state/deadman" || return 1
-  if [ "$(id -u)" = 0 ] && [ -d /run/systemd/system ] && command -v systemd-run >/dev/null; then
+  if [ "$own_uid" = 0 ] && [ -d /run/systemd/system ] && command -v systemd-run >/dev/null; then
     systemd-run --quiet --collect --property=KillMode=process --description="raftfleet: undo the faults on $node if the run dies" \
       ${SUDO_UID:+--setenv=SUDO_UID="$SUDO_UID"} ${unit:+--property=After="$unit"} sh "$state/deadman" && return
   fi

@@ -7,7 +7,7 @@ print_supervision
 # killed_at_logout: tests whether logind kills what this SSH session leaves running. Root's dead man's switch escapes
 # that as a unit of its own (see `arm`). pam_systemd sets XDG_SESSION_ID.
 killed_at_logout() {
-  [ -n "$XDG_SESSION_ID" ] && [ "$(id -u)" != 0 ] || return 1
+  [ -n "$XDG_SESSION_ID" ] && [ "$own_uid" != 0 ] || return 1
   case $(logind_property KillExcludeUsers) in *\""$(id -un)"\"*) return 1 ;; esac
   case $(logind_property KillOnlyUsers) in
     *\""$(id -un)"\"*) ;;

@@ -3,16 +3,23 @@
 
 unit_property() { systemctl show --property="$1" --value -- "$2" 2>/dev/null; }
 
+# show_units ARGUMENT...: sets $shown to the output of `systemctl show`, which quotes the names that contain a backslash.
+show_units() {
+  shown=$(systemctl show "$@" 2>/dev/null)
+  case $shown in *\"* | *\\*) shown=$(printf '%s\n' "$shown" | sed 's/"//g; s/\\\\/\\/g') ;; esac
+}
+
 # read_unit UNIT PROPERTY...: sets a variable u_PROPERTY for each property, with one query. Values that repeat are
 # joined by newlines.
 read_unit() {
   loaded=$1 wanted=
   shift
   for property; do eval "u_$property="; wanted=$wanted,$property; done
+  show_units --property="${wanted#,}" -- "$loaded"
   while IFS='=' read -r property value; do
     case ,$wanted, in *,"$property",*) [ -z "$property" ] || eval "u_$property=\${u_$property:+\$u_$property\$newline}\$value" ;; esac
   done <<END
-$(systemctl show --property="${wanted#,}" -- "$loaded" 2>/dev/null | sed 's/"//g; s/\\\\/\\/g')
+$shown
 END
 }
 
@@ -41,11 +48,12 @@ units_reached() {
   echo $reached
 }
 
-# related_units PROPERTIES UNIT...: systemctl quotes the names that contain a backslash.
+# related_units PROPERTIES UNIT...: prints the units that these properties list.
 related_units() {
   properties=$1
   shift
-  systemctl show --property="$properties" --value -- "$@" 2>/dev/null | sed 's/"//g; s/\\\\/\\/g'
+  show_units --property="$properties" --value -- "$@"
+  printf '%s\n' "$shown"
 }
 
 # active_units UNIT...: prints those that are active, except the node's own. A oneshot service that is still

@@ -5,7 +5,8 @@
 without_records
 count
 is_alive "$state/life-$counter" || exit 0
-pid=$(behind "$life_pid")
+pid=$life_pid
+[ -z "$container" ] || pid=$(behind "$pid")
 echo "running yes"
 
 # The node may have its own /dev (PrivateDevices=, a container). An unprivileged login can see only that of the host.

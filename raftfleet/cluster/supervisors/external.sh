@@ -3,7 +3,7 @@
 # as_root COMMAND...: runs the command through sudo if ansible_become is set and the login user is not root.
 as_root() { $sudo "$@"; }
 sudo=
-[ -z "$by_sudo" ] || [ "$(id -u)" = 0 ] || sudo='sudo -n '
+[ -z "$by_sudo" ] || [ "$own_uid" = 0 ] || sudo='sudo -n '
 
 # with_right CAPABILITY COMMAND...: runs the command as the login user with one extra capability, such as net_admin or
 # sys_nice. The capability can be empty.
@@ -13,7 +13,13 @@ with_right() {
   if [ -n "$sudo" ] && [ -n "$right" ]; then eval "$sudo$by_right" '"$@"'; else "$@"; fi
 }
 
+# put NAME and put_lines NAME LINE...: replace a record of the node with standard input, or with these lines.
 put() { private_directory "$state" && cat >"$state/$1.part" && mv -f "$state/$1.part" "$state/$1"; }
+put_lines() {
+  record_file=$state/$1
+  shift
+  private_directory "$state" && printf '%s\n' "$@" >"$record_file.$$.part" && mv -f "$record_file.$$.part" "$record_file"
+}
 
 # latest: sets $number to the sequence number of the node's latest process.
 latest() {
@@ -35,16 +41,9 @@ record_life() {
   read -r boot </proc/sys/kernel/random/boot_id
   ignored=$(cat "/proc/$1/status" 2>/dev/null)
   ignored=${ignored#*SigIgn:?}
-  put "life-$number" <<END
-counter $number
-pid $1
-start $2
-boot $boot
-sigign ${ignored%%[!0-9a-f]*}
-console 0
-END
-  echo "$number" | put counter
-  rm -f -- "$state/life-$old" "$state/exit-$old"
+  put_lines "life-$number" "counter $number" "pid $1" "start $2" "boot $boot" "sigign ${ignored%%[!0-9a-f]*}" "console 0"
+  put_lines counter "$number"
+  [ "$old" -lt 0 ] || rm -f -- "$state/life-$old" "$state/exit-$old"
 }
 
 # hides_processes: tests whether /proc is mounted with hidepid, and this user is not exempt.

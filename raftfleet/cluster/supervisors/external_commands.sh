@@ -5,7 +5,7 @@ exit_wait=0 # the exit is never recorded
 # can_run PROGRAMS: fails, and prints the reason, if a less privileged user can change one of these quoted paths.
 can_run() {
   [ -n "$1" ] || return 0
-  [ -n "$sudo" ] && executing_uid=0 || executing_uid=$(id -u)
+  [ -n "$sudo" ] && executing_uid=0 || executing_uid=$own_uid
   distrusted=$(eval "check_trust $executing_uid $1") && return 0
   printf '%s\n' "refused ${distrusted#untrusted }" \
     "hint make root the owner of that path, or begin the command in raft_commands with \`runuser -u OWNER --\`"

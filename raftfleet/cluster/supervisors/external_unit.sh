@@ -32,7 +32,7 @@ update_record() {
   if [ "$main" != 0 ] && read_main_start "$main"; then
     record_life "$main" "$main_start"
     read -r boot </proc/sys/kernel/random/boot_id
-    [ "$active" != active ] || printf '%s\n' "$main $main_start $boot $unit" | put main
+    [ "$active" != active ] || put_lines main "$main $main_start $boot $unit"
     return 0
   fi
   latest
@@ -45,12 +45,8 @@ update_record() {
   # CLD_EXITED is 1, CLD_KILLED 2 and CLD_DUMPED 3. Like a shell, record a signal as 128 plus its number.
   [ "$code" = 1 ] || status=$((128 + status))
   read -r uptime _ </proc/uptime
-  {
-    echo "counter $number"
-    echo "status $status"
-    echo "uptime $uptime"
-    unit_stamp at "$main_ended" || echo "at ${uptime%.*} $uptime"
-  } | put "exit-$number"
+  exit_times=$(unit_stamp at "$main_ended") || exit_times="at ${uptime%.*} $uptime"
+  put_lines "exit-$number" "counter $number" "status $status" "uptime $uptime" ${exit_times:+"$exit_times"}
 }
 
 can_start() { can_start_unit; }
@@ -126,8 +122,12 @@ $unit_text" ;;
   done <<END
 $(systemctl show --property=ExecStart,Environment,EnvironmentFiles -- "$unit")
 END
-  echo "planned.command $(printf '%s' "$commands" | encoded)"
-  echo "planned.environment $(printf '%s' "$environment$from_files" | encoded)"
+  print_encoded planned.command <<END
+$commands
+END
+  print_encoded planned.environment <<END
+$environment$from_files
+END
 }
 
 # asked_at: prints when systemd began to stop the unit, which can be before or after the return of systemctl.

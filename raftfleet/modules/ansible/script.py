@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 import shlex
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import TaskError
 from raftfleet.modules.base import TaskModule, arguments
@@ -22,6 +22,15 @@ if TYPE_CHECKING:
     from raftfleet.playbook.module import ModuleContext
 
 __all__ = ["Script"]
+
+_RUN: Final = """run_script() {
+  if [ ! -x "$1" ]; then
+    read -r shebang <"$1"
+    case $shebang in '#!'*) set -- ${shebang#??} "$@" ;; *) set -- /bin/sh "$@" ;; esac
+  fi
+  "$@"
+}"""
+"""Runs a script. If the temporary directory is mounted noexec, its interpreter is called instead."""
 
 
 class Script(TaskModule):
@@ -67,8 +76,9 @@ class Script(TaskModule):
             target = f"{directory}/{source.name}"
             install_file(host, content, target, 0o700)
             interpreter = shlex.split(arguments["executable"] or "")
+            program = shlex.join([*interpreter, target])
             # As in Ansible, the shell evaluates the script's arguments.
-            line = " ".join([*map(shlex.quote, [*interpreter, target]), words])
+            line = f"{program} {words}" if interpreter else f"{_RUN}\nrun_script {program} {words}"
             return run_command(host, _invocation(line, arguments), arguments)
 
 

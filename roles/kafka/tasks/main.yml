@@ -2,6 +2,8 @@
   copy:
     src: "{{ kafka_jars }}/"
     dest: /opt/kafka/libs
+    mode: "0644"
+    directory_mode: "0755"
   when: kafka_jars != ''
 
 - name: Check whether Java and Kafka are installed

@@ -28,6 +28,8 @@
   copy:
     src: "{{ zoo_jars }}/"
     dest: /opt/zookeeper
+    mode: "0644"
+    directory_mode: "0755"
   when: zoo_jars != ''
 
 - name: Write the configuration
