@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.errors import UnreachableError
+from raftfleet.modules.ansible.files.write_file import install_file
 from raftfleet.playbook.module import Status
 
 if TYPE_CHECKING:
@@ -230,6 +231,16 @@ class TestScript:
         path, count, second = result.values["stdout"].split(" ", 2)
         assert (count, second) == ("2", "two $x\n")
         assert not os.path.lexists(os.path.dirname(path))  # noqa: PTH120 - a name, not a file
+
+    def test_it_runs_where_files_are_not_executable(
+        self, bench: Bench, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setattr(
+            "raftfleet.modules.ansible.script.install_file",
+            lambda host, content, target, _: install_file(host, content, target, 0o600),
+        )
+        (tmp_path / "files/say.sh").write_text("#! /usr/bin/env cat\ntext")
+        assert bench.run("script", "say.sh").values["stdout_lines"][-1] == "text"
 
     def test_a_failure_leaves_nothing_either(self, bench: Bench) -> None:
         result = bench.run("script", "say.sh 1 2 7")
