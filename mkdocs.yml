@@ -122,6 +122,7 @@ nav:
       - reference/metrics.md
       - reference/tested-versions.md
       - reference/settings.md
+      - reference/exceptions.md
       - reference/output.md
       - reference/clients.md
       - reference/ansible.md

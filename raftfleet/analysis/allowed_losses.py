@@ -36,6 +36,7 @@ class AllowedLosses:
         why_forgotten: Why the configuration allows a power failure to lose writes.
         power_cuts: The drill's power failures, each represented as a leader change (`Takeover`)
             that has no new leader.
+        eviction: The setting under which the cluster has evicted keys during the drill, or "".
     """
 
     def __init__(
@@ -44,9 +45,11 @@ class AllowedLosses:
         takeovers: Sequence[Takeover],
         may_forget: MayLose | None = None,
         power_cuts: Sequence[Takeover] = (),
+        eviction: str = "",
     ) -> None:
         seconds = may_lose.seconds if may_lose else None
         self.why = may_lose.why if may_lose else ""
+        self.eviction = eviction
         self.configured = seconds is not None
         self.limit = SETTLES if seconds is None else seconds
         self.takeovers = takeovers if may_lose else ()
@@ -76,6 +79,20 @@ class AllowedLosses:
             if self._earliest(takeover) <= t <= self.until(takeover):
                 return takeover
         return None
+
+    def can_be_evicted(self, t: float, node: str = "") -> bool:
+        """Return whether eviction explains a missing write that ``node`` acknowledged at ``t``.
+
+        It does not explain a write that the next leader was not seen to receive.
+        """
+        for takeover in self.takeovers if self.eviction else ():
+            since = takeover.lost.lo - _UNDER_WAY if math.isinf(takeover.level) else takeover.level
+            if (
+                since <= t <= (takeover.rejoined if node == takeover.old else takeover.t)
+                and node != takeover.new
+            ):
+                return False
+        return bool(self.eviction)
 
     def until(self, takeover: Takeover) -> float:
         """Return the latest time at which a deposed leader is allowed to acknowledge a write.

@@ -8,6 +8,8 @@ from fnmatch import fnmatchcase
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
+from msgspec.structs import replace
+
 from raftfleet.claims import Evidence, Holds, Unknown, Violated
 from raftfleet.journal.user_data import TOTAL, plural, with_totals
 from raftfleet.record import Record
@@ -17,9 +19,10 @@ from .data_counts import durable_counts, why_not_compared
 from .data_rotation import oldest_by_date, rotated_out
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Sequence
+    from collections.abc import Callable, Collection, Iterator, Sequence
 
     from raftfleet.claims import Claim
+    from raftfleet.journal.deletions import Key
     from raftfleet.journal.user_data import Activity, DataObject, DataState
 
     from .data_counts import Counts
@@ -30,6 +33,7 @@ __all__ = [
     "Circumstances",
     "DataChange",
     "Effect",
+    "attributed",
     "compare_data",
     "compare_with_claims",
     "matches",
@@ -63,12 +67,18 @@ class DataChange(Record, frozen=True):
     Attributes:
         node: The node, if the difference concerns a whole node.
         unknown: The claim that is left open, if something was not compared.
+        key: The object of an apparent loss.
+        by_client: Whether the evidence shows that a client has deleted it.
+        doubt: Why the evidence does not show that, if any was collected.
     """
 
     effect: Effect
     text: str
     node: str = ""
     unknown: Unknown | None = None
+    key: Key | None = None
+    by_client: bool = False
+    doubt: str = ""
 
 
 class Circumstances(Record, frozen=True, kw_only=True):
@@ -79,20 +89,24 @@ class Circumstances(Record, frozen=True, kw_only=True):
         earlier: The application's deletions just after the first state.
         later: Its deletions just before the second state.
         expected: Patterns for the names of the objects whose loss the user has declared.
+        accepted: Further patterns, which do not excuse a loss of replicas.
         absent: The nodes that have left the cluster on purpose.
         strict: Whether a procedure has run, which unlike a drill can delete part of an object.
         restored: Whether the second state is of another cluster, restored from an older backup.
         wiped: Whether the drill has deleted the data of every node on purpose.
+        doubt: Returns why a loss cannot be attributed to a client, or "". It is None without evidence.
     """
 
     elapsed: float = 0.0
     earlier: Sequence[Activity] = ()
     later: Sequence[Activity] = ()
     expected: Sequence[str] = ()
+    accepted: Sequence[str] = ()
     absent: Collection[str] = ()
     strict: bool = False
     restored: bool = False
     wiped: bool = False
+    doubt: Callable[[Key], str] | None = None
 
 
 def compare_data(
@@ -123,6 +137,15 @@ def matches(name: str, pattern: str) -> bool:
     name, pattern = name.rstrip("/:"), pattern.rstrip("/:")
     forms = (pattern, f"*[./]{pattern}", f"{pattern}/*")
     return name == pattern or any(fnmatchcase(name, form) for form in forms)
+
+
+def attributed(loss: DataChange, key: Key, given: Circumstances) -> DataChange:
+    """Return an apparent loss, which is harmless if the evidence shows that a client caused it."""
+    if given.doubt is None or given.strict:
+        return replace(loss, key=key)
+    if doubt := given.doubt(key):
+        return replace(loss, key=key, doubt=doubt)
+    return DataChange(Effect.CHANGED, loss.text, key=key, by_client=True)
 
 
 class _Comparison:
@@ -255,12 +278,30 @@ class _Comparison:
         names = [old.name]
         while (entry := self._by_name.get(names[-1])) and entry.parent not in {"", *names}:
             names.append(entry.parent)
+        patterns = [*self._given.expected] if change.effect is not Effect.CHANGED else []
+        patterns += self._given.accepted if change.effect is Effect.LOST else ()
         inside = old.name.rstrip("/") + "/"
-        for pattern in self._given.expected if change.effect is not Effect.CHANGED else ():
-            is_part = old.key in self._new and pattern.startswith(inside)
-            if is_part or any(matches(name, pattern) for name in names):
-                return DataChange(Effect.CHANGED, f"{change.text}, as expected")
+        parts = [p for p in patterns if p.startswith(inside) and old.key in self._new]
+        if f"{inside}*" in parts or any(matches(name, p) for name in names for p in patterns):
+            return DataChange(Effect.CHANGED, f"{change.text}, as expected")
+        if change.effect is not Effect.LOST:
+            return change
+        change = attributed(change, old.key, self._given)
+        if not change.by_client and (part := self._unmeasured_part(old, parts)):
+            reason = f"the declared loss of {part} cannot be measured separately"
+            return not_compared(old.label, f"{change.text}: {reason}", reason)
         return change
+
+    def _unmeasured_part(self, old: DataObject, parts: Sequence[str]) -> str:
+        """Return a declared part of an object that can account for the object's loss, or ""."""
+        children = [entry for entry in self._old.values() if entry.parent == old.name]
+        for part in parts:
+            measured = [child for child in children if matches(child.name, part)]
+            # A child can be an item of its parent.
+            items = sum((child.durable or 0) + 1 for child in measured if child.unit == old.unit)
+            if not measured or 0 < (old.durable or 0) <= items:
+                return part
+        return ""
 
     def _missing(self, old: DataObject) -> DataChange:
         text = f"{old.label} is gone" + (f", with {_items(old)}" if old.count else "")
@@ -278,6 +319,8 @@ class _Comparison:
             return False
         if new and new.position is not None and has > new.position - (old.position or 0):
             return False  # a log still has some of its earlier items
+        if new and _has_kept_long_lived_items(old, new):
+            return False
         # A working application has already added a few new items.
         is_emptied = (old.count or 0) - (old.durable or 0) >= _FEW * (has + 1)
         return is_emptied and (old.lifetime or 0) > 2 * given.elapsed + _LIFETIME_ERROR
@@ -383,6 +426,15 @@ class _Comparison:
         if (new.in_sync or 0) < needed:
             return f"{old.label} has {new.in_sync or 0} of its {old.in_sync} replicas in sync"
         return ""
+
+
+def _has_kept_long_lived_items(old: DataObject, new: DataObject) -> bool:
+    """Return whether the few remaining items account for the earlier average lifetime.
+
+    Items that were added after a flush have only about twice the average remaining lifetime.
+    """
+    before, after = old.lifetime or 0, new.lifetime or 0
+    return after > 3 * before and _FEW * after * (new.count or 0) >= before * (old.count or 0)
 
 
 def _family(key: tuple[str, str]) -> tuple[str, str]:

@@ -6,17 +6,20 @@ import re
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Final
 
+from msgspec.structs import replace
+
 from raftfleet.claims import Evidence, Holds, Violated
 from raftfleet.journal.definitions import ACCOUNTS, LISTS, SEQUENCES, TABLES, Definitions
 
 from .data_activity import is_named_temporary, name_pattern
-from .data_changes import DataChange, Effect, matches, not_compared
+from .data_changes import DataChange, Effect, attributed, matches, not_compared
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from raftfleet.claims import Claim
     from raftfleet.journal.definitions import Account, SqlSequence
+    from raftfleet.journal.deletions import Key
 
     from .data_changes import Circumstances
 
@@ -84,15 +87,17 @@ class _Comparison:
             if names == nodes or change.unknown:
                 yield change
             else:
-                yield DataChange(change.effect, f"on {', '.join(names)}, {change.text}")
+                yield replace(change, text=f"on {', '.join(names)}, {change.text}")
 
     def _account(self, label: str, old: Account | None, new: Account | None) -> DataChange | None:
         if not old:
             return DataChange(Effect.CHANGED, f"{label} is new")
         if not new:
-            user = old.name.partition("@")[0].removeprefix("User:")
+            user = old.user
             expires = old.temporary or bool(_LEASED.fullmatch(user))
-            return self._loss(ACCOUNTS, f"{label} is gone", old.name, user, is_explained=expires)
+            return self._loss(
+                ACCOUNTS, f"{label} is gone", (old.kind, old.name), user, is_explained=expires
+            )
         if not (old.checksum and new.checksum):
             return _gap("privileges of accounts", "they were not read")
         if old.checksum != new.checksum:
@@ -117,7 +122,9 @@ class _Comparison:
                 yield from self._sequence(name, entry, new[name])
             elif not entry.table:
                 text, is_rotated = f"the sequence {name} is gone", name_pattern(name) in successors
-                yield self._loss(SEQUENCES, text, name, entry.database, is_explained=is_rotated)
+                yield self._loss(
+                    SEQUENCES, text, entry.key, entry.database, is_explained=is_rotated
+                )
 
     def _sequence(self, name: str, old: SqlSequence, new: SqlSequence) -> Iterator[DataChange]:
         label, table = f"the sequence {name}", f"{old.database}.{old.table or old.name}"
@@ -145,9 +152,12 @@ class _Comparison:
             a.name == table and min(a.levels) <= 1 for a in (*given.earlier, *given.later)
         )
         is_explained = is_refilled or (given.restored and not new.unused)
-        change = self._loss(SEQUENCES, text, name, table, old.database, is_explained=is_explained)
-        is_unproven = new.next is None and change.effect is Effect.LOST
-        yield not_compared(SEQUENCES, text, effect=Effect.UNREADABLE) if is_unproven else change
+        change = self._loss(
+            SEQUENCES, text, old.key, table, old.database, is_explained=is_explained
+        )
+        if new.next is None and change.effect is Effect.LOST:
+            change = replace(not_compared(SEQUENCES, text, effect=Effect.UNREADABLE), key=old.key)
+        yield change
 
     def tables(self) -> Iterator[DataChange]:
         for database, old in self._before.tables.items():
@@ -176,20 +186,24 @@ class _Comparison:
                 yield from [DataChange(Effect.CHANGED, text)] if has < had else ()
             elif old.epoch == new.epoch and 0 <= new.popped - old.popped < had / 2:
                 text += " without being consumed"
-                yield self._loss(LISTS, text, name, is_explained=is_named_temporary(name))
+                yield self._loss(LISTS, text, ("list", name), is_explained=is_named_temporary(name))
             else:
                 yield DataChange(Effect.CHANGED, text)
                 yield _gap(LISTS, f"{name} was either consumed or deleted")
 
-    def _loss(self, subject: str, text: str, *names: str, is_explained: bool) -> DataChange:
-        """Return a loss, unless it is harmless or the user has declared one of ``names``."""
+    def _loss(
+        self, subject: str, text: str, key: Key, *aliases: str, is_explained: bool
+    ) -> DataChange:
+        """Return a loss, unless it is harmless or the user has declared its name or an alias."""
+        names = (key[1], *aliases)
         if is_explained or (subject == SEQUENCES and is_named_temporary(names[0])):
             return DataChange(Effect.CHANGED, text)
         if self._given.wiped:
             return _gap(subject, "the drill wiped every node")
-        if any(matches(name, pattern) for name in names for pattern in self._given.expected):
+        patterns = (*self._given.expected, *self._given.accepted)
+        if any(matches(name, pattern) for name in names for pattern in patterns):
             return DataChange(Effect.CHANGED, f"{text}, as expected")
-        return DataChange(Effect.LOST, text)
+        return attributed(DataChange(Effect.LOST, text), key, self._given)
 
 
 def _gap(subject: str, reason: str, node: str = "", *, was_read: bool = False) -> DataChange:

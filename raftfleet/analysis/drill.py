@@ -15,6 +15,7 @@ from raftfleet.journal.values import Interval
 
 from .allowed_losses import AllowedLosses
 from .data_resets import Emptied, emptied, unrecorded_generations
+from .evictions import eviction_policy
 from .failovers import leadership_changes
 from .failsafe import FailsafeOutage, failsafe_outages
 from .fault_periods import FaultPeriod, fault_periods
@@ -178,7 +179,7 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
             for fault in self.faults
             if fault.kind == "power-off" and fault.confirmed
         ]
-        return AllowedLosses(may_lose, changes, may_forget, power_cuts)
+        return AllowedLosses(may_lose, changes, may_forget, power_cuts, eviction_policy(self))
 
     @cached_property
     def stores_checked(self) -> StoresChecked:

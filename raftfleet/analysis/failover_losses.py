@@ -17,6 +17,8 @@ from msgspec.structs import replace
 from raftfleet.journal import events as ev
 from raftfleet.record import Record
 
+from .evictions import evicted_keys
+
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
@@ -27,6 +29,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "FailoverLoss",
+    "acknowledged_by",
     "discarded_and_overwritten",
     "failover_losses",
     "is_after_allowance",
@@ -125,7 +128,7 @@ def discarded_and_overwritten(
     """
 
     def by_old_leader(write: ev.WriteEnded) -> bool:
-        alone = _acknowledged_by(write) == takeover.old and write.t <= takeover.rejoined
+        alone = acknowledged_by(write) == takeover.old and write.t <= takeover.rejoined
         return write.t <= takeover.lost.lo or alone
 
     kept = _kept(window, gone, recovered)
@@ -144,7 +147,7 @@ def discarded_and_overwritten(
 def is_after_allowance(write: ev.WriteEnded, losses: AllowedLosses, takeover: Takeover) -> bool:
     """Return whether a deposed leader acknowledged a write later than the configuration allows."""
     return (
-        _acknowledged_by(write) == takeover.old
+        acknowledged_by(write) == takeover.old
         and losses.until(takeover) < write.t <= takeover.rejoined
         and losses.lost_with(write) is None
     )
@@ -180,7 +183,7 @@ def _kept(
     # Take the last acknowledged write of each key, if that write is known to have survived.
     last = {write.key: write for write in window.of(ev.WriteEnded) if write.outcome == "ok"}
     missing = {_identity(write) for write in gone}
-    replaced = {write.key for write in recovered}
+    replaced = {write.key for write in recovered}.union(*evicted_keys(window).values())
     return [
         write
         for write in last.values()
@@ -196,7 +199,7 @@ def _overwritten(
     for writes in history.registers():
         earlier: list[ev.WriteEnded] = []
         for write in writes:
-            node = _acknowledged_by(write)
+            node = acknowledged_by(write)
             until = takeover.rejoined if node == takeover.old else takeover.t
             if write.outcome == "ok" and node != takeover.new and write.t <= until:
                 earlier.append(write)
@@ -205,7 +208,8 @@ def _overwritten(
                 earlier = []
 
 
-def _acknowledged_by(write: ev.WriteEnded) -> str:
+def acknowledged_by(write: ev.WriteEnded) -> str:
+    """Return the node that acknowledged a write, after any redirects."""
     return write.legs[-1].via if write.legs else write.via
 
 

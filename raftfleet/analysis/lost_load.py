@@ -46,6 +46,12 @@ def with_lost_load(
             for read in window.of(LoadRead)
             if read.round == read_round.number
         ]
+        kept = [
+            replace(r, lost=tuple(g for g in r.lost if not losses.can_be_evicted(g[0])))
+            for r in reads
+        ]
+        checked.evicted = checked.evicted or kept != reads
+        reads = kept
         errors |= {read.node: read.error for read in reads}
         allowed = {
             number: (cause, group)

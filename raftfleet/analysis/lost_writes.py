@@ -12,6 +12,7 @@ from raftfleet.record import Record
 
 from .failover_losses import (
     FailoverLoss,
+    acknowledged_by,
     discarded_and_overwritten,
     failover_losses,
     is_after_allowance,
@@ -60,6 +61,7 @@ class StoresChecked(Record):
         looked_for: The number of writes that were verified.
         unverified: The number of writes that were acknowledged after the last read-back, or of
             all acknowledged writes if none was verified.
+        evicted: Whether some writes were not verified, because their keys were evicted.
         digests_skipped: Why the nodes' complete data, including that of other clients, was not
             compared. It is empty if the data was compared.
     """
@@ -71,6 +73,7 @@ class StoresChecked(Record):
     looked_for: int = 0
     unverified: int = 0
     digests_skipped: str = ""
+    evicted: bool = False
 
     @property
     def allowed(self) -> list[FailoverLoss]:
@@ -108,10 +111,12 @@ def check_stores(
         stores = read_round.usable_with_partial
         missing = {name: _missing(store, history, last_read) for name, store in stores.items()}
         everywhere = _missing_everywhere(read_round, missing)
+        evicted = _remove_evicted(read_round, losses, everywhere, missing)
+        checked.evicted |= bool(evicted)
         gone |= {
             (write.key, write.value): write for writes in everywhere.values() for write in writes
         }
-        explained = {
+        explained = evicted | {
             key
             for key in everywhere
             if all(
@@ -140,7 +145,8 @@ def check_stores(
             if wrong and name in read_round.catching_up:
                 excused.add((read_round.number, name))
                 continue
-            asked = max(store.asked, history.acknowledged_among(store))
+            counts = store.asked, history.acknowledged_among(store)
+            asked = sum(counts) - len(evicted) if evicted else max(counts)
             checked.looked_for = max(checked.looked_for, asked)
             named = lost.setdefault(name, set())
             named.update((w.key, w.value) for writes in unexplained.values() for w in writes)
@@ -179,6 +185,24 @@ def check_stores(
     if window.writes_via:
         checked.unverified = len(window.acknowledged) - bisect_right(window.acknowledged, last)
     return checked
+
+
+def _remove_evicted(
+    read_round: ReadRound,
+    losses: AllowedLosses,
+    everywhere: dict[str, list[ev.WriteEnded]],
+    missing: Mapping[str, dict[str, list[ev.WriteEnded]]],
+) -> frozenset[str]:
+    """Remove the writes that eviction explains from the missing writes, and return their keys."""
+    candidates = read_round.evicted.intersection(everywhere)
+    for key in candidates:
+        # A failover can have lost the last writes, and eviction has removed the earlier value.
+        writes = everywhere.pop(key)
+        if lost := [w for w in writes if not losses.can_be_evicted(w.t, acknowledged_by(w))]:
+            everywhere[key] = lost
+        for of_node in missing.values():
+            of_node[key] = lost
+    return candidates.difference(everywhere)
 
 
 def _returned_by_most(

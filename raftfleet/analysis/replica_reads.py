@@ -20,6 +20,8 @@ from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.journal.values import MissingKeys
 from raftfleet.record import Record
 
+from .evictions import evicted_keys
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
@@ -36,6 +38,7 @@ class ReadRound(Record):
         partial: The reads that ended early, by node.
         writes_under_way: Describes the writes in flight that make the round inconclusive, if any.
         catching_up: The nodes that are allowed to be missing writes, each with the reason.
+        evicted: The missing keys that eviction can explain.
     """
 
     number: int
@@ -48,6 +51,7 @@ class ReadRound(Record):
     missed: dict[tuple[str, str], str] = field(default_factory=dict)
     writes_under_way: str = ""
     catching_up: dict[str, str] = field(default_factory=dict)
+    evicted: frozenset[str] = frozenset()
 
     @property
     def usable(self) -> dict[str, ev.StoreRead]:
@@ -112,7 +116,30 @@ def rounds(window: Window) -> list[ReadRound]:
         )
         if under_way and not read_round.writes_under_way:
             read_round.writes_under_way = f"{under_way} writes were in flight"
-    return list(by_number.values())
+    evicted = evicted_keys(window)
+    return [_with_evictions(each, evicted.get(number)) for number, each in by_number.items()]
+
+
+def _with_evictions(read_round: ReadRound, keys: frozenset[str] | None) -> ReadRound:
+    if not keys:
+        return read_round
+    stores = {name: _after_eviction(read, keys) for name, read in read_round.stores.items()}
+    return replace(read_round, stores=stores, evicted=keys)
+
+
+def _after_eviction(read: ev.StoreRead, keys: frozenset[str]) -> ev.StoreRead:
+    """Return a read without the keys that were evicted while the other nodes were being read."""
+    created = sorted(keys - read.values.keys() - {*read.lacks.examples})
+    others = [key for key in keys if read.values.get(key) is not None]
+    if not (created or others):
+        return read
+    return replace(
+        read,
+        values=read.values | dict.fromkeys(others),
+        lacks=MissingKeys(read.lacks.count + len(created), (*read.lacks.examples, *created)),
+        count=read.count and read.count - len(created) - len(others),
+        digest="",
+    )
 
 
 def _without_wiped(window: Window, read: ev.StoreRead) -> ev.StoreRead:

@@ -101,10 +101,22 @@ facts:
     about: >-
       The list `sequences`, and `tables`, which maps each database to the definitions of its tables by name. `incomplete` explains why
       databases are missing. If `server`, which identifies the process, has changed, a sequence is allowed to go back by `logged_ahead`
-      values. Only drills and `observe` read this fact, on one node.
+      values. `ids` has the identifiers that a rename keeps, by kind and name. `deleted` counts the items that clients have deleted from
+      each object in its `epoch`. Only drills and `observe` read this fact, on one node.
     value: none
   state_lists:
     about: The lengths of the user's lists, such as job queues, and the activity of their consumers. Only `observe` reads it, on one node.
+    value: none
+  state_log:
+    about: The data that shares a replicated log with the test writes. If it is none, no deletion is attributed to a client.
+    value: none
+  state_hooks:
+    about: The settings of the node's unit that run commands of the user. A drill reads them after an apparent loss.
+    applies: supervisor == 'systemd'
+    command: unit=$(systemctl cat -- {{ service | quote }}) && printf '%s\n' "$unit"
+    value: Hooks.in_unit(answer, deployed) if status == 0 else undef('cannot read the unit')
+  state_eviction:
+    about: The node's eviction counters. It is none unless the node is configured to evict keys that have no TTL.
     value: none
   state_omissions:
     about: The subjects that the verdict lists as not compared, each mapped to the reason.
@@ -126,6 +138,7 @@ rules:
   quorum-on-one-host:
     about: The loss of one host would cost the cluster its quorum.
     kind: placement
+    acceptable: true
     for_each: single_points
     when: item.kind == 'host'
     nodes: items | map(attribute='nodes') | flatten
@@ -143,6 +156,7 @@ rules:
   quorum-in-one-zone:
     about: The loss of one zone would cost the cluster its quorum. Zones come from `raft_zone`, or from the product's own settings.
     kind: placement
+    acceptable: true
     applies: nodes | selectattr('declared_zone') | list or nodes | selectattr('zone') | list
     out_of_scope:
       when: General.is_partly_set(nodes | selectattr('node', 'in', voters), 'declared_zone', 'zone')

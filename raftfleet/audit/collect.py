@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
     from .rules import RuleSet
 
-__all__ = ["Target", "collect"]
+__all__ = ["Target", "collect", "local_states", "read_facts"]
 
 _TIMEOUT: Final = 20.0
 _PARALLEL: Final = 64
@@ -76,16 +76,7 @@ class Target(Record, frozen=True, kw_only=True):
 def collect(target: Target, rules: RuleSet) -> ClusterFacts:
     """Read the facts that ``rules`` use. A fact that cannot be read is recorded as unknown."""
     cluster, needed = target.cluster, rules.needed
-    shared: dict[str, Any] = {
-        "now": round(cluster.clock.wall()),
-        "cluster_size": len(cluster.nodes),
-        "dependents": [*target.topology.dependents_of([target.name])],
-        "coordinators": [*target.topology.depends_on.get(target.name, ())],
-        "objectives": dict(target.objectives),
-        "in_drill": target.own_keys is not None,
-        "in_procedure": target.in_procedure,
-        "own_key_names": [*(target.own_keys or ())[:_MOST_OWN_KEYS]],
-    }
+    shared = _given(target)
     nodes = _readers(target, rules, cluster.nodes, shared)
     basic = ["state", "settings", "version"] if rules.names else ["state"]
     basic += ["host_id"] if "machine" in needed else []
@@ -149,6 +140,42 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
     # This comes last, because a failure here leaves no rule unchecked.
     data = _state(nodes_by_view, rules, in_drill=shared["in_drill"])
     return msgspec.structs.replace(collected, data=masked_value(data))
+
+
+def local_states(target: Target, rules: RuleSet, nodes: Collection[str]) -> dict[str, DataState]:
+    """Read a separate state from each of these nodes, even if the leader usually lists the objects."""
+    return _separately(
+        target, rules, nodes, lambda node: masked_value(_state([node], rules, in_drill=True))
+    )
+
+
+def read_facts(
+    target: Target, rules: RuleSet, nodes: Collection[str], *names: str
+) -> dict[str, list[Any]]:
+    """Return the outcomes of some facts on each of these nodes."""
+    return _separately(target, rules, nodes, lambda node: [*map(node.outcome, names)])
+
+
+def _separately(
+    target: Target, rules: RuleSet, names: Collection[str], read: Callable[[NodeFacts], Any]
+) -> dict[str, Any]:
+    chosen = [node for node in target.cluster.nodes if node.name in names]
+    nodes = _readers(target, rules, chosen, _given(target))
+    return dict(_on_each(nodes, lambda node: (node.node.name, read(node)))) if nodes else {}
+
+
+def _given(target: Target) -> dict[str, Any]:
+    """Return the facts of the cluster that need no request."""
+    return {
+        "now": round(target.cluster.clock.wall()),
+        "cluster_size": len(target.cluster.nodes),
+        "dependents": [*target.topology.dependents_of([target.name])],
+        "coordinators": [*target.topology.depends_on.get(target.name, ())],
+        "objectives": dict(target.objectives),
+        "in_drill": target.own_keys is not None,
+        "in_procedure": target.in_procedure,
+        "own_key_names": [*(target.own_keys or ())[:_MOST_OWN_KEYS]],
+    }
 
 
 def _state(nodes: Sequence[NodeFacts], rules: RuleSet, *, in_drill: bool) -> DataState:

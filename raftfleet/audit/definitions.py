@@ -48,6 +48,8 @@ class _Schema(msgspec.Struct, forbid_unknown_fields=True):
     incomplete: str = ""
     server: str = ""
     logged_ahead: int = 0
+    ids: dict[str, dict[str, str]] = {}
+    deleted: dict[str, int] | None = None
 
 
 def merged_definitions(
@@ -71,6 +73,8 @@ def merged_definitions(
             room -= size
         elif content:
             definitions, omitted[subject] = replace(definitions, **removal), "there are too many"
+    if len(msgspec.json.encode((definitions.ids, definitions.deleted))) > room:
+        definitions = replace(definitions, ids={}, deleted=None)
     return replace(definitions, omitted={str(k): str(reason) for k, reason in omitted.items()})
 
 
@@ -99,6 +103,8 @@ def _with_schema(definitions: Definitions, outcome: Any) -> Definitions:
         sequences=tuple(SqlSequence(*astuple(entry)) for entry in schema.sequences),
         server=schema.server,
         logged_ahead=schema.logged_ahead,
+        ids=schema.ids,
+        deleted=schema.deleted,
         tables={
             database: {name: _checksum(definition) for name, definition in tables.items()}
             for database, tables in schema.tables.items()

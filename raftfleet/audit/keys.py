@@ -49,6 +49,27 @@ STATE: Final = ("health", "objects", "replica_data")
 DEFINITIONS: Final = ("state_accounts", "state_schema", "state_lists", "state_omissions")
 """The further facts of a cluster state, which an audit does not read."""
 
+EVIDENCE: Final = ("state_log", "state_hooks", "state_eviction")
+"""The facts with which a drill determines why data is missing. An audit does not read them."""
+
+LOG: Final = {
+    "kinds": "The kinds of objects and accounts that share one ordered log with the test writes, including `sequence`. Each node must list them, and serve the test keys, from its local data.",
+    "unlogged": "The names of the objects whose items are not in that log.",
+    "drops_empty": "`true` if the product can remove an object together with its last expiring item.",
+    "has_seeded": "`true` if running nodes can have replaced their data with a copy from the node's current process.",
+    "callbacks": "The settings with which the product runs commands of the user after a start or a change of role.",
+}
+"""The keys of the fact `state_log`."""
+
+EVICTION: Final = {
+    "policy": "The setting that allows the node to evict any key. Required.",
+    "process": "A text that changes when a restart resets the counters. Required.",
+    "evicted": "The number of keys that the node has evicted. Required.",
+    "flushes": "The number of commands that have emptied a database.",
+    "replaced_data": "`true` if the process can have started without its latest data, and the other nodes have followed it since.",
+}
+"""The keys of the fact `state_eviction`."""
+
 ACCOUNT: Final = {
     "name": "The account's name. Required.",
     "kind": "The product's term, such as `role`. The default is `user`.",
@@ -66,6 +87,7 @@ SEQUENCE: Final = {
     "cache": "The number of values that are reserved together.",
     "repeats": "`true` if it returns to its start by design.",
     "unused": "`true` if it has returned no value since it was created or restarted.",
+    "generation": "A text that changes only if a client restarts or recreates it.",
 }
 """The keys of each entry under `sequences` in the fact `state_schema`."""
 
@@ -73,7 +95,7 @@ OBJECT: Final = {
     "kind": "The product's term in the singular, such as `table`. Required.",
     "name": "A name that is unique for that kind, such as `shop.orders`. Required.",
     "parent": "The name of the object that contains it. If both are missing, only the parent is reported.",
-    "identity": "An ID that changes only if the object is deleted with its data and created again.",
+    "identity": "An ID that changes only if the object is deleted with its data and created again. A rename keeps it.",
     "count": "The number of its items.",
     "unit": "The term for those items in the plural, such as `rows`.",
     "durable": "How many of its items only an explicit deletion removes. Omit it if expiry, eviction, retention or consumers can remove any of them, or if the number is unknown.",
@@ -126,6 +148,7 @@ RULE: Final = {
     "blocks_restarts": "A condition under which no other fix is allowed to restart a node. It refuses no drill, so prefer `refuses`. By default it is true if the finding refuses `restart`, `quick-restart`, `failover` or `node-loss`.",
     "extends": "`true` to replace only the given keys of the earlier rule with this name.",
     "refuses": "The [events](../concepts/safety.md#drills-that-would-cause-lasting-damage) that the finding makes harmful, as a list, or as a mapping from each event to a condition. The audit advises against them, and refuses drills that can cause them. A condition that cannot be evaluated counts as true.",
+    "acceptable": "`true` if a team can reasonably accept the finding. Reports then offer its entry for `accepted_findings`.",
     "transient": "`true` if a healthy cluster can have the finding while it recovers from a fault. It then refuses a drill only if it persists for 30 s.",
     "out_now": "`true`, or a condition under which the affected nodes do not count towards the quorum now.",
     "out_after_restart": "`true`, or a condition under which the affected nodes would not return with their data after a restart or a reboot.",

@@ -189,6 +189,8 @@ class NodeFacts:
         if main is None:
             raise UnknownFactError("the node reports no status")
         state = msgspec.to_builtins(msgspec.structs.asdict(main))
+        if main.delay is None:
+            del state["delay"]
         return {"state": state, "leader": main.role is Role.LEADER}
 
     def _status_denials(self) -> Sequence[AuthenticationError | None]:

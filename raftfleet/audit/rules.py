@@ -87,6 +87,7 @@ class Rule(Record, frozen=True, kw_only=True):
     out_now: str = ""
     out_after_restart: str = ""
     transient: bool = False
+    acceptable: bool = False
     out_of_scope: OutOfScope = OutOfScope()
 
     @property
@@ -310,6 +311,7 @@ def _rule(rules: Section, name: str, names: Collection[str], earlier: Rule | Non
         refuses=_refuses(rule, of_finding),
         out_now=rule.expression("out_now", of_finding),
         out_after_restart=rule.expression("out_after_restart", of_finding),
+        acceptable=rule.switch("acceptable"),
         transient=rule.switch("transient"),
         after_drill=rule.switch("after_drill"),
         fix_restarts=rule.expression("fix_restarts", of_finding),

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import datetime as dt
-from typing import TYPE_CHECKING
+import json
+from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal.events import FailuresAccepted
 
@@ -14,7 +15,21 @@ if TYPE_CHECKING:
 
     from .verdict import DrillJudgement
 
-__all__ = ["accepted_until"]
+__all__ = ["accepted_until", "suggested_entry"]
+
+_MOST_ITEMS: Final = 10
+_VALIDITY: Final = dt.timedelta(days=90)
+
+
+def suggested_entry(now: float, **keys: str | bool | tuple[str, ...]) -> str:
+    """Return an entry for `accepted_failures` or `accepted_findings` as YAML, or "" if it is too long."""
+    if any(isinstance(value, tuple) and value[_MOST_ITEMS:] for value in keys.values()):
+        return ""
+    pairs = ", ".join(
+        f"{key}: {json.dumps(value, ensure_ascii=False)}" for key, value in keys.items() if value
+    )
+    expires = dt.datetime.fromtimestamp(now, dt.UTC).date() + _VALIDITY
+    return f"{{{pairs}, reason: WHY, expires: {expires}}}"
 
 
 def accepted_until(drill: DrillJudgement, journal: Journal) -> float | None:

@@ -71,6 +71,8 @@ def _outdated(
         return ""  # no client wrote this value, which `writes-survive` reports
     after = -1 if position is None else position
     lost = window.allowed_losses
+    if value is None and lost.eviction:
+        return ""
     acknowledged = writes.acknowledged(key, after, read.sent)
     newer = next((write for write in acknowledged if not lost.lost_with(write)), None)
     if newer is None:

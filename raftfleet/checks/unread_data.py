@@ -15,10 +15,20 @@ __all__ = ["unread_data", "unverified_writes"]
 
 
 def unverified_writes(window: DrillFacts) -> Iterator[Unknown]:
-    """Yield a claim if some writes were verified, but others were acknowledged only afterwards."""
+    """Yield a claim for the writes that were evicted or too late, and for each delayed replica."""
     stores = window.stores_checked
     if stores.looked_for and stores.unverified:
         yield Unknown("the last writes", f"{stores.unverified} followed the last read-back")
+    if stores.evicted:
+        yield Unknown(
+            "evicted test keys", f"the cache is full, with `{window.allowed_losses.eviction}`"
+        )
+    for name, node in sorted(window.after.nodes.items()):
+        for status in (observation.status for observation in node.groups.values()):
+            if status.delay and status.witness:
+                yield Unknown(
+                    f"the data of {name}", f"it is a replica with a delay of {status.delay:,} s"
+                )
 
 
 def unread_data(window: DrillFacts) -> Iterator[Unknown]:

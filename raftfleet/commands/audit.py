@@ -18,6 +18,7 @@ from raftfleet.project.audit_settings import accepted_findings, application_host
 from raftfleet.project.fleet import offline_fleet
 from raftfleet.project.options import ExportOptions
 from raftfleet.project.secret_variables import system_folders
+from raftfleet.project.unused_settings import warn_about_unused_settings
 from raftfleet.session.session import Session
 from raftfleet.systems import system_named
 from raftfleet.systems.unread_config import ASSUME_DEFAULTS
@@ -88,6 +89,7 @@ def audit_inventory(session: Session) -> Audit:
 def read_rules(session: Session) -> tuple[RuleSet, tuple[AcceptedFinding, ...]]:
     """Return the rules and the accepted findings of the session's cluster. No host is contacted."""
     rules = load_rules(session.fleet.system, session.fleet.system_folders)
+    warn_about_unused_settings(session.fleet)
     return rules, accepted_findings(session.fleet, rules)
 
 

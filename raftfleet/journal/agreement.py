@@ -331,7 +331,10 @@ def _overdue(
     have = "has not reported applying any" if applied is None else f"has applied {applied}"
     if due and (applied or 0) < due.index:
         long = f" {now - due.t:.0f} s ago" if math.isfinite(due.t) else " earlier"
-        yield f"{have} of {due.index} (an index that the cluster reached{long})", due.t
+        text = f"{have} of {due.index} (an index that the cluster reached{long})"
+        if delay := observation.status.delay:
+            text += f". It is configured with a delay of {delay:,} s, so exclude it from failovers"
+        yield text, due.t
     elif (
         observation.status.role is Role.LEADER
         and (applied or 0) < last

@@ -77,7 +77,8 @@ class AcceptedFinding(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=T
     """An entry of `accepted_findings`: a known finding that does not fail an audit.
 
     It is valid up to and including the day ``expires``. If it lists ``nodes`` or ``items``, it covers
-    a finding only as long as that finding affects no others.
+    a finding only as long as that finding affects no others. With ``permit_faults``, the finding also
+    refuses no drill, and drills expect the loss of the items.
     """
 
     rule: str
@@ -85,6 +86,7 @@ class AcceptedFinding(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=T
     expires: dt.date
     nodes: tuple[str, ...] = ()
     items: tuple[str, ...] = ()
+    permit_faults: bool = False
 
 
 class NodeSettings(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -244,6 +246,7 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
         blocks_restarts: Whether a restart is unsafe until this finding is resolved.
         accepted: The valid entry of `accepted_findings` that covers this finding, if any.
         note: A remark about an entry of `accepted_findings` that does not cover it.
+        entry: The entry of `accepted_findings` for it, if a team can reasonably accept it.
     """
 
     rule: str
@@ -260,6 +263,7 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
     blocks_restarts: bool = False
     accepted: AcceptedFinding | None = None
     note: str = ""
+    entry: str = ""
 
     @property
     def severity(self) -> str:
@@ -270,6 +274,11 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
     def fails(self) -> bool:
         """Whether the finding is critical and has not been accepted."""
         return self.critical and self.accepted is None
+
+    @property
+    def is_permitted(self) -> bool:
+        """Whether the user permits the faults that the finding refuses."""
+        return bool(self.accepted and self.accepted.permit_faults)
 
     @property
     def steps(self) -> str:
@@ -303,6 +312,8 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
         rows.append(("fix", self.fix))
         if self.accepted:
             rows.append(("accepted", f"until {self.accepted.expires}: {self.accepted.reason}"))
+        elif self.entry:
+            rows.append(("or accept", f"add to `accepted_findings`: {self.entry}"))
         return [*rows, ("note", self.note)] if self.note else rows
 
 

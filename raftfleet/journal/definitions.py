@@ -37,6 +37,11 @@ class Account(msgspec.Struct, frozen=True, array_like=True):
     temporary: bool = False
     holders: int = 1
 
+    @property
+    def user(self) -> str:
+        """Its name without a host and without the type of principal."""
+        return self.name.partition("@")[0].removeprefix("User:")
+
 
 class SqlSequence(msgspec.Struct, frozen=True, array_like=True):
     """A sequence. `raftfleet.audit.keys.SEQUENCE` describes the fields."""
@@ -49,6 +54,12 @@ class SqlSequence(msgspec.Struct, frozen=True, array_like=True):
     cache: int = 1
     repeats: bool = False
     unused: bool = False
+    generation: str = ""
+
+    @property
+    def key(self) -> tuple[str, str]:
+        """Identifies the sequence in its cluster."""
+        return "sequence", f"{self.database}.{self.name}"
 
 
 class Lists(msgspec.Struct, frozen=True):
@@ -82,6 +93,8 @@ class Definitions(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
         tables: The checksum of each table's definition by database, or "" if it was not read.
         schema_error: Why no database could be read.
         omitted: The subjects that were not recorded or only in part, each with the reason.
+        ids: The identifiers that a rename keeps, by kind and name.
+        deleted: The items that clients have deleted from each object in its current epoch.
     """
 
     accounts: tuple[Account, ...] = ()
@@ -95,6 +108,8 @@ class Definitions(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
     schema_error: str = ""
     omitted: dict[str, str] = {}
     lists: Lists | None = None
+    ids: dict[str, dict[str, str]] = {}
+    deleted: dict[str, int] | None = None
 
     def accounts_on(self, node: str) -> dict[tuple[str, str], Account]:
         """Return a node's accounts by kind and name, or for "" those of all nodes."""

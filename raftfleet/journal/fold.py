@@ -79,6 +79,7 @@ def same_but_for_indices(first: GroupStatus, other: GroupStatus) -> bool:
         and first.no_failover == other.no_failover
         and first.cannot_lead == other.cannot_lead
         and first.witness == other.witness
+        and first.delay == other.delay
         and first.not_ready == other.not_ready
         and first.in_sync == other.in_sync
         and first.min_in_sync == other.min_in_sync

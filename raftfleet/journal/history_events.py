@@ -8,11 +8,14 @@ from typing import Final
 from msgspec import field
 
 from .audit import AuditFinding
+from .deletions import DeletionEvidence, EvictionCounters
 from .events import Event
 from .user_data import Activity, DataState
 
 __all__ = [
     "REGRESSION_CHECK",
+    "EvictionsRead",
+    "FaultsPermitted",
     "HistoryUnavailable",
     "Moment",
     "RegressionOpen",
@@ -45,8 +48,10 @@ class StateRecorded(Event, frozen=True, kw_only=True, tag="history.state"):
         unchecked: The reason for each audit rule that could not be evaluated on every node.
         failing_rules: The rules of which a new finding is a violation.
         expected_losses: The value of `raft_expected_losses`.
+        accepted_losses: The objects whose loss `accepted_failures` or `accepted_findings` accepts.
         compares: The value of `raft_compare_state`.
         wiped: Whether the drill has wiped every node since its first state.
+        evidence: The replicas' evidence about an apparent loss, if it was collected.
     """
 
     state: dict[str, dict[str, dict[str, str | None]]]
@@ -60,8 +65,29 @@ class StateRecorded(Event, frozen=True, kw_only=True, tag="history.state"):
     unchecked: dict[str, str] = field(default_factory=dict)
     failing_rules: tuple[str, ...] = ()
     expected_losses: tuple[str, ...] = ()
+    accepted_losses: tuple[str, ...] = ()
     compares: bool = True
     wiped: bool = False
+    evidence: DeletionEvidence | None = None
+
+
+class EvictionsRead(Event, frozen=True, kw_only=True, tag="history.evictions"):
+    """The counters of the nodes that can evict any key, before the first write and after a read-back.
+
+    ``missing`` has the test keys that no node had at the end of that ``round``.
+    """
+
+    round: int
+    missing: tuple[str, ...]
+    before: dict[str, EvictionCounters]
+    after: dict[str, EvictionCounters]
+
+
+class FaultsPermitted(Event, frozen=True, kw_only=True, tag="audit.permitted"):
+    """The drill runs despite a finding, because `accepted_findings` gives up its ``items``."""
+
+    rule: str
+    items: tuple[str, ...]
 
 
 class HistoryUnavailable(Event, frozen=True, kw_only=True, tag="history.unavailable"):

@@ -216,7 +216,7 @@ class GroupStatus(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     cannot_lead: str | None = None
     """The reason why this node cannot be elected, if it cannot."""
     witness: bool = False
-    """Whether the node votes but stores no data."""
+    """Whether the node has no current data: it only votes, or is delayed and cannot be elected."""
     not_ready: str | None = None
     """The reason why this running node takes no part in the cluster, such as being sealed."""
     in_sync: tuple[str, ...] | None = None
@@ -227,6 +227,8 @@ class GroupStatus(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The replica to which leadership is allowed to move without any fault."""
     min_in_sync_unknown: str | None = None
     """The reason why ``min_in_sync`` could not be read, if it could not."""
+    delay: int | None = None
+    """The seconds by which the replica is configured to apply its log late."""
 
 
 class Incarnation(msgspec.Struct, frozen=True):

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from raftfleet.errors import Mark
 
-__all__ = ["AcceptanceList"]
+__all__ = ["AcceptanceList", "names_in"]
 
 
 class AcceptanceList(Record, frozen=True):
@@ -57,7 +57,23 @@ class AcceptanceList(Record, frozen=True):
             for key, known in choices.items():
                 if entry.get(key):
                     self._require_known(entry[key], known, key, place)
+            self._check_scope(entry, place)
             yield {**entry, "expires": self._date(entry["expires"], place)}
+
+    def _check_scope(self, entry: Mapping[str, Any], mark: Mark | None) -> None:
+        """Reject an entry that would be broader than it appears to be."""
+        permits, has_items = entry.get("permit_faults", False), bool(names_in(entry.get("items")))
+        if not isinstance(permits, bool):
+            raise SourceError(f"`permit_faults` in `{self.variable}` must be true or false", mark)
+        of_failure = "check" in self.optional and "items" in entry
+        if (permits or of_failure) and not has_items:
+            text = f"an entry of `{self.variable}` has no `items`"
+            raise SourceError(
+                text, mark, hint="list the objects that are allowed to lose their data"
+            )
+        if of_failure and entry.get("check") != "user-data-survives":
+            text = f"`items` in `{self.variable}` applies only to the loss of objects"
+            raise SourceError(text, mark, hint="set `check` to user-data-survives")
 
     def _require_known(
         self, word: object, known: Collection[str], noun: str, mark: Mark | None
@@ -84,3 +100,9 @@ class AcceptanceList(Record, frozen=True):
                 mark_of(value) or mark,
                 hint="write it as YYYY-MM-DD, for example 2027-03-31",
             ) from None
+
+
+def names_in(given: object) -> tuple[str, ...]:
+    """Return the names under a key of an entry, which holds one name or a list."""
+    names = given if isinstance(given, list) else [given]
+    return tuple(str(name) for name in names if name is not None)

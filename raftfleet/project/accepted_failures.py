@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime as dt
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -9,13 +10,16 @@ from msgspec.structs import replace
 
 from raftfleet.checks import ALIASES, CHECKS, canonical_names
 from raftfleet.drill_names import DRILL_ALIASES, drill_id
-from raftfleet.errors import UsageError
+from raftfleet.errors import SourceError, UsageError, nearest_hint
+from raftfleet.inventory import mark_of
 from raftfleet.journal.events import DrillStarted, FailuresAccepted
 from raftfleet.journal.events.drills import Acceptance
 from raftfleet.messages import warn
 
-from .acceptances import AcceptanceList
+from .acceptances import AcceptanceList, names_in
 from .raftfleet_toml import project_settings
+from .shipped_drills import drills as shipped_drills
+from .unused_settings import warn_once
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
@@ -25,13 +29,38 @@ if TYPE_CHECKING:
 
     from .fleet import Fleet
 
-__all__ = ["accepted_failures", "parse_acceptances", "record_accepted_failures"]
+__all__ = ["accepted_failures", "accepted_losses", "parse_acceptances", "record_accepted_failures"]
 
-_FAILURES: Final = AcceptanceList("accepted_failures", "drill", ("check",))
+_FAILURES: Final = AcceptanceList("accepted_failures", "drill", ("check", "items"))
+_ALL_DRILLS: Final = "*"
 
 
 def accepted_failures(fleet: Fleet, drills: Collection[str] = ()) -> tuple[Acceptance, ...]:
     """Return the known failures of a cluster. Each has to name one of ``drills``, if given."""
+    return tuple(entry for entry in _entries(fleet, drills) if not entry.items)
+
+
+def accepted_losses(fleet: Fleet, drill: str, now: float, *, observes: bool) -> tuple[str, ...]:
+    """Return the `items` of the valid entries for a drill. An observation has to be named."""
+    try:
+        entries = _entries(fleet, ())
+    except UsageError:  # `record_accepted_failures` reports it
+        return ()
+    items: list[str] = []
+    for entry in entries:
+        is_named = drill in {entry.drill, drill_id(entry.drill)}
+        if not (entry.items and (is_named or (entry.drill == _ALL_DRILLS and not observes))):
+            continue
+        if entry.expires >= dt.datetime.fromtimestamp(now, dt.UTC).date():
+            items += entry.items
+        else:
+            warn_once(
+                f"the loss of {', '.join(entry.items)} was accepted only until {entry.expires}: {entry.reason}"
+            )
+    return tuple(items)
+
+
+def _entries(fleet: Fleet, drills: Collection[str]) -> tuple[Acceptance, ...]:
     variables = fleet.variables(next(iter(fleet.hosts.values())))
     accepted = list(parse_acceptances(variables.get("accepted_failures") or (), drills, None))
     if table := project_settings(Path()).table_of(fleet.cluster_names):
@@ -47,16 +76,20 @@ def parse_acceptances(
     Each entry has to name one of ``drills``, or its alias. Without ``drills``, any name is kept as
     it is. ``mark`` is the file position to show in an error if ``entries`` carries no position.
     """
-    choices = ({"drill": [*drills, *DRILL_ALIASES]} if drills else {}) | {
+    choices = ({"drill": [*drills, *DRILL_ALIASES, _ALL_DRILLS]} if drills else {}) | {
         "check": [*CHECKS, *ALIASES]
     }
     for entry in _FAILURES.entries(entries, choices, mark):
         name = str(entry["drill"])
+        if name == _ALL_DRILLS and "items" not in entry:
+            text = "an entry of `accepted_failures` for all drills has no `items`"
+            raise SourceError(text, mark_of(entry["drill"]) or mark, hint="name one drill")
         yield Acceptance(
             drill=drill_id(name, drills) if drills else name,
             reason=str(entry["reason"]),
             expires=entry["expires"],
             check=canonical_names([str(entry.get("check") or "")])[0],
+            items=names_in(entry.get("items")),
         )
 
 
@@ -68,12 +101,24 @@ def record_accepted_failures(
     An entry can name a playbook instead of its drill. ``drill_ids`` maps such names to drill IDs.
     """
     try:
-        entries = accepted_failures(fleet)
+        entries = _entries(fleet, ())
     except UsageError as error:
         warn(f"no failure is treated as accepted: {error}")
         return
     if entries:
         started = {event.drill: event.drill for event in recorder.journal().of(DrillStarted)}
         ids = {**DRILL_ALIASES, **started, **drill_ids}
-        by_id = (replace(entry, drill=ids.get(entry.drill, entry.drill)) for entry in entries)
+        known = [*shipped_drills(), *ids, _ALL_DRILLS]
+        for entry in entries:
+            if entry.items and drill_ids.get(entry.drill, drill_id(entry.drill)) not in {
+                entry.drill,
+                drill_id(entry.drill),
+            }:
+                warn_once(
+                    f"an entry of `accepted_failures` with `items` has to name the drill by its ID, {ids[entry.drill]}"
+                )
+            # Any other name can belong to a playbook of the user.
+            elif entry.drill not in known and (hint := nearest_hint(entry.drill, known, "")):
+                warn_once(f"`accepted_failures` has the unknown drill {entry.drill!r}: {hint}")
+        by_id = (replace(e, drill=ids.get(e.drill, e.drill)) for e in entries if not e.items)
         recorder.record(FailuresAccepted(entries=tuple(by_id)))

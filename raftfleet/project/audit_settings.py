@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.journal.audit import AcceptedFinding
 
-from .acceptances import AcceptanceList
+from .acceptances import AcceptanceList, names_in
 from .cluster_variables import cluster_switch
 from .raftfleet_toml import project_settings
+from .unused_settings import warn_once
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
 
 __all__ = ["accepted_findings", "application_hosts", "is_audit_enabled", "parse_accepted_findings"]
 
-_FINDINGS: Final = AcceptanceList("accepted_findings", "rule", ("nodes", "items"))
+_FINDINGS: Final = AcceptanceList("accepted_findings", "rule", ("nodes", "items", "permit_faults"))
 
 
 def is_audit_enabled(fleet: Fleet) -> bool:
@@ -47,6 +48,12 @@ def accepted_findings(fleet: Fleet, rules: RuleSet) -> tuple[AcceptedFinding, ..
     accepted = [*parse_accepted_findings(in_inventory, rules, None)]
     if table := project_settings(Path()).table_of(fleet.cluster_names):
         accepted += parse_accepted_findings(table.accepted_findings, rules, table.mark)
+    for entry in accepted:
+        for node in sorted({*entry.nodes} - fleet.inventory.hosts.keys() - fleet.hosts.keys()):
+            warn_once(
+                f"the entry for {entry.rule} in `accepted_findings` names the unknown node {node!r}. "
+                f"The cluster's nodes are {', '.join(fleet.hosts)}"
+            )
     return tuple(accepted)
 
 
@@ -59,11 +66,7 @@ def parse_accepted_findings(
             rule=str(entry["rule"]),
             reason=str(entry["reason"]),
             expires=entry["expires"],
-            nodes=_names(entry.get("nodes")),
-            items=_names(entry.get("items")),
+            nodes=names_in(entry.get("nodes")),
+            items=names_in(entry.get("items")),
+            permit_faults=entry.get("permit_faults", False),
         )
-
-
-def _names(given: object) -> tuple[str, ...]:
-    names = given if isinstance(given, list) else [given]
-    return tuple(str(name) for name in names if name is not None)

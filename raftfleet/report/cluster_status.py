@@ -105,6 +105,8 @@ def _rows(
             group,
             "not ready"
             if status.not_ready
+            else f"delayed {status.delay:,} s"
+            if status.delay
             else "witness"
             if status.witness
             else _shown(status.role),

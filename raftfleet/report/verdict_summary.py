@@ -292,7 +292,7 @@ def summarize_drill(drill: DrillJudgement, target: str = "") -> DrillSummary:
         ),
         damaged=drill.damaged,
         claims=drill.claims,
-        all_verified=not drill.stores.unverified,
+        all_verified=not (drill.stores.unverified or drill.stores.evicted),
         lost_in_power_failure=any(not loss.takeover.new for loss in drill.stores.allowed),
         unknown=tuple(unknowns_of_drills([drill])),
         unchanged_leaders=_unchanged_leaders(drill),

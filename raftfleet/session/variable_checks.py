@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from raftfleet.messages import warn
 from raftfleet.project.playbook_kinds import acts_on_cluster, is_drill
 from raftfleet.project.raftfleet_toml import project_settings
+from raftfleet.project.unused_settings import warn_about_unused_settings
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
@@ -51,6 +52,7 @@ def check_variables(
     drills = list(filter(is_drill, playbooks))
     if not ((drills or observes) and fleet.hosts):
         return
+    warn_about_unused_settings(fleet)
     for feature in features():
         feature.check()
     warnings = misspelt_variables.refuse_misspelt(

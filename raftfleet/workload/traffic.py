@@ -100,6 +100,8 @@ class Traffic:
         """Each is called with True when the writers stop or pause, and with False when they run."""
         self.on_acknowledged: list[Callable[[ev.WriteEnded], None]] = []
         """Each is called for every acknowledged write, except those of the load generator."""
+        self.on_read_back: list[Callable[[float], None]] = []
+        """Each is called after a read-back, with the time at which that began."""
         self.needs_baseline = rates != Rates()
         """Whether the writes before the first fault have to keep to their schedule."""
         most = rates.entries
@@ -383,9 +385,12 @@ class Traffic:
         """Read the workload's keys from these nodes; return each node's count of lost writes."""
         witnesses = self._recorder.cluster_state.witnesses
         nodes = [name for name in nodes if name not in witnesses]
+        began = self._clock.monotonic()
         lost = self._reading.read(nodes, self.written)
         timeout = self._verification.timeout
         generated = self._load.read_back(nodes, self._reading.round, timeout, self._stop)
+        for notify in self.on_read_back:
+            notify(began)
         return {name: count + generated.get(name, 0) for name, count in lost.items()}
 
     @property

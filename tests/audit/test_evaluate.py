@@ -144,6 +144,28 @@ def test_an_acceptance_covers_only_its_time_nodes_and_items(
     assert note in audit.findings[0].note
 
 
+def test_only_entries_with_permit_faults_for_all_items_permit_faults(tmp_path: Path) -> None:
+    rules = own_rules(tmp_path, for_each="topics", refuses=["failover"], acceptable=True)
+    facts = cluster_facts("etcd", {}, {}, topics=["shop.a", "shop.b"])
+    offered = yaml.safe_load(evaluate(facts, rules).findings[0].entry)
+
+    def permits(*changes: dict[str, Any]) -> bool:
+        entries = parse_accepted_findings([offered | change for change in changes], rules, None)
+        return evaluate(replace(facts, accepted=(*entries,)), rules).findings[0].is_permitted
+
+    assert permits({})
+    assert permits({"items": "a"}, {"items": "b"})
+    for change in (
+        {"permit_faults": False},
+        {"items": "a"},
+        {"nodes": "n1"},
+        {"expires": "2001-01-01"},
+    ):
+        assert not permits(change)
+    with pytest.raises(RaftfleetError, match="has no `items`"):
+        permits({"items": []})
+
+
 def test_a_misspelt_rule_cannot_be_accepted() -> None:
     entry = {"rule": "quorum-in-one-zon", "reason": "known", "expires": "2027-03-31"}
     with pytest.raises(RaftfleetError, match="did you mean quorum-in-one-zone"):

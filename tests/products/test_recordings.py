@@ -6,7 +6,7 @@ from functools import cache
 
 import pytest
 
-from raftfleet.audit.keys import DEFINITIONS
+from raftfleet.audit.keys import DEFINITIONS, EVIDENCE
 from raftfleet.inventory import load_yaml
 from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.audit.test_harms import permitted_despite
@@ -75,7 +75,7 @@ def test_every_fact_and_rule_is_tested(system: str) -> None:
     marks = marks_in(DIRECTORY / product / "test_rules.py", "covers")
     covered = {name for mark in marks for name in mark.args}
     # An audit does not read these facts. The contract fails if a drill cannot read them.
-    covered |= {*DEFINITIONS, "definitions_output"}
+    covered |= {*DEFINITIONS, *EVIDENCE, "definitions_output"}
     if not is_general:
         covered |= {name for name, fact in defined["facts"].items() if fact in ("none", "[]")}
         covered.add("peer_tls")  # tests/audit/test_peer_tls.py tests it for all products

@@ -86,6 +86,12 @@ def audit_keys() -> Iterator[str]:
     yield "## A sequence"
     yield "Each entry under `sequences` in the fact `state_schema` has these keys:"
     yield _meanings("key", keys.SEQUENCE)
+    yield "## The replicated log"
+    yield "The fact `state_log` allows a drill to [attribute a deletion to a client](../concepts/cluster-state.md#deletions-by-clients):"
+    yield _meanings("key", keys.LOG)
+    yield "## Eviction"
+    yield "The fact `state_eviction` allows a drill to recognise the eviction of its test keys:"
+    yield _meanings("key", keys.EVICTION)
     yield "## A replica"
     yield "Each entry of the fact `replica_data` describes the node's copy of some data, for the [comparison of replicas](../concepts/cluster-state.md#the-comparison-of-replicas):"
     yield _meanings("key", keys.REPLICA)

@@ -43,12 +43,20 @@ def refusal(
         steps.setdefault(finding.restart_advice, {})[finding.steps] = None
     fixes = ". ".join(text for advice, texts in steps.items() for text in (*texts, advice) if text)
     options = " ".join(dict.fromkeys(f"--ignore-finding {finding.rule}" for finding in refusing))
+    way_out = f"To run the drill anyway, pass `{options}`, or set `raft_ignore_findings`"
+    if all(finding.entry and finding.items for finding in refusing):
+        entries = " and ".join(finding.entry for finding in refusing)
+        way_out = (
+            f"If drills are allowed to lose this data, `accepted_findings` needs an entry with "
+            f"`permit_faults`: {entries}. For one run, pass `{options}`"
+        )
+    notes = "".join(f"Note that {finding.note}. " for finding in refusing if finding.note)
     return TaskError(
         Reason(
             f"the drill was refused, because it could cause lasting damage: {'. Also, '.join(reasons)}",
             Cause.AUDIT_REFUSAL,
         ),
-        hint=f"{fixes}. To run the drill anyway, pass `{options}`, or set `raft_ignore_findings`",
+        hint=f"{fixes}. {notes}{way_out}",
     )
 
 

@@ -10,9 +10,11 @@ from raftfleet.audit import Target, collect, evaluate
 from raftfleet.drills.declaration import Declaration, with_limits
 from raftfleet.errors import UsageError, nearest_hint
 from raftfleet.journal.audit import Hazard
+from raftfleet.journal.history_events import FaultsPermitted
 from raftfleet.playbook.engine.interrupt import pause
-from raftfleet.project.audit_settings import is_audit_enabled
+from raftfleet.project.audit_settings import accepted_findings, is_audit_enabled
 from raftfleet.project.cluster_variables import cluster_names
+from raftfleet.project.unused_settings import warn_once
 from raftfleet.session.feature_run import FeatureRun
 
 from .events import DefectSuspected, RisksUnchecked
@@ -26,7 +28,7 @@ if TYPE_CHECKING:
     from raftfleet.audit.defects import Defect
     from raftfleet.audit.rules import RuleSet
     from raftfleet.cluster import Control
-    from raftfleet.journal.audit import Audit, AuditFinding
+    from raftfleet.journal.audit import AcceptedFinding, Audit, AuditFinding
     from raftfleet.journal.events import Event
     from raftfleet.plan.dry_run import DryRun
     from raftfleet.plan.hazards import PlannedHazard
@@ -77,6 +79,11 @@ class AuditRun(FeatureRun):
             audit = self._audit(control, "", lambda rule: rule.name in also or refusing(rule))
             findings = self._not_ignored(audit)
             self._events += _suspected(audit, defects)
+            self._events += (
+                FaultsPermitted(rule=f.rule, items=f.items)
+                for f in audit.findings
+                if f.refuses and f.is_permitted
+            )
         # The usual case needs no dry run.
         if findings or (len(self.run.fleet.clusters) > 1 and can_stop_other_clusters(playbook)):
             self._refuse(findings, predicted_hazards(playbook, predict, control.cluster.names))
@@ -124,7 +131,21 @@ class AuditRun(FeatureRun):
         return lambda rule: rule.name not in ignored and not harmful.isdisjoint(rule.refuses)
 
     def _not_ignored(self, audit: Audit) -> list[AuditFinding]:
-        return [f for f in audit.findings if f.refuses and f.rule not in self._ignored]
+        return [
+            f
+            for f in audit.findings
+            if f.refuses and not (f.rule in self._ignored or f.is_permitted)
+        ]
+
+    def _accepted(self, name: str) -> tuple[AcceptedFinding, ...]:
+        """Return a cluster's accepted findings. An invalid entry only causes a warning."""
+        groups = {cluster.name: cluster.group for cluster in self.run.fleet.clusters}
+        fleet = self.run.related.fleet(groups[name]) if name else self.run.fleet
+        try:
+            return accepted_findings(fleet, self.run.audit_rules(fleet.system))
+        except UsageError as error:
+            warn_once(f"no finding is treated as accepted: {error}")
+            return ()
 
     def _audit(self, control: Control, name: str, only: Callable[[Rule], object]) -> Audit:
         """Audit the cluster ``name``, or the cluster under test if that is ""."""
@@ -136,6 +157,7 @@ class AuditRun(FeatureRun):
             cluster=control.cluster,
             topology=related.topology(),
             objectives={} if name else limits,
+            accepted=self._accepted(name),
         )
         rules = self.run.audit_rules(control.system).only(only)
         if control.stopped:  # the quorum guard accounts for the nodes that this run has stopped

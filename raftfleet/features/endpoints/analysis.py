@@ -103,6 +103,7 @@ class EndpointResult(Record, frozen=True):
         lost: The number of acknowledged writes that are missing although the configuration does
             not allow it, or None if the keys were not read back.
         lost_as_configured: The number of missing writes whose loss the configuration allows.
+        evicted: The number of missing writes that eviction explains. They were not verified.
         lost_seconds: The longest period whose acknowledged writes were lost as configured.
         read_back_error: Why the keys could not be read back, or "".
         bug: A description of a bug in the client class, which invalidates all measurements.
@@ -130,6 +131,7 @@ class EndpointResult(Record, frozen=True):
     lost: int | None = None
     lost_as_configured: int = 0
     lost_seconds: float = 0.0
+    evicted: int = 0
     read_back_error: str = ""
     bug: str = ""
     via_down: bool = False
@@ -267,7 +269,9 @@ class _Endpoint:
         if failed:
             recovered = False if any(failure.observed for failure in failed) else None
         read_back = next(reversed(self._of(ev.EndpointReadBack)), None)
-        lost, excused, seconds = self._losses(read_back.missing if read_back else (), allowed)
+        missing = {*(read_back.missing if read_back else ())}
+        evicted = {w.key for w in self._writes if w.key in missing and allowed.can_be_evicted(w.t)}
+        lost, excused, seconds = self._losses(missing - evicted, allowed)
         acknowledged = sum(write.outcome == "ok" for write in self._writes)
         worst = max(every_gap, key=lambda gap: gap.end - gap.start, default=None)
         errors = Counter(worst.errors if worst and described.standard else ())
@@ -294,6 +298,7 @@ class _Endpoint:
             lost=lost if read_back and not read_back.reason else None,
             lost_as_configured=excused,
             lost_seconds=seconds,
+            evicted=len(evicted),
             read_back_error=read_back.reason if read_back else "",
             via_down=bool(self._via_down),
             standard=described.standard,

@@ -149,6 +149,7 @@ def _combined(first: EndpointResult, second: EndpointResult) -> EndpointResult:
         counted=longest_of([first.counted, second.counted]),
         recovered=False if False in recovered else None if None in recovered else True,
         lost=sum(filter(None, lost)) or (None if None in lost else 0),
+        evicted=first.evicted + second.evicted,
         lost_as_configured=first.lost_as_configured + second.lost_as_configured,
         last_error=(first if first.recovered is False else second).last_error,
         bug=first.bug or second.bug,

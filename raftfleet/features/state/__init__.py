@@ -14,6 +14,10 @@ FEATURE = Feature(
             "60 s or more, by product",
             "The time that the nodes get to become healthy, and the user's objects to regain their replicas, after each step of a drill. It starts again whenever fewer of them are degraded.",
         ),
+        "raft_attribute_deletions": (
+            "`true`",
+            "Whether a drill continues if the evidence shows that [a client deleted](../concepts/cluster-state.md#deletions-by-clients) the missing data. With `false`, such a deletion fails the drill.",
+        ),
         "raft_expected_losses": (
             "",
             "The names of the objects, such as tables or topics, that are allowed to lose data or replicas. `*` matches any text. `observe --expect-loss` overrides it.",

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from msgspec.structs import replace
+
 from raftfleet.analysis.data_changes import HEALTH, Effect
+from raftfleet.checks.accepted import suggested_entry
 from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.checks.selection import enforced_checks
 
@@ -19,6 +22,7 @@ if TYPE_CHECKING:
 __all__ = ["CLUSTER_RESTORED", "NO_NEW_FINDINGS", "USER_DATA_SURVIVES"]
 
 _REPORT_NODES_DOWN: Final = ({"starts", "bystanders-alive"}, {"ends-healthy"})
+_HINT_CLIENT: Final = "no action is needed if your application is meant to do that"
 _HINT_EXPECTED: Final = "restore the data from a backup. If the procedure is meant to delete it, pass `--expect-loss NAME`"
 
 
@@ -52,9 +56,26 @@ def _restored(drill: DrillFacts) -> Iterator[Finding]:
         yield from _findings(drill, CLUSTER_RESTORED, Effect.UNREADABLE, Severity.GAP)
 
 
+def _hint_with_entry(drill: DrillFacts) -> str:
+    result = drill.result(StateChanges)
+    lost = (c for c in (*result.changes, *result.stopped_by) if c.effect is Effect.LOST)
+    items = tuple(dict.fromkeys(change.key[1] for change in lost if change.key))
+    entry = items and suggested_entry(
+        drill.events[-1].wall, drill="*", check=USER_DATA_SURVIVES.name, items=items
+    )
+    return f"{USER_DATA_SURVIVES.hint}: {entry}" if entry else ""
+
+
 def _survives(drill: DrillFacts) -> Iterator[Finding]:
-    hint = "" if drill.drill.run_kind.records_changes else _HINT_EXPECTED
-    return _findings(drill, USER_DATA_SURVIVES, Effect.LOST, Severity.VIOLATION, hint)
+    hint = _hint_with_entry(drill) if drill.drill.run_kind.records_changes else _HINT_EXPECTED
+    result = drill.result(StateChanges)
+    doubt = next((c.doubt for c in (*result.changes, *result.stopped_by) if c.doubt), "")
+    for finding in _findings(drill, USER_DATA_SURVIVES, Effect.LOST, Severity.VIOLATION, hint):
+        cause = doubt and f". It was not attributed to a client, because {doubt}"
+        yield replace(finding, message=finding.message + cause)
+    if deleted := [change.text for change in result.changes if change.by_client]:
+        text = f"deleted by a client: {in_one_line(deleted, 1)}"
+        yield Finding(USER_DATA_SURVIVES.name, Severity.WARNING, text, hint=_HINT_CLIENT)
 
 
 def _no_new_findings(drill: DrillFacts) -> Iterator[Finding]:
@@ -112,7 +133,7 @@ a drill or procedure. See [the cluster state](../concepts/cluster-state.md).
 USER_DATA_SURVIVES = Check(
     "user-data-survives",
     _survives,
-    hint="restore the data from a backup. If your application has deleted it, list it in `raft_expected_losses`",
+    hint="restore the data from a backup. If your application has deleted it, add it to `accepted_failures`",
     topic=Topic.ACTIONS,
     halts=True,
     lasting=True,

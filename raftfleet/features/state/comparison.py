@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from raftfleet.analysis.attribution import Attribution
 from raftfleet.analysis.data_activity import name_pattern
 from raftfleet.analysis.data_changes import (
     HEALTH,
@@ -15,6 +16,7 @@ from raftfleet.analysis.data_changes import (
     compare_with_claims,
 )
 from raftfleet.analysis.definition_changes import compare_definitions
+from raftfleet.analysis.renames import new_names, with_names
 from raftfleet.claims import Violated
 from raftfleet.journal.history_events import Moment
 
@@ -23,10 +25,12 @@ if TYPE_CHECKING:
 
     from raftfleet.claims import Claim
     from raftfleet.journal.audit import AuditFinding
+    from raftfleet.journal.deletions import Key
     from raftfleet.journal.history_events import StateRecorded
     from raftfleet.journal.run_kinds import RunKind
+    from raftfleet.journal.user_data import DataState
 
-__all__ = ["DAMAGE", "changes_between", "compare_states", "new_findings"]
+__all__ = ["DAMAGE", "apparent_losses", "changes_between", "compare_states", "new_findings"]
 
 DAMAGE: Final = (Effect.LOST, Effect.DEGRADED, Effect.UNREADABLE)
 """The effects after which no further node is touched."""
@@ -37,24 +41,43 @@ def changes_between(before: StateRecorded, after: StateRecorded, kind: RunKind) 
     return compare_states(before, after, kind)[0]
 
 
+def apparent_losses(before: DataState, after: DataState) -> set[Key]:
+    """Return the objects that have lost data, regardless of the cause and of the user's exceptions."""
+    before, given = with_names(before, new_names(before, after)), Circumstances()
+    changes = compare_with_claims(before, after, given)[0]
+    changes += compare_definitions(before.definitions, after.definitions, given)[0]
+    return {change.key for change in changes if change.key}
+
+
 def compare_states(
     before: StateRecorded, after: StateRecorded, kind: RunKind
 ) -> tuple[list[DataChange], list[Claim]]:
     """Return the differences between two states, and the claims that they support."""
+    # Another cluster has its own identifiers.
+    names = {} if after.moment is Moment.RESTORED else new_names(before.data, after.data)
+    earlier = with_names(before.data, names)
     circumstances = Circumstances(
         elapsed=after.t - before.t + max((a.seconds for a in before.activity), default=0),
         earlier=before.activity,
         later=after.activity,
         expected=before.expected_losses,
+        accepted=before.accepted_losses,
         absent=after.absent,
         strict=not kind.records_changes,
         restored=after.moment is Moment.RESTORED,
         wiped=after.wiped,
+        doubt=Attribution(earlier, after.data, after.evidence).doubt if after.evidence else None,
     )
-    changes, claims = compare_with_claims(before.data, after.data, circumstances)
-    further = compare_definitions(before.data.definitions, after.data.definitions, circumstances)
+    changes, claims = compare_with_claims(earlier, after.data, circumstances)
+    further = compare_definitions(earlier.definitions, after.data.definitions, circumstances)
+    renames = [
+        DataChange(Effect.CHANGED, f"the {' '.join(key)} was renamed to {name}")
+        for key, name in names.items()
+    ]
     # Counts change all the time, so a summary shows the changed definitions first.
-    changes = sorted(further[0] + changes, key=lambda change: [*Effect].index(change.effect))
+    changes = sorted(
+        renames + further[0] + changes, key=lambda change: [*Effect].index(change.effect)
+    )
     claims += further[1]
     down = [DataChange(Effect.DEGRADED, f"{node} is not running", node) for node in after.down]
     if down:

@@ -19,10 +19,14 @@ from raftfleet.features.replicas.events import ReplicasSampled
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.history_events import Moment, StateRecorded
+from raftfleet.project.unused_settings import warn_once
 from raftfleet.reasons import Cause, Reason
 from raftfleet.workload.participants import Participant
 
 from .comparison import DAMAGE, changes_between, new_findings
+from .eviction import EvictionRecorder
+from .evidence import EvidenceCollector
+from .exceptions import permitted_losses, unmatched
 
 if TYPE_CHECKING:
     import threading
@@ -78,6 +82,13 @@ class StateGate(Participant):
         self._touched: set[str] = set()
         self._has_begun = self._overlaps = self._has_timed_out = self._is_wiped = False
         self._absent: tuple[str, ...] = ()
+        self._evidence = EvidenceCollector(reader)
+        self._attributes = (
+            settings.attributes_deletions
+            and drill.run_kind.records_changes
+            and reader.defines("state_log")
+        )
+        self._read_until = math.inf
         self._restored_cluster = ""
         self._restored_keys: ev.RestoreRead | None = None
 
@@ -89,6 +100,7 @@ class StateGate(Participant):
             yield Reason(f"after an earlier drill, {self.obstacle}", Cause.LEFT_DAMAGED)
             return
         self._first = [(self._control.now, self._reader.data())]
+        self._read_until = self._control.now
         self._control.recorder.subscribe(self._note)
         try:
             with ThreadPoolExecutor(1, "state") as pool:
@@ -98,6 +110,7 @@ class StateGate(Participant):
             self._control.recorder.unsubscribe(self._note)
 
     def _note(self, event: ev.Event) -> None:
+        self._evidence.note(event)
         if isinstance(event, ev.WaitEnded):
             self._has_timed_out = not event.met
         elif isinstance(event, ev.RecoveryAwaited):
@@ -112,8 +125,10 @@ class StateGate(Participant):
     def prepare(self, traffic: Traffic) -> None:
         """Leave the application time to show its own deletions, unless the cluster is empty."""
         data = self._first[0][1]
-        has_objects = any((entry.unit, entry.count) != ("keys", 0) for entry in data.objects)
-        traffic.needs_baseline |= bool(has_objects or data.unlisted or data.unchecked)
+        traffic.needs_baseline |= bool(_has_objects(data) or data.unlisted or data.unchecked)
+        if self._reader.defines("state_eviction"):
+            evictions = EvictionRecorder(self._reader, self._control.recorder)
+            traffic.on_read_back.append(evictions.after_read_back)
 
     def begin(self) -> str:
         """Record the state before the first fault, with the application's own deletions."""
@@ -123,19 +138,28 @@ class StateGate(Participant):
             readings.append((self._control.now, self._reader.data()))
             # A busy node can miss one request.
             data = min((d for _, d in readings), key=lambda d: d.failed_readings)
+            if data is not readings[0][1]:
+                self._read_until = self._control.now
         while len(readings) < _READINGS and activity_in(readings) and self._pause():
             readings.append((self._control.now, self._reader.data()))
+        accepted = self._settings.accepted_losses
+        for pattern in unmatched((*self._settings.expected_losses, *accepted), data):
+            warn_once(
+                f"the declared loss of {pattern!r} has no effect, because no compared object has that name"
+            )
         self._before = self._control.recorder.record(
             replace(
                 configuration,
                 fail_on_regression=self._settings.fail_on_regression,
                 expected_losses=self._settings.expected_losses,
+                accepted_losses=(*accepted, *permitted_losses(self._control.recorder)),
                 compares=self._settings.compares,
                 data=data,
                 activity=activity_in(readings),
                 absent=tuple(n for n in self._control.cluster.names if n not in self._running),
             )
         )
+        self._evidence.begin(data, self._read_until)
         self._has_begun = True
         return ""
 
@@ -161,6 +185,8 @@ class StateGate(Participant):
                 self.obstacle = self._compare_replicas(is_final=False)
                 if not self.obstacle:
                     self._touched = set()
+                    if self._attributes and _has_objects(self._before.data):
+                        self._evidence.verify_disturbed(state.data)
         if self.obstacle:
             raise TaskError(f"no further node is touched, because {self.obstacle}")
         self._touched.update(nodes)
@@ -239,7 +265,7 @@ class StateGate(Participant):
             expected = sorted(self._running - {*self._absent})
             down = [name for name in expected if nodes[name].process is ProcessState.DOWN]
         readings[:] = [*readings[-_KEPT:], (control.now, data)]
-        return StateRecorded(
+        state = StateRecorded(
             t=control.now,
             state={},
             moment=moment,
@@ -249,6 +275,10 @@ class StateGate(Participant):
             absent=self._absent,
             wiped=self._is_wiped,
         )
+        if self._attributes and any(change.key for change in self._damage(state)):
+            excluded = {*self._absent, *control.recorder.cluster_state.witnesses}
+            return replace(state, evidence=self._evidence.collect(data, self._running - excluded))
+        return state
 
     def _with_configuration(self, state: StateRecorded) -> StateRecorded:
         """Add the settings and findings, once no finding is new or their deadline has passed."""
@@ -277,6 +307,10 @@ class StateGate(Participant):
     def _pause(self) -> bool:
         """Wait until the next reading is due. Return False if the run was interrupted."""
         return not self._stop.wait(_PERIOD)
+
+
+def _has_objects(data: DataState) -> bool:
+    return any((entry.unit, entry.count) != ("keys", 0) for entry in data.objects)
 
 
 def _patience(state: StateRecorded, damage: Collection[DataChange], timeout: float) -> float:

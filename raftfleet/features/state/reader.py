@@ -2,22 +2,29 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
 from raftfleet.audit import Target, collect, evaluate
 from raftfleet.audit.client_probes import ClientHosts
+from raftfleet.audit.collect import local_states, read_facts
+from raftfleet.audit.user_data import parsed_fact
+from raftfleet.errors import RaftfleetError
 from raftfleet.history.audit_state import state_of
 from raftfleet.journal.audit import Gap
+from raftfleet.journal.deletions import EvictionCounters, ReplicaEvidence, ReplicatedLog
 from raftfleet.journal.history_events import StateRecorded
 from raftfleet.journal.user_data import DataState
 from raftfleet.project.audit_settings import accepted_findings, application_hosts, is_audit_enabled
 from raftfleet.project.cluster_variables import cluster_names
+from raftfleet.systems.protocol import AccessError, needed
 
 from .read_state import read_state
 
 if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
     from raftfleet.cluster import Control
     from raftfleet.drills.declaration import Declaration
     from raftfleet.journal.events import RestoreRead
@@ -27,6 +34,9 @@ if TYPE_CHECKING:
     from .settings import StateSettings
 
 __all__ = ["StateReader"]
+
+_TIMEOUT: Final = 5.0
+_OPAQUE_SUPERVISORS: Final = {"commands": "the start or stop command", "pod": "a hook of the pod"}
 
 
 class StateReader:
@@ -64,13 +74,60 @@ class StateReader:
 
     def data(self, *, with_replicas: bool = False) -> DataState:
         """Return the nodes' health and the user's objects. ``with_replicas`` prepares `replicas`."""
-        writes = self._control.writes
-        own_keys = sorted(
-            {*(writes.traffic.keys if writes.traffic else ()), *writes.participants.keys}
-        )
         return self._data(
-            replace(self._target, own_keys=own_keys, replicas="once" if with_replicas else None)
+            replace(self._with_own_keys(), replicas="once" if with_replicas else None)
         )
+
+    def _with_own_keys(self) -> Target:
+        writes = self._control.writes
+        own_keys = {*(writes.traffic.keys if writes.traffic else ()), *writes.participants.keys}
+        return replace(self._target, own_keys=sorted(own_keys))
+
+    def defines(self, name: str) -> bool:
+        """Return whether the product has replaced the default of a fact, which is none."""
+        return self._only_data.facts[name].value.strip("{} ") != "none"
+
+    def local_data(self, nodes: Collection[str]) -> dict[str, DataState]:
+        """Return the user's objects in the local data of each of these nodes."""
+        return local_states(self._with_own_keys(), self._only_data, nodes)
+
+    def logs(
+        self, nodes: Collection[str], marker: str, restarted: Collection[str]
+    ) -> dict[str, ReplicaEvidence]:
+        """Return each node's `state_log`, whether it has the marker, and the hooks of its restart."""
+        facts = read_facts(self._target, self._only_data, nodes, "state_log")
+        units = read_facts(self._target, self._only_data, restarted, "supervisor", "state_hooks")
+        replicas = {}
+        for node, (outcome,) in facts.items():
+            supervisor, in_unit = units.get(node, ("", None))
+            log = parsed_fact(outcome, ReplicatedLog, "state_log") or ReplicatedLog()
+            hooks = parsed_fact(in_unit, tuple[str, ...], "state_hooks") or ()
+            if supervisor in _OPAQUE_SUPERVISORS:
+                hooks = (_OPAQUE_SUPERVISORS[supervisor],)
+            if isinstance(log, str):
+                replicas[node] = ReplicaEvidence(error=log)
+            elif isinstance(hooks, str):
+                replicas[node] = ReplicaEvidence(error=hooks)
+            elif (missing := self.missing_keys(node, [marker])) is None:
+                replicas[node] = ReplicaEvidence(error="cannot read its test keys")
+            else:
+                replicas[node] = ReplicaEvidence(log=log, hooks=hooks, has_marker=not missing)
+        return replicas
+
+    def evictions(self) -> dict[str, EvictionCounters]:
+        """Return the counters of the running nodes that are configured to evict any key."""
+        facts = read_facts(self._target, self._only_data, self._control.view.up, "state_eviction")
+        parsed = {n: parsed_fact(facts[n][0], EvictionCounters, "state_eviction") for n in facts}
+        return {n: entry for n, entry in parsed.items() if isinstance(entry, EvictionCounters)}
+
+    def missing_keys(self, node: str, keys: Sequence[str]) -> set[str] | None:
+        """Return those of the test keys that a node does not have, or None if it cannot be read."""
+        system, access = self._control.system, self._control.cluster.access(node)
+        try:
+            values = needed(system.writes, "writes", system).read(access, keys, timeout=_TIMEOUT)
+        except (AccessError, RaftfleetError):
+            return None
+        return {key for key in keys if values.get(key) is None}
 
     def restored_data(self, name: str, read: RestoreRead) -> DataState:
         """Return the same for a restored cluster, in which ``read`` has found the drill's keys."""

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
+from raftfleet.project.accepted_failures import accepted_losses
 from raftfleet.session.feature_run import FeatureRun
 from raftfleet.workload.participants import Participant
 
@@ -32,6 +35,10 @@ class StateRun(FeatureRun):
     def join(self, control: Control, drill: Declaration) -> StateGate:
         """Return the drill's gate."""
         settings = read_settings(self.run.fleet)
+        accepted = accepted_losses(
+            self.run.fleet, drill.id, self.run.clock.wall(), observes=drill.observes
+        )
+        settings = replace(settings, accepted_losses=accepted)
         reader = StateReader(self.run, control, drill, settings)
         gate = StateGate(control, drill, reader, settings, self.run.signals.stop)
         gate.obstacle = self._latest.obstacle if self._latest else ""

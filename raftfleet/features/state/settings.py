@@ -15,11 +15,13 @@ __all__ = ["StateSettings", "read_settings"]
 
 
 class StateSettings(Record, frozen=True, kw_only=True):
-    """The values of the variables in this feature's declaration, and `raft_fail_on_regression`."""
+    """The values of the variables in this feature's declaration, and of related settings."""
 
     compares: bool = True
+    attributes_deletions: bool = True
     timeout: float | None = None
     expected_losses: tuple[str, ...] = ()
+    accepted_losses: tuple[str, ...] = ()
     fail_on_regression: bool = False
 
 
@@ -28,6 +30,7 @@ def read_settings(fleet: Fleet) -> StateSettings:
     timeout, _ = cluster_variable(fleet, "raft_state_timeout")
     return StateSettings(
         compares=cluster_switch(fleet, "raft_compare_state", default=True),
+        attributes_deletions=cluster_switch(fleet, "raft_attribute_deletions", default=True),
         timeout=None if timeout is None else limit(timeout, "`raft_state_timeout`").seconds,
         expected_losses=cluster_names(fleet, "raft_expected_losses"),
         fail_on_regression=cluster_switch(fleet, "raft_fail_on_regression", default=False),

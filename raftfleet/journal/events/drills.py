@@ -111,13 +111,15 @@ class Acceptance(msgspec.Struct, frozen=True, kw_only=True):
     """An entry of `accepted_failures`: a known failure that does not fail `raftfleet validate`.
 
     It is valid up to and including the day ``expires``. It covers the violations of ``check`` in
-    ``drill``, or those of all checks if ``check`` is empty.
+    ``drill``, or those of all checks if ``check`` is empty. An entry with ``items`` covers no
+    violation. The drill expects the loss of these objects instead.
     """
 
     drill: str
     reason: str
     expires: dt.date
     check: str = ""
+    items: tuple[str, ...] = ()
 
 
 class FailuresAccepted(Event, frozen=True, kw_only=True, tag="drill.failures_accepted"):

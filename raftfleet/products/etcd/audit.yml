@@ -126,6 +126,7 @@ facts:
     function: etcd.connected_members
   connected_voters: {once: true, value: "members | rejectattr('learner') | selectattr('id', 'in', connected_members) | list | length"}
   state_accounts: {once: true, adapter: accounts}
+  state_log: {function: etcd.replicated_log}
 
 rules:
   alarm-active:

@@ -25,7 +25,7 @@ from .leased_keys import read_leased_keys
 if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access
 
-__all__ = ["read_key_space"]
+__all__ = ["read_key_space", "replicated_log"]
 
 _OWN: Final = b"raftfleet-"
 _PREFIX: Final = re.compile(rb"raftfleet-|(/registry/|/)?[!-.0-9;-~]{1,64}[/:]")
@@ -75,6 +75,17 @@ def read_key_space(at: Access, timeout: float) -> list[dict[str, object]]:
     except AuthenticationError:
         needs = "a role that can read all keys"
         raise UnknownFactError("etcd_user is not permitted to count the keys", needs) from None
+
+
+def replicated_log(exposition: str) -> dict[str, object]:
+    """Return the fact `state_log`, given the member's metrics."""
+    return {
+        "kinds": ["key space", "key prefix", "user", "role"],
+        "drops_empty": True,
+        "has_seeded": bool(
+            re.search(r"(?m)^etcd_network_snapshot_send_success\S* [1-9]", exposition)
+        ),
+    }
 
 
 class _Census:

@@ -214,6 +214,7 @@ facts:
     needs: *tables
     ask: {sql: {file: scripts/schema.sql}}
     value: Galera.schema(answer)
+  state_log: {function: galera.replicated_log}
   state_omissions:
     applies: in_procedure
     value: "{'AUTO_INCREMENT counters': 'each node has its own, and a state transfer can lower them'}"
@@ -222,6 +223,7 @@ rules:
   unreplicated-tables:
     about: Tables use a storage engine on disk that Galera does not replicate, such as MyISAM or Aria.
     kind: data
+    acceptable: true
     for_each: engine_tables | rejectattr(1, 'equalto', 'MEMORY')
     item: item[0]
     critical: true
@@ -237,6 +239,7 @@ rules:
   memory-tables:
     about: Tables use the MEMORY engine, whose rows are neither stored nor replicated.
     kind: data
+    acceptable: true
     for_each: engine_tables | selectattr(1, 'equalto', 'MEMORY')
     item: item[0]
     critical: true
@@ -248,6 +251,7 @@ rules:
   table-without-primary-key:
     about: Tables have no primary key.
     kind: data
+    acceptable: true
     for_each: keyless_tables
     evidence: the table {{ item }} has no primary key
     consequence: other nodes scan the table for each changed row, which can stall all writes, and Galera does not support DELETE on it
@@ -299,6 +303,7 @@ rules:
   weight-in-one-zone:
     about: One zone holds at least half of the cluster's weight. Without `raft_zone`, each `gmcast.segment` counts as a zone.
     kind: placement
+    acceptable: true
     # `quorum-in-one-zone` covers declared zones with equal weights.
     applies: >-
       nodes | groupby('site') | length > 1
@@ -354,6 +359,7 @@ rules:
   commits-not-synced:
     about: InnoDB does not sync its log at each commit.
     kind: data
+    acceptable: true
     when: galera_flush_log | int not in [1, 3]
     evidence: innodb_flush_log_at_trx_commit is {{ galera_flush_log }}
     consequence: a power loss of all nodes loses the last second of acknowledged writes

@@ -11,7 +11,7 @@ import msgspec
 from raftfleet.systems.facts.unknown import UnknownFactError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator, Mapping, Sequence
 
 _HEALTHY: Final = {
     "wsrep_on": "ON",
@@ -73,6 +73,19 @@ def objects(
         members = int(readiness["wsrep_cluster_size"])
         entries.append({"kind": "component", "name": "Primary", "in_sync": members})
     return entries
+
+
+def replicated_log(
+    objects: Sequence[Mapping[str, Any]], server: Mapping[str, str]
+) -> dict[str, Any]:
+    """Return the fact `state_log`. Galera replicates all DDL, but only the rows of InnoDB tables."""
+    return {
+        "kinds": ["database", "table", "sequence", "user", "role"],
+        "unlogged": [entry["name"] for entry in objects if entry.get("epoch") == ""],
+        "callbacks": [
+            f"`{name}`" for name in ("wsrep_notify_cmd", "init_file") if server.get(name)
+        ],
+    }
 
 
 def accounts(output: str) -> list[dict[str, Any]]:

@@ -324,6 +324,7 @@ facts:
         with: *session
   state_accounts: {once: true, function: patroni.accounts}
   state_schema: {function: patroni.schema}
+  state_log: {function: patroni.replicated_log}
 
 rules:
   slot-lost-in-failover:
@@ -331,6 +332,7 @@ rules:
       The primary has a replication slot that a replica does not have, and that Patroni would not create there. That is critical
       for a logical slot, because its consumer cannot resume.
     kind: data
+    acceptable: true
     applies: leader
     for_each: slots
     when: >-
@@ -354,11 +356,12 @@ rules:
   unlogged-tables:
     about: Unlogged tables hold data. They are not replicated.
     kind: data
+    acceptable: true
     for_each: catalog.unlogged
     evidence: the table {{ item }} is unlogged
     consequence: the table is empty after a failover, a switchover or a crash of PostgreSQL
     fix: >-
-      accept the finding if the application can rebuild the data. Otherwise run `ALTER TABLE ... SET LOGGED` on the primary as the
+      unless the application can rebuild the data, run `ALTER TABLE ... SET LOGGED` on the primary as the
       table's owner, for one table at a time, and let the replicas catch up. It blocks all access to the table while it rewrites it,
       and needs free space for twice the table's size on every node
     refuses: [failover]
@@ -443,7 +446,8 @@ rules:
   replica-not-streaming:
     about: A replica is not receiving or not replaying the primary's WAL.
     kind: data
-    when: receiver not in ['primary', 'streaming']
+    # A delayed replica reconnects only after it has replayed the WAL that it has received.
+    when: receiver not in ['primary', 'streaming'] and not (state.witness and receiver == 'not connected')
     evidence: its WAL receiver is {{ receiver }}
     consequence: the replica falls behind. Its promotion would lose writes or take long, and Patroni refuses it above `maximum_lag_on_failover`
     fix: >-
@@ -482,6 +486,7 @@ rules:
   single-dcs-endpoint:
     about: Patroni's configuration names only one member of etcd or ZooKeeper, on another host.
     kind: placement
+    acceptable: true
     applies: dcs_endpoints
     when: dcs_endpoints | length == 1 and dcs_endpoints[0] | regex_replace(':\d+$', '') not in [address, 'localhost', '127.0.0.1', '[::1]']
     evidence: "{{ dcs_kind }} has the single endpoint {{ dcs_endpoints[0] }}"

@@ -178,9 +178,10 @@ status:
   # without the DCS. The check is skipped if the user cannot read files (query_to_xml defers the privilege check until
   # the query runs).
   also:
-    standby:                       # when PostgreSQL got a synchronous standby
+    standby:                       # when PostgreSQL got a synchronous standby; on a replica, its negated `recovery_min_apply_delay`
       sql: {file: scripts/synchronous_standby_since.sql}
   sees: "[] if status == 200 and json.dcs_last_seen <= standby.answer | int else none"
+  delay: "[0, -(standby.answer | int)] | max if standby.answer is match('-?[0-9]+$') else none"
 
 # A node stays leader as long as it can renew its lock in the DCS, whether or not it reaches the other nodes.
 votes:

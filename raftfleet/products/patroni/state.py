@@ -11,10 +11,11 @@ import msgspec
 from raftfleet.systems.facts.unknown import UnknownFactError
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
 _KINDS: Final = {"r": "table", "p": "table", "m": "materialized view", "v": "view"}
 _DRILL_TABLE: Final = re.compile(r"raftfleet(_endpoint_.*)?")
+_CALLBACK: Final = re.compile(r"on_(?!reload).*|before_stop|pre_promote|recovery_end_command")
 _COPY_SLOT: Final = re.compile(r"pg_\d+_sync_.*")
 """The slot with which a subscription copies one table. PostgreSQL drops it afterwards."""
 _MANAGED_SCHEMAS: Final = ("_timescaledb_internal", "repack")
@@ -54,7 +55,9 @@ class _Line(msgspec.Struct):
     slots: list[tuple[str, str, str]] = []
 
 
-def health(health_page: Mapping[str, Any], server_health: str | None) -> str:
+def health(
+    health_page: Mapping[str, Any], server_health: str | None, state: Mapping[str, Any]
+) -> str:
     """Return why the node is not a working primary or replica, or an empty string."""
     if server_health is None:
         return f"Patroni reports the state of PostgreSQL as '{health_page['state']}'"
@@ -63,6 +66,8 @@ def health(health_page: Mapping[str, Any], server_health: str | None) -> str:
     receiver = server_health.splitlines()[0].removeprefix("receiver=")
     if receiver == "paused":
         return "WAL replay is paused"
+    if state["witness"]:  # a delayed replica reconnects only after it has replayed its WAL
+        return ""
     # The leader of a standby cluster can get its WAL from an archive.
     if receiver in {"primary", "streaming"} or health_page.get("role") == "standby_leader":
         return ""
@@ -93,6 +98,14 @@ def objects(output: str) -> list[dict[str, Any]]:
         cause = error or "only the first 200 databases that the role can connect to are read"
         raise UnknownFactError(f"cannot read every database: {cause}", partial=entries)
     return entries
+
+
+def replicated_log(scripts: Sequence[Sequence[Any]]) -> dict[str, Any]:
+    """Return the fact `state_log`. Replication slots are not in the WAL."""
+    return {
+        "kinds": ["database", *_KINDS.values(), "sequence", "role"],
+        "callbacks": [f"Patroni's `{name}`" for name, _ in scripts if _CALLBACK.fullmatch(name)],
+    }
 
 
 def _entry(relation: _Relation, catalog: _Line) -> dict[str, Any]:

@@ -159,6 +159,7 @@ rules:
   classic-queues:
     about: A durable classic queue is stored on one node. RabbitMQ 4 ignores mirroring policies.
     kind: data
+    acceptable: true
     for_each: queues.fragile
     item: Rabbitmq.queue_name(item)
     when: item.kind == 'classic queue'
@@ -208,6 +209,7 @@ rules:
   queue-majority-in-one-zone:
     about: The cluster survives the loss of a zone, but a quorum queue or a stream has half of its members or more there.
     kind: placement
+    acceptable: true
     applies: nodes | selectattr('declared_zone') | list and not single_points
     for_each: queues.placements
     item: Rabbitmq.queue_name(item)

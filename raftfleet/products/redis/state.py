@@ -25,6 +25,7 @@ _DATABASE: Final = re.compile(
 )
 _IGNORED: Final = re.compile(r"#|sanitize-payload")
 """The hash of a password, and a default flag that a restart can add to an ACL user."""
+_EMPTY_AOF_BYTES: Final = 1000
 _MANY_KEYS: Final = 100
 _LONG_TTL_MILLISECONDS: Final = 12 * 3600 * 1000
 
@@ -80,6 +81,36 @@ def databases(response: str, info: Mapping[str, str]) -> list[dict[str, Any]]:
                 }
             )
     return entries
+
+
+def replicated_log(info: Mapping[str, str], sentinel_words: str) -> Json:
+    """Return the fact `state_log`. ACL users are not replicated, and eviction also uses the log."""
+    scripts = re.findall(r" ((?:notification|client-reconfig)-script) ", sentinel_words)
+    return {
+        "kinds": [] if _can_evict_any_key(info) else ["database"],
+        "drops_empty": True,
+        "has_seeded": int(info["sync_full"]) > 0,
+        "callbacks": [f"Sentinel's `{name}`" for name in scripts],
+    }
+
+
+def eviction_counters(
+    command_statistics: str, info: Mapping[str, str], *, in_procedure: bool
+) -> Json:
+    """Return the fact `state_eviction`, given the response to `INFO commandstats`."""
+    flushes = re.findall(r"cmdstat_(?:flushall|flushdb|swapdb):calls=(\d+)", command_statistics)
+    # A promoted replica has its data from the former master.
+    is_promoted = bool(re.search(r"cmdstat_(slaveof|replicaof):calls=[1-9]", command_statistics))
+    is_source = info["role"] == "master" or int(info["sync_full"]) > 0
+    # A procedure can have replaced the append-only file with an older copy.
+    has_loaded_aof = not in_procedure and int(info.get("aof_base_size", 0)) > _EMPTY_AOF_BYTES
+    return {
+        "policy": f"maxmemory-policy {info['maxmemory_policy']}",
+        "process": info["run_id"][:8],
+        "evicted": int(info["evicted_keys"]),
+        "flushes": sum(map(int, flushes)),
+        "replaced_data": is_source and not (is_promoted or has_loaded_aof),
+    }
 
 
 def accounts(response: str) -> list[Json]:

@@ -145,6 +145,8 @@ facts:
     ask: {tree: acls /}
     value: Zookeeper.accounts(answer, subtrees)
     needs: a `zookeeper_user` with the permission READ on / and its children
+  # A container is deleted with its last child, and a new leader can send its snapshot to the followers.
+  state_log: "{'kinds': ['znode'], 'drops_empty': true, 'has_seeded': leader}"
   state_omissions:
     applies: in_procedure
     value: "{'ACLs of deeper znodes': 'only those of / and its children are read'}"

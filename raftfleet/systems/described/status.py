@@ -49,6 +49,7 @@ class StatusView:
         self._lookup = {"node_id": node, "node_ids": self._find_all, "prometheus": prometheus}
         self.responses: Sequence[Response] = ()
         """The latest responses to ``queries``."""
+        self._delay: int | None = None
         self._groups = None
         if part := self._part.groups:
             constants = (self._lookup, client.variables)
@@ -108,6 +109,10 @@ class StatusView:
         is_leader, term = result.holds(part.leader), result.number(part.term)
         role = None if is_leader is None else Role.LEADER if is_leader else Role.FOLLOWER
         sees = result.value(part.sees)
+        cannot_lead = result.text(part.cannot_lead) or None
+        if (delay := result.number(part.delay)) is not None:  # a starting node may not report it
+            self._delay = delay or None
+        is_delayed = bool(self._delay and cannot_lead and not is_leader)
         if part.takes_writes:
             leader, serves = "", result.holds(part.takes_writes)
             role = None if serves is None else Role.PEER if serves else Role.WAITING
@@ -119,7 +124,8 @@ class StatusView:
             latest = "" if self._latest.leader == node.id else self._latest.leader
             leader = self._find(result.text(part.follows)) if part.follows else latest
             followed = self._latest.follows(node.id, leader)
-            term = term if part.term else followed
+            # A delayed replica reaches a new term only after its delay.
+            term = term if part.term and not is_delayed else followed
         if (learner := result.holds(part.learner)) is not None:
             self._members.set_voter(node.id, votes=not learner)
         if learner or (role is Role.FOLLOWER and node.id in self._members.learners):
@@ -135,8 +141,9 @@ class StatusView:
             history=result.text(part.history) or None,
             sees=None if sees is None else self._ids("sees", sees),
             no_failover=result.text(part.no_failover) or None,
-            cannot_lead=result.text(part.cannot_lead) or None,
-            witness=bool(result.holds(part.witness)),
+            cannot_lead=cannot_lead,
+            witness=is_delayed or bool(result.holds(part.witness)),
+            delay=self._delay,
         )
 
     def _note_members(self, result: Expressions) -> None:

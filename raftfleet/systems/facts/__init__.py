@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["MODULES", "function_named"]
 
-_SHARED: Final = ("general", "identities", "peers", "replicas", "start", "tls")
+_SHARED: Final = ("general", "hooks", "identities", "peers", "replicas", "start", "tls")
 _PRODUCT_FILES: Final = ("facts.py", "facts/[!_]*.py", "start*.py", "state.py")
 
 MODULES: Final = {

@@ -46,6 +46,12 @@ class Drill:
     now = property(lambda self: self.story.now)
     cluster_state = property(lambda self: fold(self.story.journal(ended=False).events))
 
+    def defines(self, _):
+        return False
+
+    def journal(self):
+        return self.story.journal(ended=False)
+
     def replicas(self):
         return readings_of(*self.replica_data)
 

@@ -111,3 +111,24 @@ def test_failsafe_mode_is_read_from_the_dynamic_configuration(
     settings = patroni.own_settings(saying(node("n1"), answer, 200), timeout=1)
     assert settings["patroni_failsafe_mode"] is expected
     assert patroni.votes(node("n1", **settings)).failsafe is expected
+
+
+@pytest.mark.parametrize(
+    ("answers", "nofailover", "expected"),
+    [
+        (["-3600", "FATAL"], True, (3600, True)),
+        (["-3600"], False, (3600, False)),
+        (["-3600", "0"], True, (None, False)),
+    ],
+)
+def test_only_a_delayed_replica_that_cannot_be_promoted_is_not_awaited(
+    answers, nofailover, expected
+) -> None:
+    patroni, responses = system_named("patroni"), iter(answers)
+    patroni.check([node("n1"), node("n2")])
+    page = json.dumps({"role": "replica", "timeline": 1, "tags": {"nofailover": nofailover}})
+    at = saying(
+        node("n1"), lambda query: page if isinstance(query, HttpQuery) else next(responses), 503
+    )
+    *_, status = (patroni.status(at, timeout=1)["patroni"] for _ in answers)
+    assert (status.delay, status.witness) == expected

@@ -471,7 +471,11 @@ def test_a_restart_is_advised_only_if_the_node_would_rejoin(setting: str, safe: 
 )
 @pytest.mark.covers("health")
 def test_health(page: dict[str, str], output: str, error: str) -> None:
-    given = node(health_page=json.dumps({"state": "running"} | page), server_health=output)
+    given = node(
+        health_page=json.dumps({"state": "running"} | page),
+        server_health=output,
+        state={"witness": False},
+    )
     assert error in given["health"] if error else given["health"] == ""
 
 

@@ -58,4 +58,6 @@ def _lost(endpoint: EndpointResult) -> str:
         return f"LOST {endpoint.lost + endpoint.lost_as_configured} {of}"
     if endpoint.lost_as_configured:
         return f"lost {endpoint.lost_as_configured} {of} as configured"
+    if endpoint.evicted:
+        return f"{endpoint.evicted} {of} evicted"
     return "lost writes not known" if endpoint.lost is None else f"lost none {of}"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from typing import Any, Final
 
 import msgspec
@@ -10,8 +11,17 @@ import msgspec
 from raftfleet.systems.facts.unknown import UnknownFactError
 
 _PUBLIC: Final = ("0", "PUBLIC", False, "")
+_KINDS: Final = {"m": "materialized view", "v": "view", "S": "sequence"}
 _SEQ_LOG_VALS: Final = 32
 """The WAL advances a sequence by this many extra values, so a standby is ahead of its former primary."""
+
+
+class _Relation(msgspec.Struct, array_like=True):
+    oid: str
+    relkind: str
+    name: str
+    relfilenode: str
+    deleted: int
 
 
 class _Line(msgspec.Struct):
@@ -19,6 +29,8 @@ class _Line(msgspec.Struct):
 
     database: str = ""
     started: str = ""
+    oid: str = ""
+    relations: list[_Relation] = []
     tables: dict[str, int] | None = None
     grants: dict[str, int] = {}
     sequences: list[tuple[str, str, str, int, int, bool]] = []
@@ -62,6 +74,7 @@ def schema(definitions_output: str) -> dict[str, Any]:
     values = {(line.database, oid): pair for line in lines for oid, pair in line.values.items()}
     sequences = []
     for database, catalog in catalogs.items():
+        files = {relation.oid: relation.relfilenode for relation in catalog.relations}
         for oid, name, table, increment, cache, repeats in catalog.sequences:
             last, first = values.get((database, oid), (None, None))
             sequences.append(
@@ -74,6 +87,7 @@ def schema(definitions_output: str) -> dict[str, Any]:
                     "cache": cache,
                     "repeats": repeats,
                     "unused": last is None and (database, oid) in values,
+                    "generation": files.get(oid, ""),
                 }
             )
     tables = {database: catalog.tables for database, catalog in catalogs.items()}
@@ -83,4 +97,22 @@ def schema(definitions_output: str) -> dict[str, Any]:
         "incomplete": incomplete,
         "server": max(line.started for line in lines),
         "logged_ahead": _SEQ_LOG_VALS,
+        "ids": _identifiers(catalogs) | {"role": {name: oid for oid, name, *_ in lines[-1].roles}},
+        "deleted": {
+            f"{database}.{relation.name}": relation.deleted
+            for database, catalog in catalogs.items()
+            for relation in catalog.relations
+            if relation.deleted
+        },
     }
+
+
+def _identifiers(catalogs: dict[str, _Line]) -> dict[str, dict[str, str]]:
+    """Return the OIDs of the databases and relations, by kind and name."""
+    ids = defaultdict[str, dict[str, str]](dict)
+    for database, catalog in catalogs.items():
+        ids["database"][database] = catalog.oid
+        for relation in catalog.relations:
+            kind = _KINDS.get(relation.relkind, "table")
+            ids[kind][f"{database}.{relation.name}"] = f"{catalog.oid}/{relation.oid}"
+    return dict(ids)

@@ -11,7 +11,7 @@
 
   # The checksums contain no OIDs, which a restore changes. Printing an expression that names a column would lock its table.
   catalog="WITH relations AS (
-      SELECT c.oid, relkind, relpersistence, relrowsecurity, relowner, relacl, concat(nullif(nspname, 'public') || '.', relname) AS name
+      SELECT c.oid, relkind, relfilenode, relpersistence, relrowsecurity, relowner, relacl, concat(nullif(nspname, 'public') || '.', relname) AS name
       FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
       WHERE c.oid >= 16384 AND relkind IN ('r', 'p', 'm', 'v', 'S') AND relpersistence <> 't' AND relname !~ '^raftfleet(_endpoint_.*)?\$'
     ), parts(oid, part) AS (
@@ -37,6 +37,8 @@
       'started', extract(epoch FROM pg_postmaster_start_time())::text,
       'tables', (SELECT coalesce(json_object_agg(name, checksum), '{}') FROM (
         SELECT name, sum(hashtext(part)) AS checksum FROM relations JOIN parts USING (oid) WHERE relkind <> 'S' GROUP BY 1) t),
+      'oid', (SELECT oid::text FROM pg_database WHERE datname = current_database()),
+      'relations', ARRAY(SELECT json_build_array(oid::text, relkind, name, relfilenode::text, pg_stat_get_tuples_deleted(oid)) FROM relations),
       'grants', (SELECT coalesce(json_object_agg(grantee, checksum), '{}') FROM (
         SELECT grantee, sum(hashtext(concat(name, privilege_type, is_grantable))) AS checksum
         FROM acls, aclexplode(CASE WHEN cardinality(acl) > 0 THEN acl END) WHERE grantee <> owner GROUP BY 1) g),

@@ -1,5 +1,7 @@
 SELECT CASE
-WHEN pg_is_in_recovery() OR NOT has_function_privilege('pg_read_file(text,bigint,bigint,boolean)', 'execute') THEN 0
+WHEN pg_is_in_recovery()
+THEN -ceil(extract(epoch FROM coalesce(current_setting('recovery_min_apply_delay', true), '0')::interval))
+WHEN NOT has_function_privilege('pg_read_file(text,bigint,bigint,boolean)', 'execute') THEN 0
 WHEN query_to_xml($$
 SELECT lower(coalesce(pg_read_file('patroni.dynamic.json', 0, 1000000, true)::json ->> 'synchronous_mode', ''))
 NOT IN ('on', 'true', 'yes', '1', 'quorum') $$, false, false, '')::text LIKE '%true%' THEN 0

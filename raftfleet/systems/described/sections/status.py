@@ -147,6 +147,8 @@ class StatusSection(Keys, heading="`status`"):
     """The reason why no failover would happen: `'paused' if json.pause else none`. Drills then inject no fault, unless another node reports no such reason."""
     cannot_lead = key(result)
     """The reason why this node cannot become leader. If no follower can, no fault is injected into the leader."""
+    delay = key(result)
+    """The seconds by which a replica is configured to apply its log late. With `cannot_lead`, it is treated like a `witness`, and the verdict reports its data as not verified."""
     not_ready = key(result)
     """The reason why a running node takes no part in the cluster: `'it is sealed' if json.sealed else none`. Such a node is not up, and does not count for the quorum."""
 

@@ -1,0 +1,94 @@
+"""Decides whether a client has deleted the data that is missing after a fault.
+
+A fault loses data by rolling back or diverging from the replicated log, whereas a client deletes
+through that log. A marker that follows the data in the log rules out a rollback. A replica that no
+fault has affected rules out a defective restart or snapshot.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from .data_counts import durable_counts
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.journal.deletions import DeletionEvidence, Key
+    from raftfleet.journal.user_data import DataState
+
+__all__ = ["Attribution"]
+
+
+class Attribution:
+    """Applies the evidence of a drill to the apparent losses between two states."""
+
+    def __init__(self, before: DataState, after: DataState, evidence: DeletionEvidence) -> None:
+        self._before, self._after, self._evidence = before, after, evidence
+        self._old, self._new = ({e.key: e for e in state.objects} for state in (before, after))
+        self._lost = {node: {*replica.lost} for node, replica in evidence.replicas.items()}
+
+    def doubt(self, key: Key) -> str:
+        """Return why a loss cannot be attributed to a client, or "" if a client has deleted it."""
+        return next(self._general_doubts(), "") or next(self._doubts_about(key), "")
+
+    def _general_doubts(self) -> Iterator[str]:
+        evidence = self._evidence
+        if evidence.commands:
+            yield f"{evidence.commands[0]} can have deleted it"
+        if not (evidence.marker and evidence.replicas):
+            yield "no test write preceded the first fault, so a rollback cannot be ruled out"
+        for node, replica in evidence.replicas.items():
+            if replica.error:
+                yield f"{node} could not be examined: {replica.error}"
+            if not replica.has_marker:
+                yield f"{node} is also missing a test write from before the first fault"
+            for command in (*replica.hooks, *replica.log.callbacks):
+                yield f"{command} on {node} can have deleted it"
+            if replica.restarted and replica.log.has_seeded:
+                yield f"the other nodes can have copied their data from {node} after its restart"
+
+    def _doubts_about(self, key: Key) -> Iterator[str]:
+        (kind, name), old, replicas = key, self._old.get(key), self._evidence.replicas
+        for log in (replica.log for replica in replicas.values()):
+            if kind not in log.kinds or name in log.unlogged:
+                yield "the replicated log does not protect it"
+            if log.drops_empty and old and old.count != 0 and not old.durable:
+                yield "the product can remove it together with its last expiring item"
+        # A node that never had the object cannot show who deleted it.
+        holders = self._holders(key) or replicas.keys()
+        unaffected = [
+            node
+            for node, replica in replicas.items()
+            if node in holders and not replica.disturbed and key not in replica.lost_earlier
+        ]
+        if not any(key in self._lost[node] for node in unaffected):
+            yield "no replica that the faults did not affect confirms the deletion"
+        for node, replica in () if self._is_recorded(key) else replicas.items():
+            if key not in self._lost[node] and key not in replica.consistent:
+                yield f"{node} does not confirm the deletion"
+
+    def _holders(self, key: Key) -> set[str]:
+        """Return the nodes that had an object, or no node if it was listed for the whole cluster."""
+        if old := self._old.get(key):
+            return self._before.holders_of(old)
+        if listed := self._before.definitions:
+            return {node for node in listed.listed_by if node and key in listed.accounts_on(node)}
+        return set()
+
+    def _is_recorded(self, key: Key) -> bool:
+        """Return whether the product has counted the deleted items, or a sequence's restart."""
+        earlier, later = self._before.definitions, self._after.definitions
+        if not (earlier and later):
+            return False
+        old, new = self._old.get(key), self._new.get(key)
+        if not (old and new):
+            sequences = (*(earlier.sequences or ()), *(later.sequences or ()))
+            return len({s.generation for s in sequences if s.key == key and s.generation}) > 1
+        counts = durable_counts(old, new)
+        if not counts or earlier.deleted is None or later.deleted is None:
+            return False
+        deleted = later.deleted.get(old.name, 0)
+        if old.epoch == new.epoch:
+            deleted -= earlier.deleted.get(old.name, 0)
+        return 2 * deleted >= counts.before - counts.after > 0  # the counts are estimates

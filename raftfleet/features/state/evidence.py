@@ -1,0 +1,114 @@
+"""Collects the evidence with which an apparent loss can be attributed to a client."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from raftfleet.journal import events as ev
+from raftfleet.journal.deletions import DeletionEvidence
+from raftfleet.plan.dry_run_cluster import is_predictable
+
+from .comparison import apparent_losses
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from raftfleet.journal.deletions import Key
+    from raftfleet.journal.user_data import DataState
+
+    from .reader import StateReader
+
+__all__ = ["EvidenceCollector"]
+
+_STRUCTURAL: Final = {"import_role", "import_tasks", "include_role", "include_tasks", "meta"}
+
+
+class EvidenceCollector:
+    """Tracks one drill's first writes, its faults and the user's tasks, and reads each replica."""
+
+    _before: DataState
+
+    def __init__(self, reader: StateReader) -> None:
+        self._reader = reader
+        self._creates: list[ev.WriteEnded] = []
+        self._marker, self._has_begun = "", False
+        self._user_tasks: dict[int, str] = {}
+        self._commands: dict[str, None] = {}
+        self._disturbed, self._restarted, self._ever_restarted = (set[str]() for _ in range(3))
+        self._lost_earlier = defaultdict[str, set["Key"]](set)
+
+    def note(self, event: ev.Event) -> None:
+        """Process an event of the drill."""
+        match event:
+            case ev.WriteEnded(outcome="ok") if not self._has_begun and event.key == event.value:
+                self._creates.append(event)
+            case ev.NodeStopIntent() | ev.NodeExited() | ev.NodeStarted() | ev.NodeWiped():
+                for nodes in (self._disturbed, self._restarted, self._ever_restarted):
+                    nodes.add(event.node)
+            case ev.FaultIntent():
+                self._disturbed.update(event.targets)
+            case ev.OperationBegan():
+                self._disturbed.add(event.node)
+            case _:
+                self._note_command(event)
+
+    def _note_command(self, event: ev.Event) -> None:
+        match event:
+            case ev.TaskStarted():
+                if not is_predictable(
+                    {event.module.removeprefix("ansible.builtin.")} - _STRUCTURAL
+                ):
+                    self._user_tasks[event.task] = f"the drill's `{event.module}` task"
+            case ev.TaskResult() if event.task in self._user_tasks and event.status != "skipped":
+                self._commands[self._user_tasks[event.task]] = None
+            case ev.UpgradeBegan():
+                self._commands["the upgrade"] = None
+            case ev.AfterStartEnded():
+                self._commands[f"the step `{event.step}`"] = None
+
+    def begin(self, before: DataState, read_until: float) -> None:
+        """Choose the marker among the writes that followed the reading of ``before``."""
+        self._before, self._has_begun = before, True
+        self._marker = next((write.key for write in self._creates if write.sent >= read_until), "")
+
+    def verify_disturbed(self, state: DataState) -> None:
+        """Compare the nodes of a finished step with ``state``, so that they can confirm later deletions."""
+        if not self._marker or self._commands:
+            return
+        shared = apparent_losses(self._before, state)
+        for node, data in self._reader.local_data({*self._disturbed}).items():
+            if data.listed_by and data.failed_readings <= self._before.failed_readings:
+                self._lost_earlier[node] |= apparent_losses(self._before, data) - shared
+                self._disturbed.discard(node)
+                self._restarted.discard(node)
+
+    def collect(self, state: DataState, nodes: Collection[str]) -> DeletionEvidence:
+        """Return the evidence of these replicas about the apparent losses in ``state``."""
+        evidence = DeletionEvidence(marker=self._marker, commands=(*self._commands,))
+        if not self._marker or self._commands:
+            return evidence
+        losses, replicas = apparent_losses(self._before, state), {}
+        earlier = {entry.key: entry.durable or 0 for entry in self._before.objects}
+        remaining = {entry.key for entry in state.objects}
+        local_data = self._reader.local_data(nodes)
+        for node, replica in self._reader.logs(nodes, self._marker, self._ever_restarted).items():
+            counts = {entry.key: entry.count for entry in local_data[node].objects}
+            alike = {key for key in losses if (key in counts) == (key in remaining)}
+            lost = alike & apparent_losses(self._before, local_data[node])
+            low = (
+                k
+                for k in alike - lost
+                if (n := counts.get(k)) is not None and 2 * n < earlier.get(k, 0)
+            )
+            replicas[node] = replace(
+                replica,
+                lost=tuple(sorted(lost)),
+                consistent=tuple(sorted(low)),
+                disturbed=node in self._disturbed,
+                restarted=node in self._restarted,
+                lost_earlier=tuple(sorted(self._lost_earlier[node] & losses)),
+            )
+        return replace(evidence, replicas=replicas)

@@ -1,0 +1,53 @@
+"""Warns about limits and exceptions that can match nothing, and so would be ignored silently."""
+
+from __future__ import annotations
+
+from functools import cache
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from raftfleet.messages import warn
+
+from .raftfleet_toml import project_settings
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from .fleet import Fleet
+
+__all__ = ["warn_about_unused_settings", "warn_once"]
+
+
+@cache
+def warn_once(text: str) -> None:
+    """Print a warning, unless this process has printed it for an earlier drill or cluster."""
+    warn(text)
+
+
+def warn_about_unused_settings(fleet: Fleet) -> None:
+    """Warn about the tables of raftfleet.toml, and the lists of exceptions, that are never read."""
+    for text in (*_unused_tables(fleet), *_unused_lists(fleet)):
+        warn_once(text)
+
+
+def _unused_tables(fleet: Fleet) -> Iterator[str]:
+    settings = project_settings(Path())
+    names = [cluster.name for cluster in fleet.clusters] or fleet.cluster_names
+    known = {*names, *fleet.cluster_names, *(cluster.group for cluster in fleet.clusters)}
+    for name, table in settings.clusters.items():
+        unused = f"{table.mark}: the settings in [clusters.{name}] are not used, because"
+        if name not in known:
+            yield f"{unused} the inventory has no cluster with that name. Its clusters are {', '.join(names)}"
+        elif name in fleet.cluster_names and table is not settings.table_of(fleet.cluster_names):
+            yield f"{unused} [clusters.{fleet.cluster_names[0]}] is for the same cluster. Merge the two tables"
+
+
+def _unused_lists(fleet: Fleet) -> Iterator[str]:
+    hosts = [*fleet.hosts.values()]
+    for host in hosts[1:]:
+        for name in ("accepted_failures", "accepted_findings"):
+            if (entries := host.variables.get(name)) and entries != hosts[0].variables.get(name):
+                yield (
+                    f"`{name}` of the host {host.name} is not used, because it is read from the cluster's "
+                    f"first host, {hosts[0].name}. Set it on the cluster's inventory group"
+                )

@@ -1,0 +1,86 @@
+"""Eviction makes test keys unverifiable, but excuses no other loss."""
+
+from __future__ import annotations
+
+import pytest
+from msgspec.structs import replace
+
+from raftfleet.analysis.allowed_losses import AllowedLosses
+from raftfleet.analysis.takeovers import Takeover
+from raftfleet.checks import Severity, judge
+from raftfleet.journal.deletions import EvictionCounters
+from raftfleet.journal.history_events import EvictionsRead
+from raftfleet.journal.values import Interval, MayLose
+from raftfleet.products.redis.state import eviction_counters
+from raftfleet.testing.journal import Story
+from tests.analysis.test_data_changes import NODES, damage, state
+
+FULL = EvictionCounters(policy="allkeys-lfu", process="a", evicted=100)
+
+
+@pytest.mark.parametrize(
+    ("nodes", "missing", "counters", "fails"),
+    [
+        pytest.param(NODES, "ab", {"evicted": 200}, False, id="evicted"),
+        pytest.param(["n2"], "ab", {"evicted": 200}, False, id="evicted during the read-back"),
+        pytest.param(["n2"], "", {"evicted": 200}, True, id="lost on one node"),
+        pytest.param(NODES, "ab", {}, True, id="no eviction"),
+        pytest.param(NODES, "ab", {"evicted": 101}, True, id="too few evictions"),
+        pytest.param(NODES, "ab", {"evicted": 200, "flushes": 1}, True, id="flushed"),
+        pytest.param(NODES, "ab", {"process": "b", "replaced_data": True}, True, id="rolled back"),
+    ],
+)
+def test_missing_keys(nodes, missing, counters, fails) -> None:
+    story = Story().running().drill("writes-survive", "stores-equal").writer("n1")
+    for key in "cab":
+        story.write(key, "1")
+    for node in nodes:
+        story.stored[node] = {"c": "1"}
+    story.stored["requested"] = dict.fromkeys("abc", "1")
+    story.writer_stops("n1").let(1).read()
+    story.record(
+        EvictionsRead(
+            round=1,
+            missing=(*missing,),
+            before={"n1": FULL},
+            after={"n1": replace(FULL, **counters)},
+        )
+    )
+    (drill,) = judge(story.end().journal()).drills
+    assert (bool(drill.of(Severity.VIOLATION)), drill.stores.evicted) == (fails, not fails)
+
+
+def test_a_write_that_the_new_leader_did_not_receive_was_not_evicted() -> None:
+    takeover = Takeover("", "n1", "n2", Interval(50, 51), 55, level=20, rejoined=80)
+    losses = AllowedLosses(MayLose("asynchronous", 12), [takeover], eviction="allkeys-lfu")
+    writes = ((10, "n1"), (30, "n1"), (70, "n1"), (70, "n2"))
+    assert [losses.can_be_evicted(*write) for write in writes] == [True, False, False, True]
+
+
+@pytest.mark.parametrize(
+    ("commands", "aof_bytes", "in_procedure", "replaced"),
+    [
+        ("", 88, False, True),
+        ("", 10**6, False, False),
+        ("", 10**6, True, True),
+        ("cmdstat_slaveof:calls=1", 0, True, False),
+    ],
+)
+def test_a_master_has_current_data_from_its_aof_or_its_promotion(
+    commands, aof_bytes, in_procedure, replaced
+) -> None:
+    info = dict.fromkeys(("maxmemory_policy", "run_id", "evicted_keys"), "1")
+    info |= {"role": "master", "aof_base_size": str(aof_bytes)}
+    assert eviction_counters(commands, info, in_procedure=in_procedure)["replaced_data"] is replaced
+
+
+@pytest.mark.parametrize(
+    ("keys", "lifetime", "is_lost"), [(50, 50_000, False), (50, 8_600, True), (1, 86_400, True)]
+)
+def test_a_few_long_ttls_can_explain_a_long_average(keys, lifetime, is_lost) -> None:
+    cache = {"kind": "database", "name": "db0", "durable": 0, "temporary": True}
+    before = state(cache | {"count": 1000, "lifetime": 4_300})
+    assert (
+        bool(damage(before, state(cache | {"count": keys, "lifetime": lifetime}), strict=True))
+        is is_lost
+    )
