@@ -1,23 +1,20 @@
 """Measures outages, and the part of each that counts against a limit.
 
-The lower bound of an outage is the longest period in which requests were seen to fail or wait. An
-observation gap ends that period, because it can hide a recovery. Only if a client never succeeded
-again does `OutageMeter` add the observed periods up. The upper bound runs from one success to the
-next, and is infinite if the outage never ended. Time in which the drill's faults left no quorum does
-not count.
+Direct writes, clients, probes, messages and topics differ in how an outage is detected. Each
+describes its observations as an `Unavailability`, which alone turns them into a duration.
+`OutageMeter` detects the outages of a single client that sends periodic requests.
 """
 
 from __future__ import annotations
 
 import math
 from bisect import bisect_left
-from itertools import pairwise
-from typing import TYPE_CHECKING, Final, NamedTuple
+from itertools import accumulate, pairwise
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
-from .outages import PERIODS_SEEN, SHORTEST_SEEN
 from .spans import joined, total, within, without
 
 if TYPE_CHECKING:
@@ -26,39 +23,87 @@ if TYPE_CHECKING:
     from .drill import DrillFacts
     from .spans import TimeSpan
 
-__all__ = ["Attempt", "ClientOutage", "OutageMeter", "counted_at_least", "counted_at_most"]
+__all__ = [
+    "PERIODS_SEEN",
+    "SHORTEST_SEEN",
+    "Attempt",
+    "ClientOutage",
+    "Excluded",
+    "OutageMeter",
+    "Unavailability",
+    "earliest_start",
+    "excluded_in",
+]
 
+Excluded: TypeAlias = "Callable[[float, float], Interval]"
+"""A function that returns how many seconds between two times do not count against limits."""
+
+PERIODS_SEEN: Final = 2
+"""A cluster-wide outage is detectable if it lasts this many intervals between test writes.
+
+A single interval is not enough, because a slow write can cause a pause of that length when only one
+node is left.
+"""
+SHORTEST_SEEN: Final = 0.25
+"""The shortest detectable outage in seconds. Any write may be this late on a busy machine."""
+
+_NOTHING: Final = Interval(0.0, 0.0)
 _INSTANT: Final = 0.001
 _OVERDUE: Final = 1.0
 """A client that is idle for this many seconds beyond its period has an observation gap."""
 
 
-def counted_at_least(
-    certain: Iterable[TimeSpan], excluded: Callable[[float, float], Interval]
-) -> float:
-    """Return the lower bound of an outage's counted seconds, from its observed parts.
+class Unavailability(Record, frozen=True):
+    """The observations of one outage.
 
-    ``excluded`` returns how many seconds between two times do not count against limits.
+    Attributes:
+        certain: The periods in which requests were seen to fail or wait. A recovery can have gone
+            unnoticed between two of them, so they add up only if the outage never ended.
+        possible: All periods that can belong to the outage.
+        open_at: When the observation stopped, if the outage had not ended by then.
+        gaps: The periods in which a lost quorum can have returned unnoticed.
+        lapses: The observation gaps within ``certain`` that are too short to hide a recovery.
+        hidden: Further seconds that the outage can have lasted, as while the controller slept.
     """
-    return max([0.0, *(hi - lo - excluded(lo, hi).hi for lo, hi in certain)])
+
+    certain: Sequence[TimeSpan]
+    possible: Sequence[TimeSpan]
+    open_at: float | None = None
+    gaps: Sequence[TimeSpan] = ()
+    lapses: Sequence[TimeSpan] = ()
+    hidden: float = 0.0
+
+    def duration(self, excluded: Excluded = lambda _lo, _hi: _NOTHING) -> Interval:
+        """Return the range of the outage's duration, without the ``excluded`` time.
+
+        An outage without an end has an upper bound only if the drill had left no quorum by then.
+        """
+        parts = [
+            max(0.0, hi - lo - total(within(self.lapses, lo, hi)) - excluded(lo, hi).hi)
+            for lo, hi in self.certain
+        ]
+        end = self.open_at
+        least = max(parts, default=0.0) if end is None else sum(parts, 0.0)
+        if end is not None and (self.gaps or not excluded(end - _INSTANT, end).lo):
+            return Interval(least, math.inf)
+        excused = sum(excluded(*span).lo for span in without(self.possible, self.gaps))
+        return Interval(least, max(least, total(self.possible) - excused) + self.hidden)
 
 
-def counted_at_most(
-    possible: Sequence[TimeSpan],
-    excluded: Callable[[float, float], Interval],
-    *,
-    gaps: Sequence[TimeSpan] = (),
-    open_at: float | None = None,
-) -> float:
-    """Return the upper bound of an outage's counted seconds, from all parts that it can have had.
+def earliest_start(sent: float, acknowledged: float) -> float:
+    """Return when an outage can have begun, given the times of the last successful request.
 
-    ``gaps`` are the periods in which the quorum can have returned unnoticed. ``open_at`` is when the
-    observation of an outage without an end stopped. Such an outage has an upper bound only if the
-    drill had left the cluster without a quorum.
+    That request took effect at any time between the two. A latency below the resolution of the
+    measurement is ignored, because it also delays the response that ends the outage.
     """
-    if open_at is not None and (gaps or not excluded(open_at - _INSTANT, open_at).lo):
-        return math.inf
-    return max(0.0, total(possible) - sum(excluded(*span).lo for span in without(possible, gaps)))
+    return sent if acknowledged - sent > SHORTEST_SEEN else acknowledged
+
+
+def excluded_in(drill: DrillFacts) -> Excluded:
+    """Return the function that excludes the time in which a drill's faults left no quorum."""
+    if drill.holes:  # a damaged journal can be missing the start or the end of any fault
+        return lambda lo, hi: Interval(0.0, hi - lo)
+    return drill.excluded_from_limits
 
 
 class Attempt(NamedTuple):
@@ -134,6 +179,9 @@ class OutageMeter:
         successes = sorted((each for each in ordered if each.ok), key=lambda each: each.t)
         if since < (successes[0].t if successes else math.inf):
             successes.insert(0, Attempt(since, since, ok=True))
+        # Of concurrent requests, the one that was sent last shows until when the service worked.
+        last_sent = accumulate((each.sent for each in successes), max)
+        successes = [each._replace(sent=at) for each, at in zip(successes, last_sent, strict=True)]
         for before, after in pairwise(successes):
             between = ordered[bisect_left(sent, before.t) : bisect_left(sent, after.t)]
             yield self._outage(before, between, after.t, ended=True)
@@ -156,18 +204,15 @@ class OutageMeter:
         is_open = bool(errors) and is_lasting and not ended
         suspensions = drill.observation_gaps.suspensions.items()
         slept = sum(seconds for (lo, hi), seconds in suspensions if lo < end and hi > start)
-        combine = sum if is_open else max
-        bounds = counted = Interval(
-            combine([0.0, *(hi - lo for lo, hi in certain)]),
-            math.inf if is_open else total(possible) + slept,
+        if errors or total(certain) > SHORTEST_SEEN:
+            possible.append((earliest_start(success.sent, start), start))
+        gaps = within(self._gaps, start, end)
+        seen = Unavailability(
+            certain, joined(possible), end if is_open else None, gaps, hidden=slept
         )
+        bounds = counted = seen.duration()
         if bounds.hi > SHORTEST_SEEN:  # the thousands of shorter periods are below any limit
-            excluded, gaps = drill.excluded_from_limits, within(self._gaps, start, end)
-            most = counted_at_most(possible, excluded, gaps=gaps, open_at=end if is_open else None)
-            # A damaged journal can be missing the start of a fault.
-            parts = () if drill.holes else certain
-            least = combine([0.0, *(counted_at_least([part], excluded) for part in parts)])
-            counted = Interval(least, most + slept)
+            counted = seen.duration(excluded_in(drill))
         has_gaps = bool(unobserved) or any(attempt.ok is None for attempt in attempts)
         return ClientOutage(start, end, ended, bounds, counted, total(certain), errors, has_gaps)
 

@@ -7,7 +7,8 @@ does not depend on the number of nodes.
 
 Part of an outage may be unobserved, for example because the controller was stalled. Its duration is
 then a range. The lower bound is the longest period in which writes were seen to fail, and the upper
-bound is the whole time between two acknowledgements.
+bound is the whole time between two acknowledgements. If the first of them arrived late, the upper
+bound starts when that write was sent.
 """
 
 from __future__ import annotations
@@ -28,6 +29,7 @@ from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
 from .operations import SWITCHOVER
+from .outage_meter import PERIODS_SEEN, SHORTEST_SEEN, Unavailability, earliest_start
 from .spans import longest_of, total, within, without
 
 if TYPE_CHECKING:
@@ -49,15 +51,6 @@ __all__ = [
     "shortest_seen",
     "writing",
 ]
-
-PERIODS_SEEN = 2
-"""A cluster-wide outage is detectable if it lasts this many intervals between test writes.
-
-A single interval is not enough, because a slow write can cause a pause of that length when only one
-node is left.
-"""
-SHORTEST_SEEN = 0.25
-"""The shortest detectable outage in seconds. Any write may be this late on a busy machine."""
 
 _DCS_LEADERLESS_MINIMUM = 0.5
 _LONG = 1.0
@@ -96,6 +89,8 @@ class Outage(Record, frozen=True):
     """The parts of the outage in which writes were seen to fail. Set only if there are ``gaps``."""
     hidden: float = 0.0
     """Extra seconds that the outage may have lasted, unseen by a stalled or sleeping controller."""
+    lead: float = 0.0
+    """The seconds by which the outage can precede ``start``, because that acknowledgement was late."""
 
     @property
     def seconds(self) -> float:
@@ -110,8 +105,13 @@ class Outage(Record, frozen=True):
     @property
     def bounds(self) -> Interval:
         """The shortest and longest possible duration of the outage, in seconds."""
-        lo = max((hi - lo for lo, hi in self.confirmed), default=0.0)
-        return Interval(lo, self.seconds + self.hidden if self.ended else math.inf)
+        return self.unavailability.duration()
+
+    @property
+    def unavailability(self) -> Unavailability:
+        """The observations from which the outage's duration is measured."""
+        possible, open_at = [(self.start - self.lead, self.end)], None if self.ended else self.end
+        return Unavailability(self.confirmed, possible, open_at, self.gaps, hidden=self.hidden)
 
     @property
     def unobserved(self) -> float:
@@ -183,9 +183,9 @@ def outages(window: Window, observation_gaps: ObservationGaps) -> list[Outage]:
             [(span.lo, span.hi) for span in writing(window, via)],
             [(span.lo, span.hi) for span in seen],
         )
-        detected += (
-            _widened(window, via, tried, observed, gaps, observation_gaps) if gaps else observed
-        )
+        if gaps:
+            observed = _widened(window, via, tried, observed, gaps, observation_gaps)
+        detected += (_allow_late_acknowledgement(outage, tried) for outage in observed)
     return detected
 
 
@@ -310,7 +310,7 @@ def _through(
             if end - start > long:
                 ended = position < len(points) - 2
                 cause = outage_cause(window, start, end)
-                lasted = tried.lasted(start, end if ended else math.inf)
+                lasted = tried.lasted(start, end, ended=ended)
                 dcs_leaderless = total(within(window.dcs_leaderless, start, end))
                 yield Outage(via, start, end, failed, lasted, cause, ended, dcs_leaderless)
 
@@ -320,6 +320,13 @@ def _allow_late_start(outage: Outage, stalls: Sequence[TimeSpan]) -> Outage:
     if outage.ended and within(stalls, outage.start - _SHORTEST, outage.start):
         return replace(outage, hidden=outage.lasted.hi - outage.seconds)
     return outage
+
+
+def _allow_late_acknowledgement(outage: Outage, tried: _Attempts) -> Outage:
+    if not (outage.confirmed and outage.ended and tried.was_acknowledged_at(outage.start)):
+        return outage
+    lead = outage.start - earliest_start(tried.last_sent(outage.start), outage.start)
+    return replace(outage, lead=max(0.0, lead - outage.hidden))
 
 
 def _widened(
@@ -484,24 +491,33 @@ class _Attempts:
             self._failed, start, key=sent
         )
 
-    def lasted(self, start: float, end: float) -> Interval:
+    def was_acknowledged_at(self, t: float) -> bool:
+        """Return whether an acknowledgement arrived at exactly this time."""
+        taken, _ = self._last_sent
+        return bisect_left(taken, t) < bisect_right(taken, t)
+
+    def last_sent(self, t: float) -> float:
+        """Return when the latest write was sent that had been acknowledged by the time ``t``."""
+        taken, last_sent = self._last_sent
+        before = bisect_right(taken, t)
+        return min(last_sent[before - 1], t) if before else t
+
+    def lasted(self, start: float, end: float, *, ended: bool = True) -> Interval:
         """Return the lower and upper bound of an outage's duration, in seconds.
 
         ``start`` is the time of the last acknowledged write before the outage, and ``end`` is the
-        time of the first one after it.
+        time of the first one after it. Unless the outage has ``ended``, its observation stopped then.
         """
-        taken, last_sent = self._last_sent
-        before = bisect_right(taken, start)
-        longest = end - min(last_sent[before - 1] if before else start, start)
         first: dict[str, float] = {}
         last = {via: start for via, node_writes in self._writes.items() if node_writes}
         for write in self._failed:
             if write.t > start and write.sent < end:
                 first[write.via] = min(write.t, first.get(write.via, math.inf))
                 last[write.via] = max(write.sent, last[write.via])
-        if not first or first.keys() < last.keys():
-            return Interval(0.0, longest)
-        return Interval(max(0.0, min(last.values()) - max(first.values())), longest)
+        failed_everywhere = first and not first.keys() < last.keys()
+        certain = [(max(first.values()), min(last.values()))] if failed_everywhere else []
+        possible = [(self.last_sent(start), end)]
+        return Unavailability(certain, possible, None if ended else end).duration()
 
 
 def _usual(acked: Sequence[Sequence[float]]) -> float:

@@ -25,7 +25,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.analysis.failovers import Outcome
 from raftfleet.analysis.limits import Measurement
-from raftfleet.analysis.outage_meter import counted_at_least, counted_at_most
+from raftfleet.analysis.outage_meter import SHORTEST_SEEN, excluded_in
 from raftfleet.analysis.outages import shortest_always_detectable, writing
 from raftfleet.analysis.spans import overlapping, within
 from raftfleet.claims import Evidence
@@ -48,6 +48,9 @@ __all__ = ["PROGRESS", "longest_outage", "measured_outage", "outage_budget"]
 _NAME = "progress"
 _HINT_OFTEN = (
     "raise `write_rate`, and raise `write_budget` so that the writers can sustain that rate"
+)
+_HINT_LATE = (
+    "run the drill again with a lower `write_rate`, or from a machine that is closer to the nodes"
 )
 _SLOTS = 4
 _MOST_ROUNDS = 3
@@ -163,7 +166,8 @@ def _undecided(window: DrillFacts, outage: Outage, budget: float) -> Finding | N
         return None
     limit = window.drill.limit_source("outage", budget)
     text = f"{_described(outage, limit)}; it is unknown whether the outage exceeded the limit"
-    hint = HINT_COPY if window.holes else HINT_GAP if outage.gaps else HINT_WRITES_PAUSED
+    otherwise = _HINT_LATE if outage.lead else HINT_WRITES_PAUSED
+    hint = HINT_COPY if window.holes else HINT_GAP if outage.gaps else otherwise
     return Finding(
         _NAME, Severity.GAP, text, t=outage.start, cause=outage.cause, stated=stated, hint=hint
     )
@@ -180,6 +184,8 @@ def _described(outage: Outage, limit: str) -> str:
         text += f"; {outage.unobserved:.1f} s were not observed"
     if outage.gaps and outage.fragments:
         text += f", and writes were seen to fail for {outage.bounds.lo:.1f} s in a row"
+    if outage.lead > SHORTEST_SEEN:
+        text += f"; it can have begun {outage.lead:.1f} s earlier, because the last acknowledgement was late"
     if store := outage.dcs_remark:
         text += f"; {store}"
     return text
@@ -187,22 +193,18 @@ def _described(outage: Outage, limit: str) -> str:
 
 def _counted(window: DrillFacts, outage: Outage) -> Interval:
     """Return an outage's duration, minus the time in which injected faults left no quorum."""
-    if window.holes:  # the start or the end of a fault may be missing
-        return Interval(0.0, outage.bounds.hi)
-    excluded = window.excluded_from_limits
+    counted = outage.unavailability.duration(excluded_in(window))
     # If a leader in failsafe mode may have lost another node too, its demotion may be legitimate.
     excusable = any(
         failsafe.silent and failsafe.fault.lo < outage.end and outage.start < failsafe.fault.hi
         for failsafe in window.failsafe_outages
     )
-    excused = (
-        (lambda lo, hi: Interval(0.0, window.without_quorum(lo, hi))) if excusable else excluded
+    if not excusable:
+        return counted
+    excused = outage.unavailability.duration(
+        lambda lo, hi: Interval(0.0, window.without_quorum(lo, hi))
     )
-    open_at = None if outage.ended else outage.end
-    most = counted_at_most(
-        [(outage.start, outage.end)], excluded, gaps=outage.gaps, open_at=open_at
-    )
-    return Interval(counted_at_least(outage.confirmed, excused), most + outage.hidden)
+    return Interval(min(counted.lo, excused.lo), counted.hi)
 
 
 def _demotions(window: DrillFacts) -> Iterator[Finding]:

@@ -46,10 +46,17 @@ class Interval(msgspec.Struct, frozen=True, array_like=True):
     """A time or duration in seconds that is known to lie between ``lo`` and ``hi``, inclusive.
 
     ``hi`` is infinite if the event had not happened when the observation ended (a censored value).
+    ``lo`` never exceeds ``hi``. Bounds that contradict each other give the interval between them.
     """
 
     lo: float
     hi: float
+
+    def __post_init__(self) -> None:
+        # An exception would cost a run its verdict, for as little as a rounding error.
+        if (lo := self.lo) > self.hi:
+            msgspec.structs.force_setattr(self, "lo", self.hi)
+            msgspec.structs.force_setattr(self, "hi", lo)
 
     @property
     def width(self) -> float:

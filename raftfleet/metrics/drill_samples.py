@@ -241,7 +241,7 @@ def _outages(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[S
             yield Sample("raftfleet_outage_seconds", labels, outage.seconds, at)
             yield Sample("raftfleet_outage_last_seconds", labels, outage.seconds, at)
     if everywhere or drill.evidence.get("acknowledged_writes"):
-        longest = max((outage.seconds + outage.hidden for outage in everywhere), default=0.0)
+        longest = max((each.lead + each.seconds + each.hidden for each in everywhere), default=0.0)
         yield Sample("raftfleet_outage_longest_seconds", labels, longest)
         for name, key in (("longest", "total outage"), ("counted", "outage")):
             bounds = drill.longest.get(key)

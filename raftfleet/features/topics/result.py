@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from raftfleet.analysis.feature_results import FeatureResult
 from raftfleet.analysis.limits import Measurement
-from raftfleet.analysis.outage_meter import counted_at_least, counted_at_most
+from raftfleet.analysis.outage_meter import Unavailability, excluded_in
 from raftfleet.analysis.outages import SHORTEST_SEEN, outage_cause
 from raftfleet.analysis.roles import DATA_LEADER
 from raftfleet.analysis.spans import joined, longest_of, within, without
@@ -190,7 +190,7 @@ class _Measurement:
         self._drill = drill
         self._down = downtimes(drill)
         self._led = leaderships(drill, self._down)
-        self._excluded = cache(drill.excluded_from_limits)
+        self._excluded = cache(excluded_in(drill))
         self._short = cache(self._short_of_replicas)
         self._cause = cache(lambda lo, hi: outage_cause(drill, lo, hi))
 
@@ -214,17 +214,14 @@ class _Measurement:
         else:
             reason = _NOT_IN_SYNC if topic.assigned else _NO_LEADER
         is_unended = any(b >= drill.end and b - a > SHORTEST_SEEN for a, b in certain)
-        lasted = Interval(_longest(certain), math.inf if is_unended else _longest(possible))
-        least, open_at = (
-            counted_at_least(certain, self._excluded),
-            drill.end if is_unended else None,
-        )
-        most = max(
-            least, *(counted_at_most([span], self._excluded, open_at=open_at) for span in possible)
-        )
-        if drill.holes:  # the end of the outage can be among the missing events
-            least = 0.0
-        counted = Interval(least, most)
+        outages = [
+            Unavailability(
+                within(certain, a, b), [(a, b)], b if is_unended and b >= drill.end else None
+            )
+            for a, b in joined([*possible, *certain])
+        ]
+        lasted = longest_of(outage.duration() for outage in outages) or Interval(0.0, 0.0)
+        counted = longest_of(outage.duration(self._excluded) for outage in outages) or lasted
         return TopicOutage((topic.name,), reason, lasted, counted, lo, self._cause(lo, hi))
 
     def election(self, move: TopicsMoved) -> TopicOutage | None:
@@ -233,7 +230,9 @@ class _Measurement:
         began = max((lo for lo, _ in down.possible if lo < min(moved, move.t)), default=None)
         if began is None:
             return None
-        lasted = Interval(_longest(within(down.certain, began, move.pending)), moved - began)
+        lasted = Unavailability(
+            within(down.certain, began, move.pending), [(began, moved)]
+        ).duration()
         cause = self._cause(began, move.t)
         return TopicOutage(move.slowest, _NO_LEADER, lasted, lasted, began, cause)
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.outage_meter import counted_at_most
+from raftfleet.analysis.outage_meter import Unavailability, earliest_start
 from raftfleet.analysis.outages import Outage, outage_cause
 from raftfleet.analysis.spans import joined, longer, total, within, without
 from raftfleet.journal.values import Interval
@@ -109,16 +109,16 @@ def measure_stalls(
     The longest wait of each client in each partition is included, however short it is.
     ``excluded`` returns how many seconds between two times do not count against the user's limits.
     """
-    meter = _Meter(history, excluded)
+    detector = _Detector(history, excluded)
     supplied: dict[str, list[TimeSpan]] = defaultdict(list)
     for stream in _producer_streams(history):
-        stalls = meter.stalls(stream)
+        stalls = detector.stalls(stream)
         yield from stalls
         # Consumers are not stalled if all that they miss is a producer on a faulty node.
         cut_off = [(stall.start, stall.end) for stall in stalls if stall.on_faulty_node]
         supplied[stream.partition] += without(stream.active, cut_off)
     for stream in _consumer_streams(history, supplied):
-        stalls = meter.stalls(stream)
+        stalls = detector.stalls(stream)
         if stream.client in history.described.subscriptions:
             yield from stalls
         else:
@@ -170,8 +170,8 @@ def _consumer_streams(history: History, supplied: dict[str, list[TimeSpan]]) -> 
             yield _Stream("consumer", client, node, partition, times, sends[partition], active)
 
 
-class _Meter:
-    """Measures the time from each success of a client to its next."""
+class _Detector:
+    """Examines the time from each success of a client to its next."""
 
     def __init__(self, history: History, excluded: Callable[[float, float], Interval]) -> None:
         self._history = history
@@ -184,13 +184,17 @@ class _Meter:
         has the duration of the longest of them.
         """
         stalls, waited, apart = [], 0.0, 0.0
-        for (_, start), (sent, end) in pairwise(stream.successes):
+        last_sent = -math.inf
+        for (before, start), (sent, end) in pairwise(stream.successes):
+            last_sent = max(last_sent, before)
             if sent >= self._history.drain_began:
                 # A drain reconnects the consumers, so the delay of its own messages is no stall.
                 if start < self._history.drain_began:
                     stalls += self._until_last_send(stream, start, end, ended=True)
             elif end - start > SHORTEST_STALL:
-                stalls.append(self._stall(stream, (start, end), sent))
+                # A delivery takes effect when it arrives, unlike a send.
+                earliest = earliest_start(last_sent, start) if stream.side == "producer" else start
+                stalls.append(self._stall(stream, (start, end), sent, lead=start - earliest))
             else:
                 waited, apart = max(waited, end - max(start, sent)), max(apart, end - start)
         if stream.successes:
@@ -220,12 +224,18 @@ class _Meter:
         return [self._stall(stream, (start, end), None, ended=ended)]
 
     def _stall(
-        self, stream: _Stream, span: TimeSpan, sent: float | None, *, ended: bool = True
+        self,
+        stream: _Stream,
+        span: TimeSpan,
+        sent: float | None,
+        *,
+        ended: bool = True,
+        lead: float = 0.0,
     ) -> Stall:
         """Return the `Stall` for ``span``, a period in which a client had no message get through.
 
         ``sent`` is the send time of the message whose acknowledgement or delivery ended the stall,
-        or None if there is no such message.
+        or None if there is no such message. The stall can have begun ``lead`` seconds before ``span``.
         """
         history, (start, end) = self._history, span
         sends = _sent_between(stream, start, end)
@@ -239,25 +249,16 @@ class _Meter:
         possible = [span] if failed and due else due
         unobserved = within(history.unobserved, start, end)
         certain = without(certain, longer(_LONG, unobserved))
-
-        def at_least(spans: Iterable[TimeSpan], *, counted: bool) -> float:
-            seconds = (
-                hi
-                - lo
-                - total(within(unobserved, lo, hi))
-                - (counted and self._excluded(lo, hi).hi)
-                for lo, hi in spans
-            )
-            # If the stall never ended, all its observed parts belong together.
-            return (max if ended else sum)([0.0, *(max(0.0, part) for part in seconds)])
-
-        bounds = Interval(at_least(certain, counted=False), total(possible) if ended else math.inf)
-        absent = history.absent(stream.node)
-        open_at = None if ended or within(absent, end, end) else end
-        counted = Interval(
-            at_least(without(certain, absent), counted=True),
-            counted_at_most(without(possible, absent), self._excluded, open_at=open_at),
-        )
+        if lead and (failed or total(certain) > SHORTEST_STALL):
+            possible = joined([(start - lead, start), *possible])
+        seen = Unavailability(certain, possible, None if ended else end, lapses=unobserved)
+        bounds, absent = seen.duration(), history.absent(stream.node)
+        counted = replace(
+            seen,
+            certain=without(certain, absent),
+            possible=without(possible, absent),
+            open_at=None if within(absent, end, end) else seen.open_at,
+        ).duration(self._excluded)
         return Stall(
             *stream[:4],
             start,
@@ -303,4 +304,5 @@ def _outage(stall: Stall) -> Outage:
         ended=stall.ended,
         gaps=gaps,
         fragments=((stall.start, stall.start + stall.bounds.lo),) if gaps else (),
+        lead=max(0.0, stall.bounds.hi - (stall.end - stall.start)) if stall.ended else 0.0,
     )
