@@ -147,7 +147,11 @@ def _after(start: Interval, passed: Interval | None) -> Interval | None:
     This is the inverse of `Interval.minus`. Adding the bounds directly would count the uncertainty
     of ``start`` twice. Returns None if the duration ``passed`` is None.
     """
-    return None if passed is None else Interval(passed.lo + start.hi, passed.hi + start.lo)
+    if passed is None:
+        return None
+    if passed.width < start.width:  # it was timed on the hosts, or raised to 0 in a handover
+        return Interval(passed.lo + start.lo, passed.hi + start.hi)
+    return Interval(passed.lo + start.hi, passed.hi + start.lo)
 
 
 class _Acknowledged:

@@ -49,6 +49,7 @@ class Measurement(Record, frozen=True):
         client: The client that was measured, such as "endpoint app", or "" for the nodes.
         missing: Why ``value`` is absent or does not cover the whole drill, if that is known.
         own_limit: The limit in seconds, if it is a setting of a feature instead of the drill.
+        hint: How to obtain the ``missing`` measurement.
     """
 
     key: str
@@ -58,6 +59,7 @@ class Measurement(Record, frozen=True):
     client: str = ""
     missing: str = ""
     own_limit: float | None = None
+    hint: str = ""
 
 
 def loss_measurements(

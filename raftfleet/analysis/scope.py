@@ -53,11 +53,13 @@ class Scope(Record, frozen=True):
     Attributes:
         endpoints: The names of the client endpoints.
         warnings: Why a client that a drill had started was given up.
+        unmeasured: Why a configured client did not run, so that no outage limit can be met.
     """
 
     endpoints: tuple[str, ...] = ()
     messaging: MessagingScope = MessagingScope()
     warnings: tuple[str, ...] = ()
+    unmeasured: tuple[str, ...] = ()
 
     @classmethod
     def combined(cls, scopes: Iterable[Scope]) -> Scope:
@@ -67,4 +69,5 @@ class Scope(Record, frozen=True):
             tuple(dict.fromkeys(name for scope in each for name in scope.endpoints)),
             combined_scope(scope.messaging for scope in each),
             tuple(warning for scope in each for warning in scope.warnings),
+            tuple(reason for scope in each for reason in scope.unmeasured),
         )

@@ -30,10 +30,14 @@ def without_gaps_of_early_end(window: DrillFacts, findings: Iterable[Finding]) -
     """Yield the findings, downgrading "missing evidence" to notes if the drill ended early.
 
     The drill then had no chance to collect its evidence, and the finding that ended it decides the
-    verdict. If the final checks do not confirm the reason for `--fail-fast`, the gaps remain.
+    verdict. If the final checks do not confirm that finding, or it is accepted, the gaps remain.
     """
     early, halting = ended_early(window), halting_checks()
     findings = tuple(findings)
+    early = early and any(
+        f.severity is Severity.VIOLATION or (f.severity is Severity.GAP and f.check in halting)
+        for f in findings
+    )
     if window.ended and Cause.FAILED_FAST in window.ended.causes:
         early = any(f.severity is Severity.VIOLATION and not f.known_defect for f in findings)
     for finding in findings:

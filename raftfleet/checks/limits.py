@@ -52,12 +52,14 @@ class LimitResult(Record, frozen=True):
     """The outcome of one limit in one drill.
 
     ``decisive`` is the measurement that determined ``claim``, or None if the limit did not apply.
+    ``only_on_nodes`` is true if an outage limit was checked without any client.
     """
 
     key: str
     amount: float
     claim: Claim
     decisive: Measurement | None = None
+    only_on_nodes: bool = False
 
     @property
     def is_undecided(self) -> bool:
@@ -74,7 +76,8 @@ def judge_limits(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[Li
         if limited := [each for each in measurements if each.key == key]:
             claims = [_claim(window, name, amount, each, findings) for each in limited]
             claim = worst(*claims)
-            yield LimitResult(key, amount, claim, limited[claims.index(claim)])
+            only_on_nodes = key == "outage" and not window.features.clients
+            yield LimitResult(key, amount, claim, limited[claims.index(claim)], only_on_nodes)
         else:
             yield LimitResult(
                 key, amount, Unknown(name, _NOT_TESTED.get(key, "it was not measured"))
@@ -97,7 +100,12 @@ def limit_findings(limits: Sequence[LimitResult], findings: Sequence[Finding]) -
             continue
         text = f"{claim.subject} ({limit_amount(limit.key, limit.amount)}) {text}"
         yield Finding(
-            measurement.check, severity, text, stated=True, hint=_HINT, client=measurement.client
+            measurement.check,
+            severity,
+            text,
+            stated=True,
+            hint=measurement.hint or _HINT,
+            client=measurement.client,
         )
 
 

@@ -15,14 +15,15 @@ from raftfleet.analysis.percentiles import CERTAINTY, Percentile, percentile, va
 from raftfleet.analysis.spans import longest_of
 from raftfleet.record import Record
 
+from .drill_outcomes import worst_by_drill
 from .exits_graceful import EXITS_GRACEFUL
 from .failover_in_interval import FAILOVER_IN_INTERVAL
 from .finding import Finding, Severity
 from .progress import PROGRESS
-from .verdict import Judgement
+from .verdict import Judgement, Verdict
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
 
     from raftfleet.journal.events import ClusterDescribed
     from raftfleet.journal.values import Interval
@@ -54,12 +55,14 @@ class PercentileLimit(Record, frozen=True):
 class SeriesRun(Record, frozen=True):
     """The results of one run of a repeated drill.
 
-    ``left_down`` is true if the drill ended with the cluster stopped on purpose.
+    ``left_down`` is true if the drill ended with the cluster stopped on purpose. ``not_passed`` has
+    the verdicts of its drills after the acceptances.
     """
 
     judgement: Judgement
     cluster: ClusterDescribed | None
     left_down: bool = False
+    not_passed: Mapping[str, Verdict] = {}
 
     def longest(self, what: str) -> Interval | None:
         """Return the duration of this run's longest failover or outage, or None if it had none.
@@ -85,7 +88,8 @@ class Series(Record, frozen=True):
     """The runs of a drill that is to be repeated ``wanted`` times.
 
     ``stopped`` is the reason why the repetition ended early, if it did. ``brief`` is true if
-    details of the runs were dropped to save memory.
+    details of the runs were dropped to save memory. ``violations`` were found in runs that do not
+    count, such as an interrupted run. ``ended`` is the Unix time at which the latest run ended.
     """
 
     name: str
@@ -94,6 +98,8 @@ class Series(Record, frozen=True):
     runs: tuple[SeriesRun, ...]
     stopped: str = ""
     brief: bool = False
+    violations: tuple[Finding, ...] = ()
+    ended: float = 0.0
 
     @property
     def measures(self) -> tuple[str, ...]:
@@ -107,6 +113,11 @@ class Series(Record, frozen=True):
         """
         longest = [run.longest(what) for run in self.runs]
         return [duration for duration in longest if duration is not None]
+
+    def unmeasured(self, what: str) -> str:
+        """Return why the durations omit a client to which their limit applies, or ""."""
+        drills = (drill for run in self.runs for drill in run.judgement.drills if what == "outage")
+        return next((reason for drill in drills for reason in drill.features.scope.unmeasured), "")
 
     def percentiles(self, what: str) -> list[Percentile]:
         """Return percentiles of the runs' longest failovers, outages or exits.
@@ -134,6 +145,7 @@ class Series(Record, frozen=True):
             tuple(sorted({node for run in judged for node in run.simulated})),
             judged[-1].cluster if judged else "",
             judged[-1].checksums if judged else {},
+            tuple(drill for judgement in judged for drill in judgement.not_run),
         )
 
     @property
@@ -141,7 +153,17 @@ class Series(Record, frozen=True):
         """The findings that concern all runs together, such as an exceeded p95 limit."""
         return tuple(self._series_findings())
 
+    @property
+    def not_passed(self) -> dict[str, Verdict]:
+        """The verdict of each drill that did not pass in every run, or in all runs together."""
+        together = Verdict.of(self.findings)
+        verdicts = [(d.drill, together) for run in self.runs for d in run.judgement.drills]
+        return worst_by_drill(
+            [*verdicts, *(v for run in self.runs for v in run.not_passed.items())]
+        )
+
     def _series_findings(self) -> Iterator[Finding]:
+        yield from self.violations
         for limit in self.limits:
             if finding := self._check_limit(limit):
                 yield finding
@@ -183,7 +205,10 @@ class Series(Record, frozen=True):
         estimate = percentile(durations, limit.percent)
         sure = f"{what} is {_format_range(estimate.between)}"
         if estimate.within(limit.seconds):
-            return None
+            reason = self.unmeasured(limit.what)
+            text = f"{what} could not be checked ({limit.source}): {reason}"
+            hint = "make that client work or switch it off, and start a new series"
+            return Finding(check, Severity.GAP, text, hint=hint) if reason else None
         if estimate.within(limit.seconds) is False:
             text = f"{sure}, over the limit ({limit.source}) with {CERTAINTY * 100:g}% confidence"
             return Finding(check, Severity.VIOLATION, text)

@@ -27,8 +27,8 @@ from raftfleet.analysis.run import Run
 from raftfleet.analysis.spans import longest_of
 from raftfleet.analysis.unchanged_leaders import unchanged_leaders
 from raftfleet.analysis.write_rate import WriteRate, write_rate
-from raftfleet.errors import ExitCode
-from raftfleet.journal.events import ClusterDescribed
+from raftfleet.errors import ExitCode, worst
+from raftfleet.journal.events import ClusterDescribed, DrillsRequested
 from raftfleet.journal.product_terms import in_product_terms
 from raftfleet.record import Record
 
@@ -48,6 +48,7 @@ from .parallel import can_fork, in_parallel
 from .progress import longest_outage
 from .recommendations import Recommendation, distinct, from_drill
 from .released_attributes import OfOneDrill
+from .request import REQUEST, NotRun, drills_not_run, request_findings
 from .required_evidence import required_evidence
 from .selection import enforced_checks
 from .similar_findings import merge_similar
@@ -172,6 +173,21 @@ class DrillJudgement(OfOneDrill, frozen=True):
         """The name of ``ended_early`` in release 1.1.0."""
         return self.ended_early
 
+    @property
+    def missing_evidence(self) -> str:
+        """Why the drill would be inconclusive even without its violations, or ""."""
+        reasons = [finding.message for finding in self.of(Severity.GAP)]
+        if self.ended_early or not (self.started and self.completed):
+            reasons.append("the drill did not run to its end")
+        undecided = (limit for limit in self.limits if limit.is_undecided)
+        reasons += [f"{limit.claim.subject} could not be checked" for limit in undecided]
+        return next(iter(reasons), "")
+
+    @property
+    def verified_writes(self) -> bool:
+        """Whether the acknowledged writes or messages of any client were checked for loss."""
+        return bool(self.stores.looked_for) or any(c.data_loss for c in self.features.clients)
+
     def of(self, severity: Severity) -> tuple[Finding, ...]:
         """Return the findings of one severity."""
         return tuple(finding for finding in self.findings if finding.severity is severity)
@@ -183,7 +199,8 @@ class Judgement(Record, frozen=True):
     ``exits`` holds every exit of a node's process, during and between drills. ``simulated`` names
     the nodes that ran a simulator instead of the real product. ``cluster`` is the name of the
     tested cluster, or "" if the journal does not record it. ``checksums`` has the SHA-256 of each
-    node's binary, as last seen at the start of a drill.
+    node's binary, as last seen at the start of a drill. ``not_run`` lists the requested drills
+    that never started.
     """
 
     run: str
@@ -193,24 +210,37 @@ class Judgement(Record, frozen=True):
     simulated: tuple[str, ...] = ()
     cluster: str = ""
     checksums: Mapping[str, str] = {}
+    not_run: tuple[NotRun, ...] = ()
 
     @property
     def verdict(self) -> Verdict:
-        """The worst verdict of the run. A run without drills is inconclusive."""
-        if not self.drills:
-            return Verdict.INCONCLUSIVE
-        return Verdict.worst([Verdict.of(self.findings), *(drill.verdict for drill in self.drills)])
+        """The worst verdict of the run. A run without drills cannot pass."""
+        of_drills = [drill.verdict for drill in self.drills] or [Verdict.INCONCLUSIVE]
+        return Verdict.worst([Verdict.of(self.findings), *of_drills])
 
     @property
     def exit_code(self) -> ExitCode:
         """The exit code for the run's verdict, or 0 if there are no drills and no findings."""
-        if not self.drills:
-            return ExitCode.INCONCLUSIVE if self.findings else ExitCode.PASSED
+        if not (self.drills or self.findings):
+            return ExitCode.PASSED
         return {
             Verdict.PASS: ExitCode.PASSED,
             Verdict.INCONCLUSIVE: ExitCode.INCONCLUSIVE,
             Verdict.FAIL: ExitCode.DRILL_FAILED,
         }[self.verdict]
+
+    def exit_code_after(self, codes: Iterable[ExitCode]) -> ExitCode:
+        """Return the exit code of a command whose playbooks or runs ended with ``codes``.
+
+        The error that left a request unfulfilled is more specific than INCONCLUSIVE.
+        """
+        findings = tuple(finding for finding in self.findings if finding.check != REQUEST)
+        return worst([*codes, replace(self, findings=findings).exit_code]) or self.exit_code
+
+    @property
+    def has_verdict(self) -> bool:
+        """Whether a drill ran or was requested. A run of ordinary playbooks has no verdict."""
+        return bool(self.drills or self.not_run)
 
     @property
     def failovers(self) -> tuple[Failover, ...]:
@@ -238,14 +268,17 @@ def judge(journal: Journal) -> Judgement:
         drills = _drills(run)
     clusters = journal.of(ClusterDescribed)
     simulated = {node for cluster in clusters for node in cluster.simulated}
+    not_run, complete = drills_not_run(journal), not any(d.missing_evidence for d in drills)
+    requested = next((event.cluster for event in journal.of(DrillsRequested)), "")
     return Judgement(
         journal.run,
         drills,
-        tuple(damage(journal)),
+        (*damage(journal), *request_findings(journal, not_run, drills_complete=complete)),
         tuple(run.exits),
         tuple(sorted(simulated)),
-        clusters[-1].cluster if clusters else "",
+        clusters[-1].cluster if clusters else requested,
         {node: digest for cluster in clusters for node, digest in cluster.checksums.items()},
+        not_run,
     )
 
 

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 
     from raftfleet.checks import Judgement
     from raftfleet.journal import Journal
+    from raftfleet.results.exports import Exports
     from raftfleet.session import ExportOptions
 
 
@@ -64,7 +65,7 @@ def command(
         raise UsageError(
             "--delete requires --push-gateway URL, the Pushgateway to delete metrics from"
         )
-    folders = runs_of(find_run(run, runs))
+    folders = runs_of(request := find_run(run, runs))
     if not folders:
         raise UsageError(f"{run} contains no runs", hint="`raftfleet runs` lists the stored runs")
     if openmetrics is not None:
@@ -90,7 +91,24 @@ def command(
                 *exporter.annotations(judgement, journal),
             ):
                 click.echo(push())
+        _export_verdicts(request, exporter)
     return 0
+
+
+def _export_verdicts(folder: Path, exporter: Exports) -> None:
+    """Export the overall outcome if the directory holds a series or a validation."""
+    from raftfleet.journal.run_folder import is_series, is_validation
+
+    if is_series(folder):
+        from raftfleet.commands.series import read_series
+
+        exporter.deliver_series(read_series(folder, brief=True))
+    elif is_validation(folder):
+        from raftfleet.validate.record import read_validation
+        from raftfleet.validate.reports import export_verdicts
+        from raftfleet.validate.result import Attempts, result_of
+
+        export_verdicts(result_of(folder.name, read_validation(folder), Attempts(folder)), exporter)
 
 
 def _journals(folders: Sequence[Path]) -> Iterator[Journal]:

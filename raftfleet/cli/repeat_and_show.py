@@ -11,12 +11,13 @@ from raftfleet.analysis.percentiles import values_needed
 from raftfleet.clock import SystemClock
 from raftfleet.commands.heal import nodes_left_down
 from raftfleet.commands.series import begin_series, continue_series, make_runs, read_series
-from raftfleet.errors import ExitCode, RaftfleetError, worst
+from raftfleet.errors import ExitCode, RaftfleetError
 from raftfleet.messages import warn
+from raftfleet.project.options import PROJECT
 from raftfleet.project.shipped_drills import restart_step
 from raftfleet.report.series import show_run_of_series, show_series
 from raftfleet.report.summary_json import series_json
-from raftfleet.results.exports import write_series_junit
+from raftfleet.results.exports import Exports, write_series_junit
 from raftfleet.session import Session
 from raftfleet.session.ctrl_c import signals_as_ctrl_c
 
@@ -72,11 +73,7 @@ def repeat_and_show(
         return result
 
     before, began = read_series(folder), clock.monotonic()
-    for limit in before.limits:
-        if before.wanted < (needed := values_needed(limit.percent)):
-            warn(
-                f"{before.wanted} runs are too few to verify {limit.source} with statistical confidence: at least {needed} are needed (`--repeat {needed}`)"
-            )
+    _warn_before(before)
     series = before
     try:
         with signals_as_ctrl_c():
@@ -90,9 +87,25 @@ def repeat_and_show(
     except RaftfleetError:
         if series.runs:
             show_result(series, folder, output)
+        elif output.junit is not None:
+            write_series_junit(series, output.junit)
         raise
+    finally:
+        Exports(replace(options.exports, metrics_port=None), PROJECT).deliver_series(series)
     show_result(series, folder, output)
-    return worst([series.judgement().exit_code, *codes])
+    return series.judgement().exit_code_after(codes)
+
+
+def _warn_before(series: Series) -> None:
+    for limit in series.limits:
+        if series.wanted < (needed := values_needed(limit.percent)):
+            warn(
+                f"{series.wanted} runs are too few to verify {limit.source} with statistical confidence: at least {needed} are needed (`--repeat {needed}`)"
+            )
+    if len(series.runs) >= series.wanted:
+        warn(
+            f"nothing was run: {series.name} was already complete, and this is its earlier result. To add runs, raise `--repeat`"
+        )
 
 
 def show_result(series: Series, folder: Path, output: OutputOptions) -> None:

@@ -93,7 +93,7 @@ def _replay(folder: Path, runs: Path, output: OutputOptions, verbose: int) -> No
 
     journal = read_journal(folder)
     judgement = judge(journal)
-    if judgement.drills:
+    if judgement.has_verdict:
         write_report(judgement, journal, folder if folder.is_dir() else folder.parent)
         if folder.resolve().parent == runs.resolve():
             write_index(runs)

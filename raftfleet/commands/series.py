@@ -8,12 +8,13 @@ series can be resumed after raftfleet was killed.
 from __future__ import annotations
 
 import gc
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
 from msgspec.structs import replace
 
-from raftfleet.checks import Verdict, judge
+from raftfleet.checks import Severity, Verdict, judge
+from raftfleet.checks.drill_outcomes import not_passed
 from raftfleet.checks.parallel import can_fork, in_parallel
 from raftfleet.checks.series import PercentileLimit, Series, SeriesRun
 from raftfleet.errors import ExitCode, JournalError, UsageError
@@ -42,7 +43,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from raftfleet.checks import Judgement
+    from raftfleet.checks import Finding, Judgement
     from raftfleet.clock import Clock
     from raftfleet.journal import Journal
     from raftfleet.session.session import RunResult
@@ -143,7 +144,7 @@ def make_runs(folder: Path, series: Series, run: Callable[[Series], RunResult]) 
     while len(series.runs) < series.wanted:
         result = run(series)
         assert result.judgement is not None  # noqa: S101 - a stored run is always evaluated
-        series = _with(series, _run_or_why_not(result.journal, result.judgement))
+        series = _with(series, _attempt(result.journal, result.judgement))
         series = replace(series, stopped=series.stopped or result.judgement.features.halted)
         _write(series, folder)
         set_latest(folder)
@@ -184,9 +185,28 @@ def _pack_previous_run(series: Series, folder: Path) -> None:
         pack(folder / earlier[-1].run)
 
 
-def _with(series: Series, run: SeriesRun | str) -> Series:
+class _Attempt(NamedTuple):
+    """A run of a series, or else the reason why it does not count and the violations that it found."""
+
+    run: SeriesRun | str
+    ended: float = 0.0
+    violations: tuple[Finding, ...] = ()
+
+
+def _attempt(journal: Journal, judgement: Judgement) -> _Attempt:
+    run = _run_or_why_not(journal, judgement)
+    violations = tuple(
+        replace(finding, message=f"in the incomplete run {judgement.run}: {finding.message}")
+        for drill in (judgement.drills if isinstance(run, str) else ())
+        for finding in drill.of(Severity.VIOLATION)[:1]
+    )
+    return _Attempt(run, journal.events[-1].wall if journal.events else 0.0, violations)
+
+
+def _with(series: Series, attempt: _Attempt) -> Series:
+    run, series = attempt.run, replace(series, ended=attempt.ended or series.ended)
     if isinstance(run, str):
-        return replace(series, stopped=run)
+        return replace(series, stopped=run, violations=series.violations + attempt.violations)
     before = series.runs[-1].cluster if series.runs else None
     if before and run.cluster and _unstamped(before) == _unstamped(run.cluster):
         run = replace(
@@ -200,12 +220,12 @@ def _unstamped(event: ClusterDescribed) -> ClusterDescribed:
     return replace(event, seq=0, t=0.0, u=0.0, wall=0.0)
 
 
-def _read_run(folder: Path) -> SeriesRun | str:
+def _read_run(folder: Path) -> _Attempt:
     try:
         journal = read_journal(folder)
     except JournalError as error:  # for example, raftfleet was killed before it wrote the journal
-        return error.message
-    return _run_or_why_not(journal, judge(journal))
+        return _Attempt(error.message)
+    return _attempt(journal, judge(journal))
 
 
 def _run_or_why_not(journal: Journal, judgement: Judgement) -> SeriesRun | str:
@@ -226,4 +246,5 @@ def _run_or_why_not(journal: Journal, judgement: Judgement) -> SeriesRun | str:
         judgement,
         clusters[-1] if clusters else None,
         left_down=bool(drills) and drills[-1].leaves == "down",
+        not_passed=not_passed(judgement, journal),
     )

@@ -93,7 +93,7 @@ def _kind(started: ev.DrillStarted, folder: Path | None) -> str:
 
 
 def _accepted(drill: DrillJudgement, journal: Journal) -> str:
-    if accepted_until(drill, journal) is None:
+    if drill.missing_evidence or accepted_until(drill, journal) is None:
         return ""
     checks = {"", *(finding.check for finding in drill.of(Severity.VIOLATION))}
     entries = (entry for event in journal.of(ev.FailuresAccepted) for entry in event.entries)

@@ -18,7 +18,7 @@ from . import events as ev
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-__all__ = ["FORMAT", "is_old", "seconds_without_renewal", "translated"]
+__all__ = ["FORMAT", "is_old", "seconds_without_renewal", "translated", "was_configured"]
 
 FORMAT: Final = 2
 """The format of the journals that this version writes."""
@@ -74,6 +74,11 @@ def seconds_without_renewal(event: ev.LockLost | ev.LockRenewedLate) -> float:
         return event.seconds
     match = re.search(r"(\d+\.\d) s after the last renewal", event.reason)
     return float(match[1]) if match else 0.0
+
+
+def was_configured(reason: str) -> bool:
+    """Return whether a standard client that 1.3.0 skipped for this reason had all its settings."""
+    return not re.search("it needs a |^no node has the port|^the simulator", reason)
 
 
 def is_old(first: ev.Event | None) -> bool:

@@ -147,7 +147,10 @@ def has_drill(folder: Path) -> bool:
         (folder / JOURNAL).open("rb") as file,
         mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as journal,
     ):
-        return journal.find(b'{"event":"drill.started"') >= 0
+        return any(
+            journal.find(b'{"event":"%b"' % kind) >= 0
+            for kind in (b"run.requested", b"drill.started")
+        )
     return False
 
 

@@ -87,6 +87,8 @@ def _outcome(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[S
         yield Sample(name, labels, drill.ended_at)
     if drill.verdict is Verdict.PASS:
         yield Sample("raftfleet_drill_last_success_timestamp_seconds", labels, drill.ended_at)
+        if not drill.verified_writes:
+            yield Sample("raftfleet_drill_unverified", labels, 1)
 
 
 def _unfinished(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:

@@ -118,6 +118,9 @@ _TABLE = {
                help="Number of drills, by verdict."),
         Metric("raftfleet_drill_verdict", G, (*_DRILL, "verdict"),
                help="1 for the drill's latest verdict, 0 for the other verdicts."),
+        Metric("raftfleet_drill_unverified", G, _DRILL,
+               help="1 if the drill's latest run passed without any verified write. Absent "
+                    "otherwise."),
         Metric("raftfleet_drill_duration_seconds", H, _DRILL, buckets=LONG_BUCKETS,
                help="Duration of drills."),
         Metric("raftfleet_drill_last_duration_seconds", G, _DRILL,

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from msgspec import field
 
 from raftfleet.record import Record
@@ -10,6 +12,9 @@ from .compact import compacted
 from .due_times import DUE, due_times
 from .names import TABLE
 from .values import MetricValues
+
+if TYPE_CHECKING:
+    from .request_verdicts import RequestVerdicts
 
 __all__ = ["Publication"]
 
@@ -21,14 +26,17 @@ _ESTABLISHED = 10
 class Publication(Record, frozen=True):
     """The last step of every export, whether through `serve`, a textfile or a Pushgateway.
 
-    ``history`` holds the gauges that were computed from the cluster's history.
+    ``history`` holds the gauges that were computed from the cluster's history. ``verdicts`` are
+    applied here too, because a Pushgateway has totals of its own.
     """
 
     history: MetricValues = field(default_factory=MetricValues)
     compact: bool = False
+    verdicts: RequestVerdicts | None = None
 
     def of(self, totals: MetricValues) -> MetricValues:
         """Return a cluster's accumulated metrics together with the gauges that are not stored."""
+        totals = self.verdicts.applied_to(totals) if self.verdicts else totals
         published = MetricValues(dict(totals.values), totals.histograms)
         published.values[DUE] = due_times(totals)
         # A Pushgateway's totals include the gauges of other workspaces. A run from a laptop, or from

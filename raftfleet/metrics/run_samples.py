@@ -84,6 +84,9 @@ def setting_samples(
     """Yield the samples of a run that depend on the options `--stale-after` and `--report-url`."""
     cluster = cluster_of(journal)
     yield from per_run_samples(judgement, journal, report_url)
+    for drill in judgement.not_run:
+        if stale_after is not None:
+            yield Sample("raftfleet_drill_stale_after_seconds", (cluster, drill.drill), stale_after)
     for started in journal.of(DrillStarted):
         if (period := stale_after if started.run_kind.recurs else 0.0) is not None:
             yield Sample("raftfleet_drill_stale_after_seconds", (cluster, started.drill), period)

@@ -17,7 +17,7 @@ from raftfleet.journal.run_order import BY_DATE, Arrival, RunTime
 
 from .cluster_files import file_name, file_of_cluster
 from .definition import Kind, Sample
-from .due_times import periods_in
+from .due_times import PERIOD, periods_in
 from .names import METRICS
 from .ownership import hosts_in, require_same_cluster
 from .run_samples import cluster_name, cluster_of, node_samples, run_metrics
@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from raftfleet.journal import Journal
 
     from .definition import Labels, Metric
+    from .request_verdicts import RequestVerdicts
 
 __all__ = ["MetricsState", "add_run", "run_time", "single_run", "state_path"]
 
@@ -149,6 +150,15 @@ class MetricsState:
                 self._write(add_run(before, new, run.nodes, arrival), run.cluster, run.nodes, runs)
             return self.metric_values()
 
+    def record_verdicts(self, verdicts: RequestVerdicts) -> MetricValues:
+        """Store the verdicts of a whole request, and return the cluster's accumulated metrics."""
+        with self._locked():
+            kept = self.read()
+            before = kept.metric_values()
+            if (after := verdicts.applied_to(before)) != before or not kept.cluster:
+                self._write(after, verdicts.cluster, kept.nodes, kept.runs)
+            return self.metric_values()
+
     def _write(
         self,
         metric_values: MetricValues,
@@ -257,10 +267,13 @@ def add_run(
     """
     reported = [(name, labels) for name, series in run.values.items() for labels in series]
     scopes = {scope(METRICS[name], labels) for name, labels in reported}
+    periods = run.values.get(PERIOD, {})
+    not_run = {drill: period for drill, period in periods.items() if not run_time(run, drill).date}
     newer = {
         series_scope
         for series_scope in scopes
         if arrival.follows(run_time(run, series_scope), run_time(before, series_scope))
+        and series_scope not in not_run
     }
     after = MetricValues()
     after.add(before)
@@ -271,7 +284,7 @@ def add_run(
             if old or not _present(metric, labels, nodes):
                 del series[labels]
     after.add(MetricValues({name: _values_to_add(name, run, before, newer) for name in run.values}))
-    after.add(MetricValues(histograms=run.histograms))
+    after.add(MetricValues({PERIOD: not_run} if not_run else {}, run.histograms))
     for series_scope in newer:
         _set_position(after, series_scope, run_time(before, series_scope), arrival)
     return after

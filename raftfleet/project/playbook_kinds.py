@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from raftfleet.shipped import shipped
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from raftfleet.drills.declaration import Declaration
     from raftfleet.playbook import Playbook
 
 
-__all__ = ["acts_on_cluster", "begins_with_drill", "is_drill", "is_shipped"]
+__all__ = ["acts_on_cluster", "begins_with_drill", "drill_ids", "is_drill", "is_shipped"]
 
 
 def is_shipped(playbook: Playbook) -> bool:
@@ -23,6 +24,12 @@ def is_shipped(playbook: Playbook) -> bool:
 def is_drill(playbook: Playbook) -> bool:
     """Return whether a playbook contains a drill."""
     return any(play.extensions for play in playbook.plays)
+
+
+def drill_ids(playbooks: Sequence[Playbook]) -> tuple[str, ...]:
+    """Return the ids of the playbooks' drills, in order."""
+    plays = (play for playbook in playbooks for play in playbook.plays if play.extensions)
+    return tuple(cast("Declaration", play.extensions["drill"]).id for play in plays)
 
 
 def begins_with_drill(playbooks: Sequence[Playbook]) -> bool:

@@ -25,7 +25,7 @@ from raftfleet.journal import events as ev
 from raftfleet.record import Record
 
 from .feature_report import feature_reports
-from .junit_cases import NOT_PASSED, Case
+from .junit_cases import NOT_PASSED, Case, unverified_cases
 from .results import outcome, result_lines
 from .series_results import run_rows, series_rows
 from .text import one_line, plain
@@ -89,7 +89,13 @@ def series_junit_xml(series: Series) -> str:
     together = Verdict.of(series.findings)
     case = _judged_case("all runs together", 0.0, together, series.findings)
     suite.cases.append(_with_results(case, series_rows(series), series.findings))
+    suite.cases += _unverified(series.judgement().drills, "raftfleet.drill")
     return suites_xml([suite], [("run", series.name)], series.judgement().simulated)
+
+
+def _unverified(drills: Iterable[DrillJudgement], where: str) -> list[Case]:
+    passed = (drill for drill in drills if drill.verdict is Verdict.PASS)
+    return unverified_cases((drill.drill for drill in passed if not drill.verified_writes), where)
 
 
 def _with_results(case: Case, rows: Iterable[ResultRow], findings: Iterable[Finding]) -> Case:
@@ -206,10 +212,21 @@ def _suites(journal: Journal, judgement: Judgement) -> list[Suite]:
             checks.append(_checks_suite(drills[event.t], event))
         elif isinstance(event, ev.RunError):
             wrong.cases.append(_error_case(event))
+    wrong.cases += _unfinished_cases(journal, judgement)
+    return [*suites, *([wrong] if wrong.cases else []), *checks]
+
+
+def _unfinished_cases(journal: Journal, judgement: Judgement) -> Iterator[Case]:
+    """Yield an error for each drill that did not run, and for a problem of the run as a whole."""
+    for drill in judgement.not_run:
+        name, message = f"verdict: {drill.drill}", f"{drill.outcome}: {drill.reason}"
+        yield Case(name, "raftfleet.drill", 0.0, "error", message, message, "not-run")
+    verdict = Verdict.of(judgement.findings if judgement.drills else ())
     if journal.cut_short:
         message = "the run was cut short: its journal does not record the end of the run"
-        wrong.cases.append(Case("run", "raftfleet", 0.0, "error", message, message, "cut-short"))
-    return [*suites, *([wrong] if wrong.cases else []), *checks]
+        yield Case("run", "raftfleet", 0.0, "error", message, message, "cut-short")
+    elif verdict in NOT_PASSED and not (judgement.not_run or journal.of(ev.RunError)):
+        yield _judged_case("run", 0.0, verdict, judgement.findings)
 
 
 def _began(journal: Journal) -> float:
@@ -306,5 +323,6 @@ def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> Suite:
         kind, verdict = kinds[worst.severity]
         text = "\n".join(finding.message for finding in bad)
         suite.cases.append(Case(check, where, 0.0, kind, worst.message, text, str(verdict)))
+    suite.cases += _unverified([drill], f"raftfleet.drill.{drill.drill}")
     suite.cases += [case for report in feature_reports() for case in report.cases(drill)]
     return suite

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from raftfleet.checks import Severity, Verdict
 from raftfleet.record import Record
 
-__all__ = ["NOT_PASSED", "Case"]
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+__all__ = ["NOT_PASSED", "Case", "unverified_cases"]
 
 NOT_PASSED: Final = {
     Verdict.FAIL: ("failure", Severity.VIOLATION),
@@ -29,3 +32,10 @@ class Case(Record, frozen=True):
     message: str = ""
     text: str = ""
     type: str = ""
+
+
+def unverified_cases(drills: Iterable[str], where: str) -> list[Case]:
+    """Return a skipped test case for the drills that passed without a verified write, if any did."""
+    names = ", ".join(dict.fromkeys(drills))
+    message = f"not tested: {names} passed, but no write was verified, so data loss is unknown"
+    return [Case("writes verified", where, 0.0, "skipped", message)] if names else []

@@ -93,7 +93,7 @@ def _row(folder: Path) -> RunRow:
         summary = json.loads((folder / SUMMARY).read_bytes())
     if not summary:  # the controller was killed, or the run is still in progress
         return RunRow(folder, "unfinished" if has_drill(folder) else "")
-    if not summary["drills"]:
+    if not (summary["drills"] or summary.get("not_run") or "series" in summary):
         return RunRow(folder, "")
     measured = [
         (Interval(low, math.inf if high is None else high), str(failover["group"]))

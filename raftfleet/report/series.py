@@ -127,7 +127,8 @@ def spread(series: Series, what: str) -> Iterator[Spread]:
 
 def _limit(series: Series, what: str, percentile: Percentile) -> str:
     """Describe whether a percentile over repeated runs meets the user's time limits."""
-    words = {True: "is met", False: "is EXCEEDED", None: "is undecided"}
+    met = "could not be checked" if series.unmeasured(what) else "is met"
+    words = {True: met, False: "is EXCEEDED", None: "is undecided"}
     return "".join(
         f"; your limit of {limit.seconds:g} s {words[percentile.within(limit.seconds)]}"
         for limit in series.limits

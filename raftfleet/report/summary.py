@@ -75,8 +75,9 @@ def show_judgement(
         out.line(f"recommended: {one_line(recommendation.change)}", "bold")
         for label, text in recommendation.details:
             out.line(f"  {label}: {one_line(text)}")
-    if judgement.drills:
+    if judgement.has_verdict:
         out.line(f"verdict: {format_verdict(summary.whole)}", _COLOURS[judgement.verdict])
+    if judgement.drills:
         out.line(f"measured {scope_text(judgement.features.scope)}")
         if summary.argv:
             out.line(f"command: {program()} {one_line(shlex.join(summary.argv[1:]))}")

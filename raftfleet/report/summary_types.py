@@ -287,6 +287,14 @@ class Series(TypedDict):
     percentiles: list[Percentile]
 
 
+class NotRun(TypedDict):
+    """A requested drill that never started. It rules out the verdict ``pass``."""
+
+    drill: str
+    outcome: Literal["refused", "not reached"]
+    reason: str
+
+
 class Summary(TypedDict):
     """The outcome of a run, or of all runs of a repeated drill.
 
@@ -304,6 +312,7 @@ class Summary(TypedDict):
     simulated: NotRequired[list[str]]
     checksums: NotRequired[dict[str, str]]
     drills: list[Drill]
+    not_run: NotRequired[list[NotRun]]
     findings: list[Finding]
     failovers: list[Failover]
     exits: list[Exit]

@@ -36,5 +36,6 @@ def _outcome(results: Sequence[LimitResult]) -> tuple[str, Verdict]:
         return "EXCEEDED", Verdict.FAIL
     if any(result.is_undecided for result in results):
         return "could not be checked", Verdict.INCONCLUSIVE
-    is_met = any(isinstance(result.claim, Holds) for result in results)
-    return "met" if is_met else "not tested", Verdict.PASS
+    if met := [result for result in results if isinstance(result.claim, Holds)]:
+        return "met" + " on the nodes" * any(result.only_on_nodes for result in met), Verdict.PASS
+    return "not tested", Verdict.PASS

@@ -10,8 +10,8 @@ from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
 from raftfleet.analysis.spans import longest_of
 from raftfleet.checks import ExitClass, Outcome, Severity, Verdict
 from raftfleet.checks.finding import count_of
+from raftfleet.checks.request import ERRORS
 from raftfleet.claims import Violated, unknowns
-from raftfleet.errors import ExitCode
 from raftfleet.journal.product_terms import is_whole_cluster
 from raftfleet.journal.values import Interval
 
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
     from .verdict_summary import DrillSummary, VerdictSummary
 
-__all__ = ["HANDOVER", "format_verdict", "headline", "result_rows", "table_cells"]
+__all__ = ["HANDOVER", "format_verdict", "headline", "not_run_rows", "result_rows", "table_cells"]
 
 HANDOVER = "handover"
 """What tables show for a failover that ended before the old leader exited, and so took no time."""
@@ -45,13 +45,6 @@ _EXITS = {
     ExitClass.CRASHED: "crashed",
     ExitClass.NONE: "did not exit",
     ExitClass.UNKNOWN: "exited, but it is not known whether cleanly",
-}
-_CODES = {
-    ExitCode.TASK_FAILED: "a task failed",
-    ExitCode.UNREACHABLE: "a host was unreachable",
-    ExitCode.USAGE: "invalid input",
-    ExitCode.INTERRUPTED: "interrupted",
-    ExitCode.DEFECT: "internal error in raftfleet",
 }
 
 
@@ -74,20 +67,26 @@ def format_verdict(drill: DrillSummary) -> str:
 def headline(summary: VerdictSummary) -> str:
     """Return the `verdict:` line: the verdict, the drills, the product and the duration."""
     whole, drills = summary.whole, summary.drills
-    what = one_line(drills[0].drill)
-    if len(drills) > 1:
+    names = [drill.drill for drill in drills] + [drill.drill for drill in summary.not_run]
+    what = one_line(names[0]) if names else "no drill"
+    if len(names) > 1:
         counts = Counter(drill.verdict for drill in drills)
         parts = [f"{counts[verdict]} {verdict}" for verdict in Verdict if counts[verdict]]
-        what = f"{len(drills)} drills ({', '.join(parts)})"
+        parts += [f"{len(summary.not_run)} not run"] if summary.not_run else []
+        what = f"{len(names)} drills ({', '.join(parts)})"
     on = f" on {one_line(summary.cluster)}" if summary.cluster else ""
     text = f"verdict: {format_verdict(whole)}  {what}{on}, {summary.waited or whole.seconds:.0f} s"
-    if summary.exit_code in _CODES:
-        text += f"; {_CODES[ExitCode(summary.exit_code)]}"
+    if any(drill.refused for drill in summary.not_run):
+        text += "; refused"
+    elif summary.exit_code and summary.exit_code in ERRORS:
+        text += f"; {ERRORS[summary.exit_code]}"
     return text
 
 
 def result_rows(summary: VerdictSummary) -> list[ResultRow]:
     """Return the lines that follow `verdict:`, such as `failover`, `outage` and `lost`."""
+    if summary.not_run and not summary.drills:
+        return not_run_rows(summary)
     whole = summary.whole
     answers = Rows(
         [
@@ -107,11 +106,18 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
     scope = ResultRow("measured", scope_text(whole.features.scope))
     return [
         *_known_defects(summary),
+        *not_run_rows(summary),
         *_simulated(summary),
         *(map(_unconfirmed, answers) if whole.damaged else answers),
         *_unknown(whole),
         scope,
     ]
+
+
+def not_run_rows(summary: VerdictSummary) -> list[ResultRow]:
+    """Return the line that lists the requested drills that never started, if there are any."""
+    names = dict.fromkeys(drill.drill + " (refused)" * drill.refused for drill in summary.not_run)
+    return [ResultRow("not run", one_line(", ".join(names)), Verdict.INCONCLUSIVE)] if names else []
 
 
 def _known_defects(summary: VerdictSummary) -> Iterator[ResultRow]:
@@ -125,7 +131,7 @@ def _known_defects(summary: VerdictSummary) -> Iterator[ResultRow]:
     if known and rest is Verdict.FAIL:
         yield ResultRow("known", f"the known defect {', '.join(known)} also occurred", rest)
     elif known:
-        is_complete = rest is Verdict.PASS and summary.exit_code not in _CODES
+        is_complete = rest is Verdict.PASS and summary.exit_code not in ERRORS
         result = "no regression was found" if is_complete else "the test is INCOMPLETE"
         text = (
             f"{result}. The only violation is the known defect {', '.join(known)}. "

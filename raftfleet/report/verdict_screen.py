@@ -17,6 +17,7 @@ from msgspec.structs import replace
 
 from raftfleet.checks import Severity, Verdict
 from raftfleet.checks.logs_clean import LOGS_CLEAN
+from raftfleet.checks.request import REQUEST
 from raftfleet.suggestions import program, runnable
 
 from .feature_report import feature_reports
@@ -27,7 +28,7 @@ from .targets import without_role
 from .terminal import Terminal
 from .text import aligned, cells, command_lines, one_line, shortened, wrapped
 from .unknown_claims import UNKNOWN
-from .verdict_lines import headline, result_rows, table_cells
+from .verdict_lines import headline, not_run_rows, result_rows, table_cells
 from .verdict_summary import summarize_verdict
 
 if TYPE_CHECKING:
@@ -78,18 +79,20 @@ def show_end(
     verbose: int = 0,
 ) -> None:
     """Print the verdict screen of a run. With ``verbose``, print the detailed report before it."""
-    if verbose or not judgement.drills:
+    if verbose or not judgement.has_verdict:
         show_judgement(judgement, journal, folder, terminal)
-    if not judgement.drills:
+    if not judgement.has_verdict:
         return
     for drill in () if verbose else judgement.drills:
         for line in (line for report in feature_reports() for line in report.preface(drill)):
             (terminal or Terminal()).line(line)
     summary = summarize_verdict(judgement, journal)
-    if judgement.findings or any(drill.started for drill in judgement.drills):
+    is_damaged = any(finding.check != REQUEST for finding in judgement.findings)
+    if is_damaged or any(drill.started for drill in judgement.drills):
         show_verdict_screen(terminal or Terminal(), summary, folder)
     else:
-        _show_refusal(terminal or Terminal(), summary, judgement.drills[0].findings[0])
+        findings = judgement.drills[0].findings if judgement.drills else judgement.findings
+        _show_refusal(terminal or Terminal(), summary, findings[0])
 
 
 def _headline(summary: VerdictSummary) -> list[str]:
@@ -108,8 +111,14 @@ def _show_headline(out: Terminal, summary: VerdictSummary) -> None:
 def _show_refusal(out: Terminal, summary: VerdictSummary, reason: Finding) -> None:
     """Print the verdict of a run in which no drill could start, together with the reason."""
     _show_headline(out, summary)
-    lines = _lines(ResultRow("reason", reason.message))
-    lines += _lines(ResultRow("next", runnable(reason.hint, summary.argv))) if reason.hint else []
+    if summary.drills:
+        lines = _lines(ResultRow("reason", reason.message))
+        lines += (
+            _lines(ResultRow("next", runnable(reason.hint, summary.argv))) if reason.hint else []
+        )
+        lines += [line for row in not_run_rows(summary) for line in _lines(row)]
+    else:  # the complete error precedes the verdict
+        lines = _lines(ResultRow("reason", reason.message), most=2)
     for about, text, *_ in lines:
         out.parts((f"{about:<{_LABEL}}", "dim"), (text, ""))
 

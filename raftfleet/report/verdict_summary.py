@@ -14,6 +14,7 @@ from raftfleet.analysis.outages import longest_bounds
 from raftfleet.analysis.spans import longest_of
 from raftfleet.checks import ExitClass, Finding, Outcome, Severity, Verdict, cause_first
 from raftfleet.checks.released_attributes import OfSeveralDrills
+from raftfleet.checks.request import REQUEST
 from raftfleet.claims import Holds, Unknown, Violated, unknowns
 from raftfleet.journal.events import (
     ClusterDescribed,
@@ -37,6 +38,7 @@ if TYPE_CHECKING:
     from raftfleet.checks import DrillJudgement, Exit, Failover, Judgement, Outage
     from raftfleet.checks.limits import LimitResult
     from raftfleet.checks.recommendations import Recommendation
+    from raftfleet.checks.request import NotRun
     from raftfleet.claims import Claim
     from raftfleet.journal import Journal
     from raftfleet.journal.values import Interval
@@ -184,6 +186,8 @@ class VerdictSummary(Record, frozen=True):
     """Why `--fail-fast` cut a drill short, followed by any error in restoring the cluster."""
     waited: float | None = None
     """The seconds from the launch of the command to the verdict, if the journal records both."""
+    not_run: tuple[NotRun, ...] = ()
+    """The requested drills that never started."""
 
 
 def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
@@ -242,6 +246,7 @@ def _summary(
         simulated=judgement.simulated,
         write_rate=lowest_write_rate(drill.write_rate for drill in judgement.drills),
         recommendations=judgement.recommendations,
+        not_run=judgement.not_run,
     )
 
 
@@ -327,7 +332,8 @@ def _combined(
     for drill in drills:
         for node, count in drill.lost.items():
             lost[node] = lost.get(node, 0) + count  # each drill writes its own keys
-    findings = (*judgement.findings, *(finding for drill in drills for finding in drill.look_at))
+    findings = [*judgement.findings, *(finding for drill in drills for finding in drill.look_at)]
+    findings.sort(key=lambda finding: finding.check == REQUEST)  # a drill's problem is the cause
     return DrillSummary(
         drill="",
         target="",

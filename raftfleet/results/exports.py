@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from raftfleet.metrics import Live, MetricsState, MetricValues, Sample
     from raftfleet.metrics.grafana import Grafana
     from raftfleet.metrics.pushgateway import Pushgateway
+    from raftfleet.metrics.request_verdicts import RequestVerdicts
     from raftfleet.project.options import ExportOptions
 
 __all__ = [
@@ -94,7 +95,7 @@ class Exports:
 
         cluster = cluster_name(described)
         metric_values = _attempt(lambda: self.state(cluster).begin(described, drill))
-        for push in self._pushes(metric_values, described, None) if metric_values else ():
+        for push in self._pushes(metric_values, cluster, described) if metric_values else ():
             _attempt(push)
 
     def close(self) -> None:
@@ -119,6 +120,8 @@ class Exports:
         metric_values: MetricValues | None = None
         if _has_cluster(journal):
             metric_values = _attempt(lambda: self.count(judgement, journal))
+        elif judgement.not_run:
+            self.deliver_verdicts(_request_verdicts(judgement, journal))
         file = folder / "raftfleet.prom"
         _attempt(lambda: write_textfile(metric_values or run_metrics(judgement, journal), file))
         _attempt(lambda: write_openmetrics(judgement, journal, folder / "metrics.om"))
@@ -126,6 +129,21 @@ class Exports:
             _attempt(push)
         for push in self.annotations(judgement, journal):
             _attempt(push)
+
+    def deliver_verdicts(self, verdicts: RequestVerdicts) -> None:
+        """Export the verdicts of a whole request, such as a series. A failure only causes a warning."""
+        if (cluster := verdicts.cluster) and verdicts.verdicts:
+            totals = _attempt(lambda: self.state(cluster).record_verdicts(verdicts))
+            for push in self._pushes(totals, cluster, verdicts=verdicts) if totals else ():
+                _attempt(push)
+
+    def deliver_series(self, series: Series) -> None:
+        """Export the verdict of a series, which its last run alone does not show."""
+        from raftfleet.metrics.request_verdicts import RequestVerdicts  # noqa: PLC0415 - slow
+        from raftfleet.metrics.run_samples import cluster_name  # noqa: PLC0415 - slow
+
+        cluster = cluster_name(next((run.cluster for run in series.runs if run.cluster), None))
+        self.deliver_verdicts(RequestVerdicts(cluster, series.not_passed, series.ended))
 
     def deliver_audit(self, audit: Audit) -> None:
         """Send an audit's metrics to every configured destination. A failure only causes a warning."""
@@ -153,6 +171,8 @@ class Exports:
         state = self.state(cluster)
         previous = run_time(state.metric_values(), (cluster,)).date
         totals = state.record_run(judgement, journal, self._settings(judgement, journal), arrival)
+        if (verdicts := _request_verdicts(judgement, journal)).verdicts:
+            totals = state.record_verdicts(verdicts)
         if arrival.is_future(date := max(previous, journal.events[0].wall)):
             warn(
                 f"a run on {cluster} is dated {time.strftime('%Y-%m-%d %H:%M', time.gmtime(date))} "
@@ -186,31 +206,37 @@ class Exports:
         """
         from raftfleet.journal.events import ClusterDescribed  # noqa: PLC0415
 
-        return self._pushes(metric_values, journal.of(ClusterDescribed)[-1], (judgement, journal))
+        verdicts, described = (
+            _request_verdicts(judgement, journal),
+            journal.of(ClusterDescribed)[-1],
+        )
+        return self._pushes(
+            metric_values, verdicts.cluster, described, (judgement, journal), verdicts
+        )
 
     def _pushes(
         self,
         metric_values: MetricValues,
-        described: ClusterDescribed,
-        run: tuple[Judgement, Journal] | None,
+        cluster: str,
+        described: ClusterDescribed | None = None,
+        run: tuple[Judgement, Journal] | None = None,
+        verdicts: RequestVerdicts | None = None,
     ) -> Iterator[Callable[[], str]]:
         from raftfleet.history import history_path  # noqa: PLC0415 - slow
         from raftfleet.metrics import MetricValues  # noqa: PLC0415 - slow
         from raftfleet.metrics.history_samples import history_metrics  # noqa: PLC0415 - slow
         from raftfleet.metrics.publication import Publication  # noqa: PLC0415 - slow
-        from raftfleet.metrics.run_samples import cluster_name  # noqa: PLC0415 - slow
         from raftfleet.metrics.state import single_run  # noqa: PLC0415 - slow
         from raftfleet.metrics.textfile import exported_history, write_shared  # noqa: PLC0415 - slow
 
         directory, gateway = self._directory, self._gateway
         if directory is None and gateway is None:
             return
-        cluster = cluster_name(described)
         state = self.state(cluster)
-        gauges = _attempt(lambda: history_metrics(history_path(), described))
+        gauges = _attempt(lambda: history_metrics(history_path(), described) if described else None)
         if gauges is None and directory is not None:  # an unreadable history resolves no alert
             gauges = _attempt(lambda: exported_history(directory, cluster))
-        publication = Publication(gauges or MetricValues(), self._options.compact_metrics)
+        publication = Publication(gauges or MetricValues(), self._options.compact_metrics, verdicts)
         if directory is not None:
             yield lambda: str(
                 write_shared(publication.of(metric_values), directory, cluster, state.path)
@@ -236,6 +262,15 @@ class Exports:
         from raftfleet.metrics import MetricValues  # noqa: PLC0415 - slow
 
         return self._live.metric_values() if self._live else MetricValues()
+
+
+def _request_verdicts(judgement: Judgement, journal: Journal) -> RequestVerdicts:
+    from raftfleet.checks.drill_outcomes import not_passed  # noqa: PLC0415 - slow
+    from raftfleet.metrics.request_verdicts import RequestVerdicts  # noqa: PLC0415 - slow
+    from raftfleet.metrics.run_samples import cluster_of  # noqa: PLC0415 - slow
+
+    cluster = cluster_of(journal) or judgement.cluster
+    return RequestVerdicts(cluster, not_passed(judgement, journal), journal.events[-1].wall)
 
 
 def _check_textfile_dir(directory: Path | None) -> Path | None:

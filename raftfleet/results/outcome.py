@@ -10,7 +10,14 @@ from raftfleet.errors import (
     worst,
 )
 from raftfleet.journal import Recorder, write_summary
-from raftfleet.journal.events import DrillStarted, FindingMade, RunEnded, VerdictGiven
+from raftfleet.journal.events import (
+    DrillsRequested,
+    DrillStarted,
+    FindingMade,
+    RunAborted,
+    RunEnded,
+    VerdictGiven,
+)
 
 from .exports import write_index, write_report
 
@@ -22,7 +29,7 @@ if TYPE_CHECKING:
     from raftfleet.journal import Journal
 
 
-__all__ = ["RunResult", "finish"]
+__all__ = ["RunResult", "finish", "write_results"]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -48,27 +55,36 @@ def finish(
     ``codes`` are the exit codes of its playbooks, and ``runs`` is the parent of all run directories.
     An unsaved run without drills needs no verdict, so none is computed.
     """
-    judgement = None
-    if folder is not None or any(recorder.journal().of(DrillStarted)):
+    judgement, code, journal = None, worst(codes), recorder.journal()
+    has_drills = bool(journal.of(DrillsRequested) or journal.of(DrillStarted))
+    if has_drills and code is not ExitCode.PASSED:
+        recorder.record(RunAborted(exit_code=code))
+        journal = recorder.journal()
+    if folder is not None or has_drills:
         from raftfleet.checks import judge  # noqa: PLC0415 - only where there is something
 
-        judgement = judge(recorder.journal())
+        judgement = judge(journal)
         if folder is not None and judgement.drills:
             from .history import add_to_history  # noqa: PLC0415 - as above
 
             judgement = add_to_history(judgement, recorder, folder)
-    code = worst([*codes, judgement.exit_code if judgement else ExitCode.PASSED])
+        code = judgement.exit_code_after(codes)
     _record_judgement(recorder, judgement)
     recorder.record(RunEnded(exit_code=code))
     journal = recorder.journal()
     if judgement is not None and folder is not None:
-        from raftfleet.report.summary_json import judgement_json  # noqa: PLC0415 - as above
-
-        write_summary(folder, judgement_json(judgement))
-        if judgement.drills:
-            write_report(judgement, journal, folder)
-            write_index(runs)
+        write_results(judgement, journal, folder, runs)
     return RunResult(exit_code=code, judgement=judgement, journal=journal, folder=folder)
+
+
+def write_results(judgement: Judgement, journal: Journal, folder: Path, runs: Path) -> None:
+    """Write the summary and the report of a run that has ended, and update the index of ``runs``."""
+    from raftfleet.report.summary_json import judgement_json  # noqa: PLC0415 - slow
+
+    write_summary(folder, judgement_json(judgement))
+    if judgement.has_verdict:
+        write_report(judgement, journal, folder)
+        write_index(runs)
 
 
 def _record_judgement(recorder: Recorder, judgement: Judgement | None) -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import math
 import os
 import sys
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 from functools import cache, cached_property, partial
 from pathlib import Path
@@ -32,7 +32,7 @@ from raftfleet.errors import (
 )
 from raftfleet.journal import Recorder, make_run_folder, set_latest
 from raftfleet.journal.error_events import all_errors, as_event
-from raftfleet.journal.events import DrillStarted, RunEnded, RunStarted
+from raftfleet.journal.events import DrillsRequested, DrillStarted, RunAborted, RunEnded, RunStarted
 from raftfleet.journal.old_formats import FORMAT
 from raftfleet.journal.run_folder import recorded_position
 from raftfleet.messages import say, warn
@@ -51,6 +51,7 @@ from raftfleet.project.options import PROJECT
 from raftfleet.project.playbook_kinds import (
     acts_on_cluster,
     begins_with_drill,
+    drill_ids,
     is_drill,
     is_shipped,
 )
@@ -58,7 +59,7 @@ from raftfleet.project.raftfleet_toml import project_settings
 from raftfleet.project.shipped_drills import BuildUse, steps_of
 from raftfleet.redaction import without_secrets
 from raftfleet.results.exports import Exports, write_junit
-from raftfleet.results.outcome import RunResult, finish
+from raftfleet.results.outcome import RunResult, finish, write_results
 from raftfleet.shipped import shipped
 
 from .cluster_access import ClusterAccess
@@ -134,6 +135,7 @@ class Session:
         self._playbook_folders: set[Path] = set()
         self._playing: tuple[Step, Playbook] | None = None
         self._upgrades = False
+        self._owes_results = False
         self._cleanup = ExitStack()
         self.watchdogs: Mapping[str, Watchdog] = {}
         self._unsupported: Mapping[tuple[str, str], str] = {}
@@ -184,6 +186,11 @@ class Session:
             for problem in all_errors(error):
                 self.recorder.record(as_event(problem))
             self.recorder.record(RunEnded(exit_code=error.exit_code, reason=error.message))
+        elif error is not None and self._owes_results:
+            code = ExitCode.DEFECT if isinstance(error, Exception) else ExitCode.INTERRUPTED
+            self.recorder.record(RunAborted(exit_code=code))
+        with suppress(Exception):  # a full disk, for example, must not hide the first error
+            self._deliver_unfulfilled()
         self.signals.disarm()
         self._access.close()
         self.connections.close()
@@ -199,6 +206,16 @@ class Session:
             )
         if self.options.junit is not None:
             write_junit(self.recorder.journal(), self.options.junit)
+
+    def _deliver_unfulfilled(self) -> None:
+        """Write the results of a request that an error ended, so that no earlier pass stands for it."""
+        if self._owes_results and self.folder is not None:
+            from raftfleet.checks import judge  # noqa: PLC0415 - only for drills
+
+            judgement = judge(journal := self.recorder.journal())
+            write_results(judgement, journal, self.folder, self.options.runs)
+            set_latest(self.folder)
+            self.export(judgement, journal)
 
     # --- running playbooks and drills ----------------------------------------------------------
 
@@ -247,6 +264,9 @@ class Session:
                 hint="create a new Session for each run",
             )
         playbooks = [playbook for _, playbook in prepared]
+        start = index_of_start_playbook(playbooks, self.options.play.start_at_task)
+        if not self.options.play.check:
+            self._record_request(drill_ids(playbooks[start:]))
         self._upgrades = any("raft_upgrade" in playbook.modules for playbook in playbooks)
         keeps_drills = self.folder is not None and any(map(is_drill, playbooks))
         if keeps_drills:
@@ -264,9 +284,15 @@ class Session:
             warn(why)
         if not begins_with_drill(playbooks) or self._is_observable():
             self.check_failover(playbooks)
-        start = index_of_start_playbook(playbooks, self.options.play.start_at_task)
         self._play_in_order(prepared[start:], FactCache() if remember else None)
         return self.conclude()
+
+    def _record_request(self, drills: tuple[str, ...]) -> None:
+        """Record the ids of the drills without which the run cannot pass."""
+        if drills:
+            cluster = self.fleet.cluster.name if self.fleet.cluster else ""
+            self.recorder.record(DrillsRequested(drills=drills, cluster=cluster))
+            self._owes_results = True
 
     def _play_in_order(
         self, prepared: Sequence[tuple[Step, Playbook]], memory: FactCache | None
@@ -314,6 +340,7 @@ class Session:
     def conclude(self, *codes: ExitCode) -> RunResult:
         """Judge the run, and write its reports and metrics. ``codes`` count towards its exit code."""
         self._codes += codes
+        self._owes_results = False
         self._record_accepted_failures()
         interrupted = [ExitCode.INTERRUPTED] if self.signals.interrupted else []
         result = finish(self.recorder, [*self._codes, *interrupted], self.folder, self.options.runs)

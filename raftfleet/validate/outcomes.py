@@ -98,6 +98,9 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
         refused: Whether the drill did not start, because the audit predicted lasting damage.
         roles: The roles of the nodes into which faults were injected, such as "leader".
         undecided_limits: The limits that applied but could not be checked, such as "outage".
+        missing_evidence: Why the run would be inconclusive even without its violations, or "".
+        verified_writes: Whether any acknowledged write or message was checked for loss.
+        ended: The Unix time of the run's last event.
     """
 
     outcome: Outcome
@@ -130,6 +133,9 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     refused: bool = False
     roles: tuple[str, ...] = ()
     undecided_limits: tuple[str, ...] = ()
+    missing_evidence: str = ""
+    verified_writes: bool = True
+    ended: float = 0.0
 
     @property
     def is_read_back(self) -> bool:
@@ -190,7 +196,8 @@ class Objective(msgspec.Struct, frozen=True, kw_only=True):
     except that it is a number of writes for the name ``data_loss_writes``.
     ``status`` is ``met``, ``missed`` or ``unknown``. ``worst`` is the worst measured value, and ``drill``
     names the drill that measured it. ``untested`` has the roles on which writes depend, but for which
-    no drill measured the value. The limit is then not ``met``.
+    no drill measured the value. The limit is then not ``met``. ``only_on_nodes`` is true if no
+    drill measured the outage of a client.
     """
 
     name: str
@@ -199,6 +206,7 @@ class Objective(msgspec.Struct, frozen=True, kw_only=True):
     worst: Bounds | None = None
     drill: str = ""
     untested: tuple[str, ...] = ()
+    only_on_nodes: bool = False
 
 
 class ClusterResult(msgspec.Struct, frozen=True, kw_only=True):
@@ -242,6 +250,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True):
         needs_opt_in: For each drill that was left out as risky, the `--allow` values that it needs.
         baseline: The name of the earlier result (`--baseline`) that ``changes`` refers to, or "".
         compared: The number of drills that are conclusive both here and in the baseline.
+        already_complete: Whether `--continue` had nothing left to run, so that this is an old result.
     """
 
     name: str
@@ -254,6 +263,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True):
     baseline: str = ""
     changes: tuple[Change, ...] = ()
     compared: int = 0
+    already_complete: bool = False
 
     @property
     def exit_code(self) -> ExitCode:

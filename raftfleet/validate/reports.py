@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from raftfleet.checks import Severity, judge
+from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.errors import UsageError
 from raftfleet.journal import read_journal, write_file
 from raftfleet.journal.run_folder import REPORT
+from raftfleet.metrics.request_verdicts import RequestVerdicts
 from raftfleet.report.audit import (
     audit_cases,
     finding_rows,
@@ -19,7 +20,7 @@ from raftfleet.report.audit import (
     unchecked_lines,
 )
 from raftfleet.report.junit import Suite, suites_xml
-from raftfleet.report.junit_cases import Case
+from raftfleet.report.junit_cases import Case, unverified_cases
 from raftfleet.report.markdown import escaped
 from raftfleet.report.page.render import render
 from raftfleet.results.exports import write_report
@@ -32,9 +33,19 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
     from pathlib import Path
 
+    from raftfleet.results.exports import Exports
+
     from .outcomes import ClusterResult, DrillResult, Result
 
-__all__ = ["FORMATS", "as_html", "as_json", "as_junit", "as_markdown", "write_reports"]
+__all__ = [
+    "FORMATS",
+    "as_html",
+    "as_json",
+    "as_junit",
+    "as_markdown",
+    "export_verdicts",
+    "write_reports",
+]
 
 _MARKDOWN: Final = "summary.md"
 
@@ -61,6 +72,21 @@ def write_reports(result: Result, folder: Path, copies: Mapping[str, Path | None
                 f"`{option}`: cannot write {path}: {error.strerror}",
                 hint=f"the validation itself finished, and its result is stored in {folder}",
             ) from None
+
+
+def export_verdicts(result: Result, exports: Exports) -> None:
+    """Export the drills that a validation could not complete, of which many have no run to export.
+
+    A cluster's problem after its last drill counts against that drill.
+    """
+    for cluster in result.clusters:
+        drills = [drill for drill in cluster.drills if drill.outcome is not Outcome.NOT_APPLICABLE]
+        missing = [d for d in drills if d.outcome in {Outcome.NOT_RUN, Outcome.INCONCLUSIVE}]
+        if cluster.problem and not missing:
+            missing = drills[-1:]
+        verdicts = {drill.drill: Verdict.INCONCLUSIVE for drill in missing}
+        ended = max([result.started, *(run.ended for drill in drills for run in drill.attempts)])
+        exports.deliver_verdicts(RequestVerdicts(cluster.name, verdicts, ended, only_known=True))
 
 
 def as_json(result: Result) -> str:
@@ -174,6 +200,14 @@ def as_junit(result: Result) -> str:
         cases = [_junit_case(drill, where) for drill in cluster.drills]
         cases += audit_cases(cluster.audit) if cluster.audit else []
         cases += _baseline_cases(result, cluster, where)
+        passed = (drill for drill in cluster.drills if drill.outcome is Outcome.PASSED)
+        cases += unverified_cases(
+            (d.drill for d in passed if not d.completed[-1].verified_writes), where
+        )
+        if result.already_complete:
+            cases.append(
+                Case("--continue", where, 0.0, "skipped", wording.already_complete(result))
+            )
         if cluster.problem:
             cases.append(
                 Case("cluster", where, 0.0, "error", cluster.problem, cluster.problem, "cluster")

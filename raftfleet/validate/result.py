@@ -121,6 +121,8 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
     ]
     data_loss = _worst([*map(_data_loss, drills), *(_bounds(c.data_loss) for c in clients)])
     refused = any(Cause.AUDIT_REFUSAL in error.causes for error in journal.of(RunError))
+    gaps = [drill.missing_evidence for drill in drills]
+    gaps += [finding.message for finding in judgement.findings if finding.severity is Severity.GAP]
     entries = entries_of(judgement, journal)
     return AttemptResult(
         outcome=outcome,
@@ -159,6 +161,9 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         recommendations=judgement.recommendations,
         samples=tuple(sample for entry in entries for sample in entry.run.samples),
         state=entries[0].state if entries else {},
+        missing_evidence=next(filter(None, gaps), attempt.error),
+        verified_writes=any(drill.verified_writes for drill in drills),
+        ended=journal.events[-1].wall if journal.events else 0.0,
         refused=refused and outcome is Outcome.INCONCLUSIVE,
         roles=tuple(sorted({role for drill in drills for role in drill.roles})),
     )
@@ -307,6 +312,15 @@ def drill_result(
         for problem in final.problems
         if problem.severity is Severity.VIOLATION and not _covering(valid, {problem.check})
     ]
+    if final.outcome is Outcome.FAILED and not uncovered and final.missing_evidence:
+        return DrillResult(
+            drill=drill.name,
+            outcome=Outcome.INCONCLUSIVE,
+            reason=final.missing_evidence,
+            hint=next((p.hint for p in final.problems if p.message == final.missing_evidence), ""),
+            attempts=attempts,
+            note=f"the failure of {', '.join(sorted(final.violated))} is accepted, but missing evidence cannot be accepted",
+        )
     return DrillResult(
         drill=drill.name,
         outcome=final.outcome,
@@ -355,6 +369,13 @@ def _objective(
         worst, drill_name = (0.0, None), undecided[0]
     is_met = _severity(worst)[0] <= limit and not untested
     status = "missed" if missed else "met" if is_met else "unknown"
+    has_client = any(d.final and (d.final.endpoints or d.final.messaging.tested) for d in drills)
     return Objective(
-        name=name, limit=limit, status=status, worst=worst, drill=drill_name, untested=untested
+        name=name,
+        limit=limit,
+        status=status,
+        worst=worst,
+        drill=drill_name,
+        untested=untested,
+        only_on_nodes=name == "outage" and not has_client,
     )

@@ -130,11 +130,12 @@ class Runner:
 
     def resume(
         self, folder: Path, validation: Validation, clusters: Sequence[InventoryCluster]
-    ) -> None:
+    ) -> bool:
         """Prepare a stored validation for `--continue`, by planning its unfinished clusters again.
 
         Faults and test keys that its earlier runs left on those clusters are removed first. A cluster
         is also unfinished if its audit failed or was incomplete, or if a drill could not run.
+        Returns whether any cluster is unfinished.
         """
         evaluate = Attempts(folder)
         for drill in (drill for plan in validation.clusters for drill in plan.drills):
@@ -168,6 +169,7 @@ class Runner:
             fresh.drills += [d for d in attempted.values() if not is_pending(d, evaluate)]
             validation.clusters[validation.clusters.index(stored)] = fresh
         validation.interrupted, validation.failed_fast = False, ""
+        return bool(unfinished)
 
     def run(
         self,

@@ -25,6 +25,7 @@ from raftfleet.session.ctrl_c import signals_as_ctrl_c
 
 from .baseline import read_baseline
 from .record import Validation, blocker, resume_validation, write_validation
+from .reports import export_verdicts
 from .result import Attempts, result_of
 from .runner import Runner
 from .schedule import Schedule
@@ -133,9 +134,10 @@ class Validator:
                     folder, validation = resume_validation(
                         self._options.runs, self._fixed_options()
                     )
-                    self._runner.resume(folder, validation, self._clusters)
+                    has_work = self._runner.resume(folder, validation, self._clusters)
                 else:
                     folder, validation = self._begin()
+                    has_work = True
             self._announce(validation, resumed=resume)
             validation.baseline = self._baseline or validation.baseline
             write_validation(folder, validation)
@@ -144,7 +146,12 @@ class Validator:
             self._runner.run(
                 folder, validation, evaluate, self._drill_command, fail_fast=self._request.fail_fast
             )
-        return folder, result_of(folder.name, validation, evaluate)
+        result = result_of(folder.name, validation, evaluate)
+        export_verdicts(result, self._exports())
+        return folder, msgspec.structs.replace(result, already_complete=not has_work)
+
+    def _exports(self) -> Exports:
+        return Exports(msgspec.structs.replace(self._options.exports, metrics_port=None), PROJECT)
 
     def _begin(self) -> tuple[Path, Validation]:
         validation = Validation(
@@ -158,8 +165,7 @@ class Validator:
 
     def _announce(self, validation: Validation, *, resumed: bool) -> None:
         """Show and export the audits before any drill starts, and show the expected duration."""
-        destinations = msgspec.structs.replace(self._options.exports, metrics_port=None)
-        with closing(Exports(destinations, PROJECT)) as exports:
+        with closing(self._exports()) as exports:
             for audit in filter(None, (plan.audit for plan in validation.clusters)):
                 self._listener.audited(audit)
                 exports.deliver_audit(audit)

@@ -35,6 +35,7 @@ if TYPE_CHECKING:
     )
 
 __all__ = [
+    "already_complete",
     "assistance",
     "audit_findings",
     "baseline_text",
@@ -108,6 +109,8 @@ def headline(result: Result) -> str:
     """Summarise a validation in one line, without its verdict."""
     count = len(result.clusters)
     text = f"{count} cluster{'s' * (count != 1)}: {tally(result.clusters) or 'no drills'}"
+    if result.already_complete:
+        text = f"{already_complete(result)}. {text}"
     audits = [cluster.audit for cluster in result.clusters if cluster.audit]
     if critical := sum(finding.fails for audit in audits for finding in audit.findings):
         text += f"; {critical} critical finding{'s' * (critical != 1)}"
@@ -115,6 +118,11 @@ def headline(result: Result) -> str:
         text += f"; {regressed} regressed"
     untested = dict.fromkeys(name for each in result.clusters for name in _messaging(each).untested)
     return f"{text}; message delivery not tested with {', '.join(untested)}" if untested else text
+
+
+def already_complete(result: Result) -> str:
+    """State that `--continue` has tested nothing."""
+    return f"nothing was run: {result.name} was already complete, and this is its earlier result"
 
 
 def regressed_drills(result: Result) -> set[tuple[str, str]]:
@@ -150,7 +158,8 @@ def objective_text(objective: Objective) -> str:
         worst = precise_range(_interval(objective.worst))
     if objective.name == LOST_WRITES:
         worst = f"{objective.worst[0]:.0f} lost"
-    return f"{text}: {objective.status}, {worst} in {objective.drill}"
+    where = " on the nodes" * (objective.only_on_nodes and objective.status == "met")
+    return f"{text}: {objective.status}{where}, {worst} in {objective.drill}"
 
 
 def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:

@@ -132,6 +132,13 @@ WITH_LATE_STATUSES = {"etcd-endpoints", "nats-messaging"}
 """Journals from a busy machine. 1.0.0 reports an observation gap for every late status."""
 WITH_UNLISTED_VIOLATION = {"rabbitmq-lost-messages": "applied-monotonic"}
 """1.0.0 reports the violation of a check that the drill does not list as a note, not a warning."""
+CORRECTED_RANGES = {
+    "etcd-endpoints": re.compile(
+        r"/endpoints/1/(counted_)?outage.*/1 was|raftfleet_endpoint_outage"
+    ),
+    "kafka-messaging": re.compile(r"/timelines/0/groups/\d/(elected|agreed)/"),
+}
+"""1.0.0 ignores a late acknowledgement before an outage, and inverts the times of a handover."""
 QUOTED_LINES = re.compile(r'check="logs-clean".*severity="warning"')
 LATE_STATUS = re.compile(r"gave no status response|responded slowly|check=.evidence")
 
@@ -185,7 +192,8 @@ def test_a_real_journal_gives_the_released_summary_junit_and_metrics(name: str) 
     assert len(released["metrics"]) > 100
     now = comparable(name, derive(name))
     correct_passed_cases(name, released["junit"])
-    assert list(changed(released, now)) == []
+    corrected = CORRECTED_RANGES.get(name)
+    assert [at for at in changed(released, now) if not (corrected and corrected.search(at))] == []
 
 
 def test_every_shipped_product_has_a_real_journal() -> None:

@@ -135,6 +135,8 @@ def overview() -> Iterator[Builder[Panel]]:
             run_timings(measure, "cluster", ""),
         )
     runs = f'raftfleet_drill_run_info{{verdict!="pass"}} {status.NOT_ACCEPTED} {status.NOT_RETIRED}'
+    # A refused drill has no run, and the last run of a failed series can have passed.
+    runs += f" or on (cluster, drill) {status.verdict('fail|inconclusive')} {status.NOT_ACCEPTED}"
     started = (
         f"group by (cluster, drill, verdict, report) ({runs})"
         f" * on (cluster, drill) group_left () max by (cluster, drill) ({status.STARTED})"
@@ -169,8 +171,14 @@ def overview() -> Iterator[Builder[Panel]]:
     late = labelled(
         f"{latest} and on (cluster, drill) {status.OVERDUE}", "verdict", "overdue", pattern="pass"
     )
+    unverified = labelled(
+        f"{latest} and on (cluster, drill) {status.UNVERIFIED}",
+        "verdict",
+        "unverified",
+        pattern="pass",
+    )
     yield verdict_matrix(
         "Last verdict by cluster and drill",
-        "The latest verdict of each drill on the clusters that are reporting.",
-        f"group by (drill, cluster, verdict) ({late} or on (cluster, drill) {latest})",
+        "The latest verdict of each drill on the clusters that are reporting. A pass is unverified if no write was checked for loss.",
+        f"group by (drill, cluster, verdict) ({late} or on (cluster, drill) {unverified} or on (cluster, drill) {latest})",
     )

@@ -46,6 +46,7 @@ SILENT = (
     f" unless on (cluster) ({REPORTING} or cluster:raftfleet_retired:group))"
 )
 FAILING = f"{verdict('fail')} {NOT_ACCEPTED} or cluster_drill:raftfleet_drill_failed:last > 0"
+UNVERIFIED = "raftfleet_drill_unverified"
 SLOWER = "raftfleet_timing_regression_ratio"
 COMPARED = 'raftfleet_history_timings{comparison="compared"}'
 NOT_COMPARED = f'raftfleet_history_timings{{comparison!="compared"}} {NOT_RETIRED} or ' + labelled(
@@ -112,6 +113,10 @@ def _columns() -> Iterator[Column]:
         ("overdue", "orange"): OVERDUE,
         ("accepted failure", "blue"): verdict("fail"),
         ("no recent drill", GREY): OUTDATED,
+        (
+            "pass, unverified",
+            GREY,
+        ): f"{verdict('pass')} unless on (cluster) ({verdict('pass')} unless on (cluster, drill) {UNVERIFIED})",
         ("pass", "green"): verdict("pass"),
         ("no drill results", GREY): REPORTING,
     }
@@ -161,7 +166,7 @@ def clusters(title: str, height: int, *, only_selected: bool = False) -> Builder
         columns = [replace(column, query=of_selected(column.query)) for column in columns]
     return rows(
         title,
-        "The worst result among the latest runs of a cluster's drills. A timing is that of the slowest drill, unless another drill exceeds its limit. Grey means unknown.",
+        "The worst result among the latest runs of a cluster's drills. A timing is that of the slowest drill, unless another drill exceeds its limit. Grey means unknown. A pass is unverified if no write was checked for loss.",
         columns,
         order=("rank", "cluster"),
         size=(24, height),

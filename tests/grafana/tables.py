@@ -131,7 +131,11 @@ def verdict_matrix(title: str, text: str, query: str) -> Builder[model.Panel]:
     """Return a table of verdicts, with a row for each drill and a column for each cluster."""
     panel: table.Panel = equipped(table.Panel(), title, text, {}, (24, 8))
     panel.with_target(target(query, "", 0, PromQueryFormat.TABLE))
-    cell = Column("", looks={**VERDICT.looks, **coloured(overdue="orange")}, missing="not run")
+    cell = Column(
+        "",
+        looks={**VERDICT.looks, **coloured(overdue="orange", unverified=GREY)},
+        missing="not run",
+    )
     return _transformed(
         panel.override_by_regexp(".*", cell.override()),
         ("sortBy", {"sort": [{"field": "cluster"}]}),

@@ -96,6 +96,11 @@ STATES = {
         "inconclusive [yellow] | pass [green] | too few results [grey]",
         "grey green green green grey",
     ),
+    "no verified write": (
+        {'drill_unverified{drill="crash"}': 1},
+        "pass, unverified [grey]",
+        "green green green green green",
+    ),
     "accepted": (
         FAILED | {'drill_accepted_until_timestamp_seconds{drill="b"}': DAY},
         "accepted failure [blue]",

@@ -28,6 +28,13 @@ def test_healthy_clusters_pass_in_parallel(project: Project) -> None:
     assert "[6/6] west isolate-leader: passed" in project.text
 
 
+def test_continuing_a_complete_validation_states_that_nothing_ran(project: Project) -> None:
+    assert project.validate() == 0
+    assert "nothing was run" not in project.unwrapped
+    assert project.validate("--continue") == 0
+    assert "nothing was run" in project.unwrapped
+
+
 def test_a_drill_that_does_not_apply_does_not_fail_the_job(project: Project) -> None:
     project.workers.inapplicable = {"east isolate-leader"}
     assert project.validate() == 0

@@ -52,10 +52,15 @@ class EndpointDescribed(Event, frozen=True, kw_only=True, tag="endpoint.describe
 
 
 class EndpointSkipped(Event, frozen=True, kw_only=True, tag="endpoint.not_used"):
-    """The standard client did not work before the first fault, so the drill ran without it."""
+    """The standard client did not work before the first fault, so the drill ran without it.
+
+    ``configured`` is false if it was never given a required setting, such as its login. Journals
+    up to 1.3.0 do not record that.
+    """
 
     endpoint: str
     reason: str
+    configured: bool | None = None
 
 
 class EndpointStalled(Event, frozen=True, kw_only=True, tag="endpoint.stalled"):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TYPE_CHECKING, Self
+from typing import TYPE_CHECKING, Final, Self
 
 from msgspec.structs import replace
 
@@ -19,6 +19,7 @@ from raftfleet.analysis.write_paths import (
     unobserved_periods,
 )
 from raftfleet.claims import Evidence, Unknown
+from raftfleet.journal.old_formats import was_configured
 
 from . import events as ev
 from .analysis import EndpointResult, endpoint_results, via_host_down
@@ -29,7 +30,9 @@ if TYPE_CHECKING:
     from raftfleet.analysis.drill import DrillFacts
     from raftfleet.analysis.spans import TimeSpan
 
-__all__ = ["Endpoints"]
+__all__ = ["HINT_NOT_RUN", "Endpoints"]
+
+HINT_NOT_RUN: Final = "install the client's library or fix its connection. To check the limit only on the nodes, set `raft_standard_client: false`"
 
 
 class Endpoints(WorkloadResult, frozen=True):
@@ -38,12 +41,19 @@ class Endpoints(WorkloadResult, frozen=True):
     endpoints: tuple[EndpointResult, ...] = ()
     skipped: tuple[str, ...] = ()
     """The reasons why the standard client did not run."""
+    unusable: tuple[str, ...] = ()
+    """The reasons why it did not run although it is configured."""
 
     @classmethod
     def of(cls, drill: DrillFacts) -> Self:
         """Measure the endpoints of one drill."""
-        skipped = tuple(event.reason for event in drill.of(ev.EndpointSkipped))
-        return cls(tuple(endpoint_results(drill)), skipped)
+        skips = drill.of(ev.EndpointSkipped)
+        unusable = tuple(
+            f"the standard client did not run: {skip.reason}"
+            for skip in skips
+            if (was_configured(skip.reason) if skip.configured is None else skip.configured)
+        )
+        return cls(tuple(endpoint_results(drill)), tuple(skip.reason for skip in skips), unusable)
 
     @property
     def standard(self) -> EndpointResult | None:
@@ -63,6 +73,16 @@ class Endpoints(WorkloadResult, frozen=True):
 
     def measurements(self, drill: DrillFacts) -> Iterator[Measurement]:
         """Yield the outage and the data loss of each endpoint."""
+        for reason in self.unusable if "outage" in drill.drill.stated else ():
+            yield Measurement(
+                "outage",
+                "endpoints",
+                None,
+                Evidence(0, "write"),
+                "the standard client",
+                reason,
+                hint=HINT_NOT_RUN,
+            )
         for endpoint in self.endpoints:
             writes, label = Evidence(endpoint.acknowledged, "write"), endpoint.label
             yield Measurement("outage", "endpoints", endpoint.counted, writes, label)
@@ -81,7 +101,8 @@ class Endpoints(WorkloadResult, frozen=True):
             earlier = combined.get(endpoint.name)
             combined[endpoint.name] = _combined(earlier, endpoint) if earlier else endpoint
         skipped = dict.fromkeys(reason for result in results for reason in result.skipped)
-        return cls(tuple(combined.values()), tuple(skipped))
+        unusable = dict.fromkeys(reason for result in results for reason in result.unusable)
+        return cls(tuple(combined.values()), tuple(skipped), tuple(unusable))
 
     @property
     def clients(self) -> tuple[EndpointResult, ...]:
@@ -91,7 +112,9 @@ class Endpoints(WorkloadResult, frozen=True):
     @property
     def scope(self) -> Scope:
         """The names of the endpoints."""
-        return Scope(endpoints=tuple(endpoint.name for endpoint in self.endpoints))
+        return Scope(
+            endpoints=tuple(endpoint.name for endpoint in self.endpoints), unmeasured=self.unusable
+        )
 
     def paths(self, drill: DrillFacts) -> Iterator[WritePath]:
         """Yield the writes through each endpoint, for long-lived and for new connections."""

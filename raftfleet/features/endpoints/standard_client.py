@@ -104,6 +104,11 @@ class StandardClient:
             return f"no node has the port `{self.declared.port}`"
         return "; ".join(filter(None, [self._missing_library(), *self._missing_settings(nodes)]))
 
+    def is_configured(self, nodes: Sequence[Node]) -> bool:
+        """Return whether the client has every setting that it needs, such as its login."""
+        nodes = self.serving(nodes)
+        return bool(nodes) and not any(self._missing_settings(nodes))
+
     def _missing_library(self) -> str:
         try:
             self._class()

@@ -6,10 +6,12 @@ import os
 from typing import TYPE_CHECKING
 
 from raftfleet.journal.cluster_state import ProcessState
+from raftfleet.messages import warn
 from raftfleet.systems.drivers.library import in_background
 from raftfleet.workload.participants import Participant
 
 from .events import EndpointSkipped
+from .result import HINT_NOT_RUN
 from .workload.standard_traffic import StandardTraffic
 
 if TYPE_CHECKING:
@@ -33,6 +35,7 @@ class StandardParticipant(Participant):
         self, client: StandardClient, control: Control, drill: Declaration, stop: threading.Event
     ) -> None:
         self._client, self._control, self._drill, self._stop = client, control, drill, stop
+        self._is_configured = False
         self._starting: Future[str | None] | None = None
         self._through: StandardTraffic | None = None
 
@@ -50,6 +53,7 @@ class StandardParticipant(Participant):
         cluster, nodes = self._control.cluster, self._control.nodes
         if self._client.declared.publishes and cluster.simulated():
             return "the simulator carries no messages"
+        self._is_configured = self._client.is_configured(nodes)
         if obstacle := self._client.obstacle(nodes):
             return obstacle
         self._through = StandardTraffic(
@@ -73,7 +77,15 @@ class StandardParticipant(Participant):
         """Wait for the client's first write. If that fails, the drill continues without the client."""
         control = self._control
         if self._starting and (reason := self._starting.result()):
-            control.recorder.record(EndpointSkipped(endpoint=self._client.name, reason=reason))
+            control.recorder.record(
+                EndpointSkipped(
+                    endpoint=self._client.name, reason=reason, configured=self._is_configured
+                )
+            )
+            if self._is_configured and "outage" in self._drill.stated:
+                warn(
+                    f"`max_outage` cannot be checked, so this run cannot pass. The standard client does not run: {reason}. Next: {HINT_NOT_RUN}"
+                )
             self.close()
         elif self._through and control.writes.traffic:
             control.writes.traffic.on_pause.append(self._through.set_paused)

@@ -88,7 +88,16 @@ from .procedures import (
     RestoreAwaited,
     RestoreRead,
 )
-from .run import HostClockRead, HostConnected, HostLost, RunEnded, RunError, RunStarted
+from .run import (
+    DrillsRequested,
+    HostClockRead,
+    HostConnected,
+    HostLost,
+    RunAborted,
+    RunEnded,
+    RunError,
+    RunStarted,
+)
 from .status import CoverageSampled, StatusMissed, StatusSeen, StoreLed
 from .tasks import PlayEnded, PlayStarted, TaskCommand, TaskProgress, TaskResult, TaskStarted
 from .writes import (
@@ -119,6 +128,7 @@ __all__ = [
     "DependentsStopped",
     "DrillEnded",
     "DrillStarted",
+    "DrillsRequested",
     "Event",
     "FailuresAccepted",
     "FaultAcrossClusters",
@@ -178,6 +188,7 @@ __all__ = [
     "RestoreAwaited",
     "RestoreRead",
     "ReturnAwaited",
+    "RunAborted",
     "RunEnded",
     "RunError",
     "RunStarted",

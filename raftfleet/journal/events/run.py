@@ -4,7 +4,16 @@ from __future__ import annotations
 
 from .base import Event
 
-__all__ = ["HostClockRead", "HostConnected", "HostLost", "RunEnded", "RunError", "RunStarted"]
+__all__ = [
+    "DrillsRequested",
+    "HostClockRead",
+    "HostConnected",
+    "HostLost",
+    "RunAborted",
+    "RunEnded",
+    "RunError",
+    "RunStarted",
+]
 
 
 class RunStarted(Event, frozen=True, kw_only=True, tag="run.started"):
@@ -31,6 +40,19 @@ class RunStarted(Event, frozen=True, kw_only=True, tag="run.started"):
     format: int = 1
     position: float = 0.0
     startup: float | None = None
+
+
+class DrillsRequested(Event, frozen=True, kw_only=True, tag="run.requested"):
+    """The run is to carry out these drills in order, on the cluster with this name."""
+
+    drills: tuple[str, ...]
+    cluster: str = ""
+
+
+class RunAborted(Event, frozen=True, kw_only=True, tag="run.aborted"):
+    """An error or an interruption ended a run with drills. ``exit_code`` disregards the verdicts."""
+
+    exit_code: int
 
 
 class RunError(Event, frozen=True, kw_only=True, tag="run.error"):

@@ -73,7 +73,7 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
         "report.html",
         ("charts.js", "timeline.js"),
         summary=summary,
-        headline=headline(summary) if summary.drills else "no drill",
+        headline=headline(summary) if judgement.has_verdict else "no drill",
         answers=result_rows(summary),
         drills=[table_cells(drill) for drill in summary.drills],
         judgement=judgement,

@@ -11,6 +11,7 @@ from types import SimpleNamespace
 
 import pytest
 import yaml
+from msgspec import structs
 
 from raftfleet import redaction
 from raftfleet.checks import Severity, judge
@@ -18,12 +19,15 @@ from raftfleet.clock import SystemClock
 from raftfleet.errors import UsageError
 from raftfleet.features.endpoints import events as ev
 from raftfleet.features.endpoints.workload.standard_traffic import StandardTraffic
-from raftfleet.journal import Recorder
+from raftfleet.journal import Journal, Recorder, read_journal
+from raftfleet.journal.events import DrillStarted
 from raftfleet.project.audit_settings import application_hosts
+from raftfleet.report import junit_xml
 from raftfleet.session import RunOptions, Session
 from raftfleet.systems.client import StandardSettings
 from raftfleet.testing.journal import Story
 from raftfleet.workload import Refused, Unknown
+from tests.compatibility.surface import RUN
 from tests.features.endpoints.story import BOTH, ERROR, EndpointStory
 from tests.features.endpoints.test_checks import rows
 from tests.features.endpoints.test_run import endpoints_of
@@ -78,6 +82,7 @@ def test_init_names_everything_that_is_missing(configured, monkeypatch):
     assert "pip install 'raftfleet[postgresql]'" in note
     assert "`raft_standard_client: {options: {user: USER, password: PASSWORD" in note
     assert "{via: HOST}" in note
+    assert not feature.standard_client().is_configured(nodes)
 
 
 @pytest.mark.parametrize("value", ["maybe", {"timeot": 1}, {"options": {"usr": "u"}}, {"via": "x"}])
@@ -186,6 +191,31 @@ def test_a_skipped_client_is_named_and_not_judged(ask):
     assert ask("endpoints", journal) == []
     assert judge(journal).drills[0].endpoints == ()
     assert "the standard client (no login)" in rows(journal)["unknown"]
+
+
+@pytest.mark.parametrize(
+    ("skip", "outcome"),
+    [
+        ({"reason": "refused", "configured": True}, "could not be checked"),
+        ({"reason": "no login", "configured": False}, "met on the nodes"),
+        ({"reason": "its library is missing"}, "could not be checked"),
+        ({"reason": "its library is missing; it needs a login"}, "met on the nodes"),
+    ],
+)
+def test_an_outage_limit_needs_the_configured_client(skip, outcome):
+    events = list(read_journal(RUN).events)
+    (drill,) = (event for event in events if isinstance(event, DrillStarted))
+    at = events.index(drill)
+    events[at : at + 1] = [
+        structs.replace(drill, budget={"outage": 60}, stated={"outage": "60s"}),
+        ev.EndpointSkipped(t=drill.t, endpoint="client", **skip),
+    ]
+    journal = Journal(
+        tuple(structs.replace(e, seq=seq) for seq, e in enumerate(events, events[0].seq))
+    )
+    assert rows(journal)["limits"] == f"max_outage 60 s {outcome}"
+    assert (judge(journal).verdict == "pass") == outcome.startswith("met")
+    assert ('errors="0"' in junit_xml(journal).splitlines()[1]) == outcome.startswith("met")
 
 
 def test_a_publisher_gets_the_brokers_and_their_login(configured, monkeypatch):

@@ -1,0 +1,45 @@
+"""The outcome of each requested drill after the user's acceptances, for monitoring."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from .accepted import accepted_until
+from .verdict import Verdict
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+    from raftfleet.journal import Journal
+
+    from .verdict import Judgement
+
+__all__ = ["not_passed", "worst_by_drill"]
+
+
+def not_passed(judgement: Judgement, journal: Journal) -> dict[str, Verdict]:
+    """Return the verdict of each requested drill that neither passed nor is completely accepted.
+
+    A problem of the run as a whole counts against its last drill.
+    """
+
+    def verdicts() -> Iterator[tuple[str, Verdict]]:
+        for drill in judgement.drills:
+            if not accepted_until(drill, journal):
+                yield drill.drill, drill.verdict
+            elif drill.missing_evidence:
+                yield drill.drill, Verdict.INCONCLUSIVE
+        yield from ((each.drill, Verdict.INCONCLUSIVE) for each in judgement.not_run)
+        if judgement.drills and not judgement.not_run:
+            yield judgement.drills[-1].drill, Verdict.of(judgement.findings)
+
+    return worst_by_drill(verdicts())
+
+
+def worst_by_drill(verdicts: Iterable[tuple[str, Verdict]]) -> dict[str, Verdict]:
+    """Return the worst verdict of each drill, unless that is PASS."""
+    worst: dict[str, Verdict] = {}
+    for drill, verdict in verdicts:
+        if verdict is not Verdict.PASS:
+            worst[drill] = Verdict.worst([verdict, worst.get(drill, verdict)])
+    return worst
