@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 from contextlib import closing
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -18,7 +17,7 @@ from raftfleet.messages import warn
 from raftfleet.preflight.disk_space import check_free_space
 from raftfleet.project.fleet import offline_fleet
 from raftfleet.project.options import PROJECT
-from raftfleet.project.raftfleet_toml import project_settings
+from raftfleet.project.unused_settings import warn_about_unused_settings
 from raftfleet.record import Record
 from raftfleet.results.exports import Exports
 from raftfleet.session.ctrl_c import signals_as_ctrl_c
@@ -36,6 +35,7 @@ from .workers import Workers
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
+    from pathlib import Path
 
     from raftfleet.report import JsonLines, Terminal
     from raftfleet.session import InventoryCluster, RunOptions
@@ -204,12 +204,7 @@ def _selected_clusters(options: RunOptions) -> tuple[InventoryCluster, ...]:
     """Return all clusters of the inventory, or the one that `--cluster` or `raft_group` selects."""
     fleet = offline_fleet(options)
     names = [cluster.name for cluster in fleet.clusters]
-    for name, table in project_settings(Path()).clusters.items():
-        if name not in {*names, *(cluster.group for cluster in fleet.clusters)}:
-            warn(
-                f"{table.mark}: the settings in [clusters.{name}] are not used, because the inventory "
-                f"has no cluster with that name. Its clusters are {', '.join(names)}"
-            )
+    warn_about_unused_settings(fleet)
     if options.cluster is None and "raft_group" not in options.extra_vars and fleet.clusters:
         return fleet.clusters
     if fleet.cluster is None:

@@ -26,8 +26,8 @@ class EvictionRecorder:
 
     def after_read_back(self, since: float) -> None:
         """Record the counters, and the keys that no node has any longer."""
-        reads = self._recorder.journal().of(StoreRead) if self._before else ()
-        if not (reads := [read for read in reads if read.sent >= since]):
+        recorded = self._recorder.journal().of(StoreRead) if self._before else ()
+        if not (reads := [read for read in recorded if read.sent >= since]):
             return
         missing = {
             read.node: {*read.lacks.examples, *(k for k, v in read.values.items() if v is None)}
