@@ -201,6 +201,15 @@ rules:
       node-loss: voters | difference(affected) | length <= quorum
     out_now: true
 
+  member-not-in-inventory:
+    about: The cluster reports a member that is missing from the inventory.
+    kind: drift
+    applies: unlisted_members
+    when: unlisted_members.names
+    evidence: "{{ unlisted_members.problem }}"
+    consequence: its host and configuration are not audited, and drills cannot observe it
+    fix: if the member is in use, {{ unlisted_members.advice }}
+
   absent-voter:
     about: The stored membership has a voter that is neither connected nor in the inventory. It still counts towards the quorum.
     kind: placement

@@ -12,7 +12,7 @@ from raftfleet.cluster.inspection.tunable_settings import tunable_settings
 from raftfleet.journal.audit import ClusterFacts, Facts
 from raftfleet.journal.definitions import Definitions
 from raftfleet.journal.masking import masked_value
-from raftfleet.journal.values import Role
+from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.record import Record
 from raftfleet.systems.facts.unknown import UnknownFactError
 
@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from raftfleet.cluster.related.topology import Topology
     from raftfleet.journal.audit import AcceptedFinding
     from raftfleet.journal.replicas import ReplicaReadings
+    from raftfleet.journal.unlisted_members import UnlistedMembers
     from raftfleet.journal.user_data import DataState
     from raftfleet.systems import Node
 
@@ -58,6 +59,7 @@ class Target(Record, frozen=True, kw_only=True):
         in_procedure: Whether the state is read around a procedure of the user.
         clients: The hosts that probe the addresses which the cluster advertises.
         replicas: How to sample the replicas even if no rule compares them.
+        unlisted: Compares the membership with the inventory, given the nodes' statuses.
     """
 
     name: str
@@ -71,6 +73,7 @@ class Target(Record, frozen=True, kw_only=True):
     in_procedure: bool = False
     clients: ClientHosts = ClientHosts()
     replicas: Literal["once", "until decided"] | None = None
+    unlisted: Callable[[Mapping[str, GroupStatus]], UnlistedMembers | None] = lambda _: None
 
 
 def collect(target: Target, rules: RuleSet) -> ClusterFacts:
@@ -133,6 +136,7 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
     collected = msgspec.structs.replace(
         collected,
         replicas=_replicas(target, rules, nodes, shared),
+        unlisted=None if collected.denials else target.unlisted(_statuses(nodes)),
         client_probes=probe_client_addresses(nodes, target.clients) if probes_clients else None,
     )
     if not rules.reads_data:
@@ -239,6 +243,10 @@ def _replica_data(nodes: Sequence[NodeFacts]) -> dict[str, Any]:
     # Every request needs the status. Reading it first lets all requests start at the same moment.
     _on_each(nodes, lambda node: node.outcome("state"))
     return dict(_on_each(nodes, lambda node: (node.node.name, node.outcome("replica_data"))))
+
+
+def _statuses(nodes: Sequence[NodeFacts]) -> dict[str, GroupStatus]:
+    return {node.node.name: node.status for node in nodes if node.status}
 
 
 def _denials(nodes: Sequence[NodeFacts]) -> tuple[str, ...]:

@@ -23,6 +23,10 @@ def with_derived(facts: ClusterFacts) -> Facts:
         unknown["single_points"] = unknown["cluster_size"]
     elif all("machine" in node.values for node in facts.nodes.values()):
         values["single_points"] = _single_points(facts)
+    values["unlisted_members"] = None
+    if (unlisted := facts.unlisted) is not None:
+        texts = {"problem": unlisted.problem, "advice": unlisted.advice}
+        values["unlisted_members"] = {"names": [*unlisted.names], **texts}
     values["drift"] = _drift(facts)
     if not values["drift"] and (why := _first_unknown(facts, "shared_settings")):
         unknown["drift"] = why

@@ -198,6 +198,7 @@ CLUSTER_FACTS: Final = {
 
 DERIVED_FACTS: Final = {
     "single_points": "Each host or zone whose loss alone would cost the cluster its quorum, with `kind`, `name`, `nodes` and `remaining`.",
+    "unlisted_members": "The `names` of the members that are not in the inventory, with the texts `problem` and `advice`. It is none if no node reports the membership.",
     "broken_links": "Each address in `peer_addresses` that a node cannot use, with `name`, `purpose`, `problem`, `unbound` (the target does not listen), and the nodes `source` and `target`. It is none if no address was tested.",
     "stranded_nodes": "Each node whose links for one purpose all fail, with `name` and `text`. It is none if no address was tested.",
     "diverged_replicas": "Each scope of `replica_data` whose replicas persistently differ at the same position, with `name`, `text`, `nodes` and `replaceable` (one node differs, and has no more items than the others). It is none if no node reports a scope.",

@@ -16,7 +16,7 @@ from raftfleet.clock import Deadline
 from raftfleet.cluster.inspection.discovery import read_setup
 from raftfleet.errors import AuthenticationError, RaftfleetError, UnreachableError
 from raftfleet.journal.audit import Gap
-from raftfleet.journal.values import Role
+from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.playbook.templating.check_syntax import names_in
 from raftfleet.systems.described.adapter import Described
@@ -80,6 +80,7 @@ class NodeFacts:
     ) -> None:
         self.node, self.error = node, ""
         self.denials: list[str] = []
+        self.status: GroupStatus | None = None
         self.advertised: Sequence[Mapping[str, Any]] = ()
         self._system, self._rules, self._shared = cluster.system, rules, shared
         self._shell, self._access = cluster.process(node.name).shell, cluster.access(node.name)
@@ -188,6 +189,7 @@ class NodeFacts:
         main = next((groups[name] for name in self._system.groups if name in groups), None)
         if main is None:
             raise UnknownFactError("the node reports no status")
+        self.status = main
         state = msgspec.to_builtins(msgspec.structs.asdict(main))
         if main.delay is None:
             del state["delay"]

@@ -108,6 +108,7 @@ def _built_in_queries(description: Description) -> Iterator[tuple[str, QueryTemp
         "status": description.status,
         "version": description.version,
         "settings": description.settings,
+        "members": description.member_list,
         "cluster ID": description.cluster_id,
         "coordinators": description.votes.store,
     }

@@ -122,6 +122,7 @@ _ABORT_HINTS = {
     Cause.PROBE_FAILING: "fix the application or the probe. `--plan --live` runs the probes without a fault",
     Cause.PROBE_TRIPPED: "find out why the probe fails without a fault, and run the drill again",
     Cause.ENDPOINT_UNUSABLE: "fix the endpoint, its settings in `raft_endpoints` or its client, and run the drill again",
+    Cause.UNLISTED_MEMBERS: "add the missing members to the inventory, and run the drill again",
     Cause.NO_NODE_UP: "start the cluster with `raftfleet up -i INVENTORY`",
     Cause.ADAPTER_INCOMPLETE: "docs/guides/write-an-adapter.md explains how to add the missing part to the adapter",
     Cause.NO_STEADY_STATE: "run `raftfleet status` to see why the cluster is not healthy",

@@ -55,6 +55,7 @@ from .similar_findings import merge_similar
 from .starts import unformed_cluster
 from .trigger_timing import trigger_findings
 from .unconfirmed_faults import unconfirmed_fault_findings
+from .unlisted_members import unlisted_member_findings
 from .unread_data import unread_data
 from .unseen_paths import arbitrator_notes, incomplete_partitions
 from .weighing import run_checks
@@ -321,6 +322,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         *trigger_findings(window),
         *incomplete_partitions(window),
         *arbitrator_notes(window),
+        *unlisted_member_findings(window),
         *checked,
         *log_hints(window, checked),
     )

@@ -18,6 +18,7 @@ from .known_defects import with_known_defects
 from .missing_evidence import HINT_VERSION
 from .selection import OF_DATA, SAFETY, enforced_checks, has_fault, is_unassisted, required_checks
 from .unconfirmed_faults import discounted_for_unconfirmed_faults
+from .unlisted_members import discounted_for_unlisted_members
 from .unseen_paths import discounted_for_leaks
 
 if TYPE_CHECKING:
@@ -68,6 +69,7 @@ def run_checks(window: DrillFacts, checks: Iterable[Check]) -> tuple[Finding, ..
     findings = tuple(discounted_for_unconfirmed_faults(window, findings))
     findings = tuple(discounted_for_interference(window, findings))
     findings = tuple(discounted_for_leaks(window, findings))
+    findings = tuple(discounted_for_unlisted_members(window, findings))
     return tuple(with_known_defects(window.drill, findings))
 
 

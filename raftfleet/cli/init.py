@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
     from raftfleet.init.attach import ClusterInitResult, EnvironmentInitResult
     from raftfleet.init.cluster import FoundCluster
+    from raftfleet.project.options import RunOptions
 
     from .options import SharedOptions
 
@@ -38,8 +39,18 @@ if TYPE_CHECKING:
     is_flag=True,
     help="Name the nodes as their product does, if it has names for them. [default: as their hosts]",
 )
+@click.option(
+    "--add",
+    is_flag=True,
+    help="Add the nodes on the given ssh destinations to the cluster in an existing inventory file.",
+)
 def command(
-    shared: SharedOptions, hosts: tuple[str, ...], output: Path | None, *, member_names: bool
+    shared: SharedOptions,
+    hosts: tuple[str, ...],
+    output: Path | None,
+    *,
+    member_names: bool,
+    add: bool,
 ) -> int:
     """Discover the clusters that run on the given hosts, and write an inventory for drills.
 
@@ -56,10 +67,15 @@ def command(
 
     The login options and the variables from -e are written too, except for secrets. Nothing is
     changed on the hosts, and no file is overwritten.
+
+    After the cluster has grown, --add inserts the new hosts into its inventory. The rest of that
+    file stays as it is.
     """
     from raftfleet.init.attach import ClusterInitResult, attach
 
     options = shared.for_session("init", localhost=True, keep=False, read_only=True)
+    if add:
+        return _add(options, hosts, conflicts=bool(output or member_names))
     if hosts and not shared.inventories:
         options.inventories = ()  # also ignore the default inventory from ansible.cfg
     elif not options.inventories:
@@ -72,11 +88,7 @@ def command(
             "--member-names cannot rename the hosts of an existing inventory",
             hint="omit -i, and name the cluster's hosts instead",
         )
-    path = output or _default_output(options.inventories)
-    if path.exists():
-        raise UsageError(
-            f"{path} already exists and is not overwritten", hint="choose another file with -o FILE"
-        )
+    path = _unused(output or _default_output(options.inventories))
     attached = attach(
         options, hosts, path, shared.connection_variables(), member_names=member_names
     )
@@ -101,6 +113,27 @@ def command(
     for reason in attached.left_out:
         click.echo(f"error: {reason}", err=True)
     return ExitCode.TASK_FAILED if attached.left_out else ExitCode.PASSED
+
+
+def _add(options: RunOptions, hosts: Sequence[str], *, conflicts: bool) -> int:
+    from raftfleet.init.add_hosts import add_hosts
+
+    if conflicts or not (hosts and options.inventories):
+        raise UsageError(
+            "--add needs an inventory and hosts, and cannot be combined with -o or --member-names",
+            hint="for example, run `raftfleet init -i hosts.yml --add node4 node5`",
+        )
+    click.echo(add_hosts(options, hosts))
+    return ExitCode.PASSED
+
+
+def _unused(path: Path) -> Path:
+    if path.exists():
+        raise UsageError(
+            f"{path} already exists and is not overwritten",
+            hint="choose another file with -o FILE, or add new hosts to it with -i FILE --add",
+        )
+    return path
 
 
 def _write(text: str, path: Path) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import msgspec
@@ -13,6 +14,7 @@ from raftfleet.audit.client_probes import ClientHosts
 from raftfleet.audit.declared import declared_facts, finds_single_points
 from raftfleet.checks.recommendations import from_configuration
 from raftfleet.cluster.inspection.tunable_settings import tunable_settings
+from raftfleet.cluster.membership.unlisted import unlisted_members
 from raftfleet.drills.declaration import Declaration, with_limits
 from raftfleet.project.audit_settings import accepted_findings, application_hosts
 from raftfleet.project.fleet import offline_fleet
@@ -63,6 +65,7 @@ def audit(
         accepted=accepted,
         clients=ClientHosts({host.name: session.connections.for_tunnels(host) for host in via}),
         missing=tuple(missing),
+        unlisted=partial(unlisted_members, cluster, command=session.fleet.command_to_add_hosts),
     )
     rules = rules.only(only) if only else rules
     return evaluate(collect(target, rules), rules)

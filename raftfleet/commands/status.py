@@ -17,6 +17,7 @@ from raftfleet.cluster import (
     status_errors,
 )
 from raftfleet.cluster.inspection.hidden_processes import HIDDEN_NODE
+from raftfleet.cluster.membership.unlisted import compare_membership
 from raftfleet.errors import ExitCode, worst
 from raftfleet.journal import ProcessState, failover_obstacles
 from raftfleet.journal.agreement import stalled_replicas
@@ -56,10 +57,11 @@ def look_at_cluster(session: Session) -> ClusterStatus:
     control.cluster.describe()
     silent = control.look_at_reachable()
     before = session.recorder.cluster_state
+    unlisted = compare_membership(control.cluster, session.fleet.command_to_add_hosts)
     trouble = control.waits.disagreement()
     refused = refusals(control.system, control.accesses(), writes=False) if trouble else []
     names = control.cluster.names
-    notes = []
+    notes = [f"warning: {unlisted}"] if unlisted else []
     if hidden := [name for name in names if control.cluster.process(name).hidden]:
         notes.append(f"{', '.join(hidden)}: {HIDDEN_NODE}")
     if len(before.nodes_in_state(ProcessState.DOWN)) == len(names):

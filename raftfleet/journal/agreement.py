@@ -282,6 +282,10 @@ def _why_no_leader(
         )
     elif silent_leaders:
         problem = f"has no responding leader (last known: {', '.join(silent_leaders)})"
+    elif cluster_state.unlisted and (leader := cluster_state.unlisted_leader(group, now)):
+        return f"{describe_group(group)} is led by {leader[1:]}, which is not in the inventory"
+    elif cluster_state.unlisted:
+        problem = "has no leader among the nodes of the inventory"
     else:
         problem = "has no leader"
     return f"{describe_group(group)} {problem}: {details}"

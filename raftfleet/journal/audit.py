@@ -11,6 +11,7 @@ import msgspec
 from raftfleet.claims import Claim
 
 from .replicas import ReplicaReadings
+from .unlisted_members import UnlistedMembers
 from .user_data import DataState
 
 if TYPE_CHECKING:
@@ -147,6 +148,7 @@ class ClusterFacts(msgspec.Struct, frozen=True, kw_only=True):
         data: The nodes' health and the user's objects, or None if they were not read.
         replicas: The samples for the comparison of the replicas, or None if they were not read.
         client_probes: The probes of the advertised addresses, or None if there were none.
+        unlisted: The members that the inventory does not list, or None if they were not read.
         settings: Each node's settings, for comparisons. Only an audit with all rules records them.
     """
 
@@ -163,6 +165,7 @@ class ClusterFacts(msgspec.Struct, frozen=True, kw_only=True):
     settings: dict[str, NodeSettings] = {}
     replicas: ReplicaReadings | None = None
     client_probes: ClientProbes | None = None
+    unlisted: UnlistedMembers | None = None
 
 
 class Hazard(enum.StrEnum):

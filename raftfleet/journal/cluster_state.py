@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from raftfleet.record import Record
 
 from .run_kinds import DRILL, RunKind
+from .unlisted_members import UnlistedMembers
 from .values import GroupStatus, Incarnation, Interval, MemberState, Role, Votes, majority
 
 if TYPE_CHECKING:
@@ -225,6 +226,8 @@ class ClusterState(Record, frozen=True):
     """The names of the partitions and queues that the current drill created for its messages."""
     excluded: frozenset[str] = frozenset()
     """The nodes that an observed procedure left outside the cluster. They count as down."""
+    unlisted: UnlistedMembers = UnlistedMembers()
+    """The members of the cluster that the inventory does not list."""
 
     @property
     def run_kind(self) -> RunKind:
@@ -400,6 +403,11 @@ class ClusterState(Record, frozen=True):
         live = {name for name in voters & views.keys() if not views[name].not_ready}
         naming = [n for n in live if (views[n].leader, views[n].term) == (leader.node, leader.term)]
         return leader if live and len(naming) >= majority(len(live)) else None
+
+    def unlisted_leader(self, group: str, now: float | None = None) -> str:
+        """Return the leader that all responding nodes follow if it is not in the inventory, or ""."""
+        leader, *others = {status.leader for status in self.views(group, now).values()} or {None}
+        return leader if leader and not others and leader not in self.nodes else ""
 
     def leaders(self, now: float | None = None) -> dict[str, str]:
         """Return the name of each Raft group's leader, omitting Raft groups without one."""

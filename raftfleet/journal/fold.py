@@ -139,6 +139,10 @@ def _drill_ended(cluster_state: ClusterState, event: ev.DrillEnded) -> ClusterSt
     return replace(cluster_state, drill=None, own_partitions=())
 
 
+def _membership_compared(cluster_state: ClusterState, event: ev.MembershipCompared) -> ClusterState:
+    return replace(cluster_state, unlisted=event.unlisted)
+
+
 def _partitions_created(cluster_state: ClusterState, event: PartitionsCreated) -> ClusterState:
     return replace(cluster_state, own_partitions=(*cluster_state.own_partitions, *event.partitions))
 
@@ -494,6 +498,7 @@ _STEPS: dict[type[ev.Event], Callable[[ClusterState, Any], ClusterState]] = {
     ev.ClusterGeneration: _generation,
     ev.DrillStarted: _drill_started,
     ev.DrillEnded: _drill_ended,
+    ev.MembershipCompared: _membership_compared,
     PartitionsCreated: _partitions_created,
     ev.NodeFound: _found,
     ev.NodeStarted: _started,

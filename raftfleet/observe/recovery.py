@@ -88,11 +88,7 @@ def _absent(state: ClusterState, node: str) -> str:
 
 def _unobserved_leader(state: ClusterState) -> str:
     """Return the leader that the responding nodes follow if it is not in the inventory, or ""."""
-    for group in state.fixed_groups:
-        leader, *others = {status.leader for status in state.views(group).values()} or {None}
-        if leader and not others and leader not in state.nodes:
-            return leader
-    return ""
+    return next(filter(None, map(state.unlisted_leader, state.fixed_groups)), "")
 
 
 def _outdated(state: ClusterState) -> list[str]:

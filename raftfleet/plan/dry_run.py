@@ -70,6 +70,9 @@ class Fleet(Protocol):
     @property
     def externally_managed(self) -> bool: ...
 
+    @property
+    def command_to_add_hosts(self) -> str: ...
+
 
 class RelatedClusters(Protocol):
     """The information about the inventory's other clusters that a dry run needs."""

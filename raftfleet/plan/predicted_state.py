@@ -74,4 +74,5 @@ def predict_state(seen: ClusterState, view: RaftView, voters: Collection[str]) -
         nodes=nodes,
         learners=frozenset(view.learners),
         dynamic=seen.dynamic,
+        unlisted=seen.unlisted,
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import difflib
 import os
+import shlex
 from contextlib import contextmanager, suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
@@ -196,6 +197,20 @@ class Fleet:
     def selection_variables(self) -> dict[str, str]:
         """The extra variables from which playbooks and roles learn which cluster is selected."""
         return {} if self.group == DEFAULT_GROUP else {"raft_group": self.group}
+
+    @property
+    def command_to_add_hosts(self) -> str:
+        """The command line that adds hosts to this cluster's inventory, or "" if there is none."""
+        paths = self._options.inventories
+        is_temporary = any(path.name.startswith(".raftfleet-init-") for path in paths)
+        if is_temporary or not self.externally_managed:
+            return ""
+        words = [word for path in paths for word in ("-i", str(path))]
+        if "raft_group" in self._options.extra_vars:
+            words += ["-e", f"raft_group={self.group}"]
+        elif self.cluster and len(self.clusters) > 1:
+            words += ["--cluster", self.cluster.name]
+        return shlex.join(["raftfleet", "init", *words, "--add"])
 
     def of_group(self, group: str) -> Fleet:
         """Return a `Fleet` for the same inventory that selects the cluster in another group."""

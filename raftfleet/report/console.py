@@ -240,6 +240,7 @@ _VIEWS: dict[type[ev.Event], Callable[[LiveConsole, Any], None]] = {
     ev.TaskProgress: LiveConsole._progress,  # noqa: SLF001
     ev.TaskResult: LiveConsole._result,  # noqa: SLF001
     ev.SettingsDiffer: LiveConsole._event_warning,  # noqa: SLF001
+    ev.MembershipCompared: LiveConsole._event_warning,  # noqa: SLF001
     ev.LockNotShared: LiveConsole._event_warning,  # noqa: SLF001
     ev.UndoIncomplete: LiveConsole._event_warning,  # noqa: SLF001
     ev.ViolationSeen: LiveConsole._event_warning,  # noqa: SLF001

@@ -12,6 +12,8 @@ def warning_of(event: ev.Event) -> str:
     """Return the warning that an event carries, or "" if it carries none."""
     if isinstance(event, ev.SettingsDiffer | ev.UndoIncomplete):
         return event.text
+    if isinstance(event, ev.MembershipCompared) and event.unlisted:
+        return str(event.unlisted)
     if isinstance(event, ev.LockNotShared):
         return (
             f"{event.host}: the cluster lock does not exclude runs with another login or inventory group, because "

@@ -34,5 +34,6 @@ def status_json(state: ClusterState, pattern: str) -> dict[str, Any]:
             }
             for name, node in sorted(state.nodes.items())
         },
+        "unlisted_members": state.unlisted.names,
         "disagreement": disagreement(state, nodes=state.nodes),
     }

@@ -102,6 +102,9 @@ class ClusterLog:
                 self._log_leader_changes()
             case ev.NodeFound(incarnation=None):
                 _log.warning("node is not running", extra={"node": event.node})
+            case ev.MembershipCompared(unlisted=unlisted) if unlisted:
+                fields = {"members": ",".join(unlisted.names), "hint": unlisted.advice}
+                _log.warning("members are not in the inventory", extra=fields)
             case ev.NodeExited():
                 _log.warning("node exited", extra={"node": event.node, "status": event.status})
             case _:

@@ -250,6 +250,7 @@ class _Monitor:
             transports=unconnected_transports(session, self._connections),
             clock=session.clock,
             period=files.settings.poll_interval,
+            command_to_add_hosts=fleet.command_to_add_hosts,
         )
         self.targets = Targets(session, self.watch, self._connections)
         self.rediscovery = Rediscovery(self.watch, _unreached(session), session.clock)

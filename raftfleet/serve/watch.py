@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Self
 
 from raftfleet.clock import Deadline
 from raftfleet.cluster import Cluster, Holder, LockStatus
+from raftfleet.cluster.membership.unlisted import compare_membership
 from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.journal import Recorder, disagreement
 from raftfleet.journal.cluster_state import SETTLES
@@ -77,7 +78,9 @@ class ClusterMonitor:
         *,
         period: float,
         root: str = "",
+        command_to_add_hosts: str = "",
     ) -> None:
+        self._command_to_add_hosts = command_to_add_hosts
         self.group = group
         self.recorder = Recorder(None, clock, keep=KEPT)
         self.paused = threading.Event()
@@ -230,6 +233,7 @@ class ClusterMonitor:
                 with ThreadPoolExecutor(min(_FORKS, len(self.names)), "hosts") as pool:
                     list(pool.map(self._check_host, self.names))
                 self._hosts_checked = True
+                compare_membership(self.cluster, self._command_to_add_hosts)
             self._sleep(_HOST_CHECK_SECONDS)
 
     def _sleep(self, seconds: float, until: Callable[[], bool] | None = None) -> None:

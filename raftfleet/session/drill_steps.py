@@ -7,11 +7,13 @@ from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from raftfleet.cluster.inspection.watchdogs import HostResetError
+from raftfleet.cluster.membership.unlisted import compare_membership
 from raftfleet.drills.live_steps import LiveSteps
 from raftfleet.plan.dry_run import dry_run
 from raftfleet.plan.dry_run_cluster import is_predictable
 from raftfleet.preflight.privileges import unsupported_faults
 from raftfleet.project.playbook_kinds import is_shipped
+from raftfleet.reasons import Cause, Reason, joined
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -59,6 +61,12 @@ class PlaybookSteps(LiveSteps):
         """Wait until the cluster is healthy, do the dry run, and let the audit refuse the drill."""
         control = self._control
         view = control.look()
+        unlisted = compare_membership(control.cluster, self._session.fleet.command_to_add_hosts)
+        state = control.recorder.cluster_state
+        if unlisted and any(map(state.unlisted_leader, state.fixed_groups)):
+            return Reason(
+                f"the leader cannot be observed, because {unlisted}", Cause.UNLISTED_MEMBERS
+            )
         if view.up and view.down:
             self._dry_run(view)  # a refusal is likely, and need not follow a long wait
         unsteady = control.await_steady(view)
@@ -66,7 +74,7 @@ class PlaybookSteps(LiveSteps):
             predict = self._dry_run(control.view)
             if not unsteady:
                 self._features.admit(control, self._playbook, predict)
-        return unsteady or ""
+        return joined([unsteady, str(unlisted)]) if unsteady and unlisted else unsteady or ""
 
     def _dry_run(self, view: RaftView) -> Callable[[], DryRun]:
         """Raise the error with which a safety check, such as the quorum guard, would refuse a fault.

@@ -18,6 +18,7 @@ import msgspec
 
 from raftfleet import __version__
 from raftfleet.clock import SystemClock, take_startup_time
+from raftfleet.cluster.membership.unlisted import compare_membership
 from raftfleet.debug_log import internal_error_text, run_log
 from raftfleet.drills import DrillExtension
 from raftfleet.drills.extension import DrillTarget
@@ -416,6 +417,7 @@ class Session:
         control = self.control()
         control.cluster.describe()
         control.look_at_reachable()
+        compare_membership(control.cluster, self.fleet.command_to_add_hosts)
         control.check_failover()
         return self.recorder.cluster_state
 

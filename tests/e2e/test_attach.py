@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from pathlib import Path
@@ -153,6 +154,22 @@ def test_init_finds_the_cluster_and_changes_nothing(members: Fleet) -> None:
     again = members.run("init", *HOSTS, "-o", "found.yml")
     assert again.code == 5
     assert "found.yml already exists" in again.text
+
+
+def test_a_missing_member_is_named_and_added(attached: Fleet) -> None:
+    text = attached.inventory.read_text().partition("        n3:")[0]
+    attached.write("grown.yml", text)
+
+    def unlisted() -> list[str]:
+        output = attached.run("status", "-i", "grown.yml", "--json").text
+        status, _ = json.JSONDecoder().raw_decode(output, output.index("{"))
+        return list(status["unlisted_members"])
+
+    assert unlisted() == ["n3-db"]
+    output = attached.run("init", "-i", "grown.yml", "--add", "n3")
+    assert output.code == 0, output.text
+    assert (attached.folder / "grown.yml").read_text().startswith(text)
+    assert unlisted() == []
 
 
 @only_in_soak

@@ -19,6 +19,7 @@ from raftfleet.audit.node_facts import NodeFacts
 from raftfleet.cluster.hosts.host_shell import Reply
 from raftfleet.cluster.related.topology import Topology
 from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
+from raftfleet.journal.unlisted_members import UnlistedMembers
 from raftfleet.journal.values import NodeIdentity
 from raftfleet.systems.protocol import AccessError, Answer, UnsentError
 from raftfleet.systems.queries import Response
@@ -65,6 +66,7 @@ class RecordedCluster(msgspec.Struct):
     nodes: list[RecordedNode]
     facts: dict[str, Any] = {}
     has_client_probes: bool = False
+    unlisted: UnlistedMembers | None = None
 
 
 def load(path: Path) -> list[RecordedCluster]:
@@ -262,6 +264,7 @@ def install(path: Path, product: str) -> None:
                         dict(target.objectives),
                         nodes,
                         has_client_probes=True,
+                        unlisted=facts.unlisted,
                     )
                 )
                 save(path, sorted(recorded, key=lambda entry: entry.system))

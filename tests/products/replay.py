@@ -136,6 +136,7 @@ def replay(recorded: recorder.RecordedCluster) -> Replay:
         topology=recorded.topology,
         objectives=recorded.objectives,
         clients=players[0].client_hosts(),
+        unlisted=lambda _: recorded.unlisted,
         timeout=3600,
     )
     with pytest.MonkeyPatch.context() as patch:

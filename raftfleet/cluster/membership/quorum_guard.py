@@ -46,6 +46,11 @@ def check_fault_allowed(cluster_state: ClusterState, nodes: Sequence[str]) -> No
                 f"{names} must not be stopped now: no node answers, so the remaining quorum cannot be checked",
                 hint="check the nodes with `raftfleet status`. Overloaded hosts can respond late",
             )
+        if cluster_state.unlisted and not cluster_state.unlisted.only_learners:
+            raise TaskError(
+                f"{cluster_state.unlisted.problem}. Without their status, stopping {names} could cost the quorum: {reason}",
+                hint=cluster_state.unlisted.advice,
+            )
         missing = len(cluster_state.live()) < len(cluster_state.nodes)
         remedy = "start the stopped nodes first" if missing else "add a voting member"
         if cluster_state.not_ready():
@@ -72,7 +77,10 @@ def is_too_soon(cluster_state: ClusterState, nodes: Sequence[str]) -> bool:
         *cluster_state.isolated,
         *cluster_state.nodes_in_state(ProcessState.DOWN, ProcessState.STOPPING),
     }
-    enough = cluster_state.votes.to_go_on(len(cluster_state.voting))
+    sizes = [len(cluster_state.voting)]
+    for group in cluster_state.fixed_groups if cluster_state.unlisted else ():
+        sizes += map(len, cluster_state.voters(group) or ())
+    enough = cluster_state.votes.to_go_on(max(sizes))
     staying = cluster_state.voting - away
     if len(staying) < enough:
         return False
@@ -227,7 +235,9 @@ def _why_unavailable(
     """Name the voters besides ``targets`` that are not ``up`` or lag, for a quorum error."""
     reasons = []
     for name in sorted({*voters} - {*targets}):
-        if name not in up:
+        if name.startswith("#"):
+            reasons.append(f"{name} is not in the inventory")
+        elif name not in up:
             reasons.append(f"{name} is already unavailable")
         elif name in behind:
             lag = "an unknown number of" if behind[name] is None else behind[name]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from raftfleet.journal.log_rules import LogRule
 from raftfleet.journal.tuning import Setting
+from raftfleet.journal.unlisted_members import UnlistedMembers
 from raftfleet.journal.values import (
     Interval,
     MayLose,
@@ -23,6 +24,7 @@ __all__ = [
     "MemberChangeFailed",
     "MemberChangeIntent",
     "MemberChanged",
+    "MembershipCompared",
     "OperationBegan",
     "OperationEnded",
     "OperationSkipped",
@@ -158,6 +160,12 @@ class WaitEnded(Event, frozen=True, kw_only=True, tag="cluster.wait_ended"):
     wait: int
     met: bool
     last_seen: str = ""
+
+
+class MembershipCompared(Event, frozen=True, kw_only=True, tag="cluster.membership_compared"):
+    """The members that are missing from the inventory have changed since the last comparison."""
+
+    unlisted: UnlistedMembers
 
 
 class SettingsDiffer(Event, frozen=True, kw_only=True, tag="cluster.settings_differ"):

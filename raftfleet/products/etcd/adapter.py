@@ -25,7 +25,7 @@ from .membership import Membership
 from .operations import MAINTENANCE, MoveLeader
 from .recommendations import tunable_settings
 from .settings import ENVIRONMENT_FILE, Settings, settings_of, variable_of
-from .status import GROUP, Leadership, NodeView, read_cluster_id, read_version
+from .status import GROUP, Leadership, NodeView, read_cluster_id, read_members, read_version
 from .store import delete, put, read_keys, stored_keys, swap, write_nothing
 from .timing import exit_times_of, timing_of
 from .variables import PREFIX, home_of, read_variables
@@ -110,6 +110,11 @@ class Etcd(System):
                 self._by_peer_url[settings_of(at.node).peer_url] = at.node.identity.id
                 view = self._views[at] = NodeView(at, self._names, self._by_peer_url)
         return {GROUP: view.read(timeout=timeout)}
+
+    def member_list(self, at: Access, *, timeout: float) -> Sequence[tuple[str, str]]:
+        """Return the name and the peer URL of each member. A member has no name before it starts."""
+        members = [(m.name, "".join(m.peer_urls[:1])) for m in read_members(at, timeout=timeout)]
+        return [(name or self._by_peer_url.get(url, url), url) for name, url in members]
 
     def check_allowed(self, at: Access, *, writes: bool, timeout: float) -> None:
         """Raise `AuthenticationError` if etcd denies the user access to the member's status.

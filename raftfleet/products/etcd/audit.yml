@@ -275,7 +275,7 @@ rules:
     when: item.name in voters | difference(nodes | map(attribute='node'))
     evidence: member {{ item.name }} ({{ item.peer_urls | join(', ') }}) is not in the inventory
     consequence: its host and configuration are not audited, and its placement is unknown
-    fix: add its host to the inventory
+    fix: "{{ (unlisted_members and unlisted_members.advice) or 'add its host to the inventory' }}"
 
   learner-not-promoted:
     about: A member is still a learner.

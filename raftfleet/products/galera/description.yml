@@ -76,6 +76,11 @@ ways:
         ~ ' to log in through the local socket; set galera_user to use another user, or set galera_password' }}
   files: {program: [sh], runs: [mariadb, my_print_defaults], mark: "echo {{ mark }}", user: "{{ galera_user }}"}
 
+# An arbitrator has an empty address.
+member_list:
+  ask: {sql: "SHOW STATUS LIKE 'wsrep_incoming_addresses';"}
+  value: fields.wsrep_incoming_addresses.split(',') | select | list
+
 version: {ask: {sql: SELECT VERSION();}, value: answer}
 
 # Variables that the inventory does not set are read from the cluster.

@@ -117,6 +117,13 @@ setup:
       | selectattr('name', 'equalto', 'raftfleet') | rejectattr('state.messages') | rejectattr('state.consumer_count')
       | map(attribute='config') | map('to_json') | join
 
+# Before 2.10, a route does not have the name of its server.
+member_list:
+  ask: {monitoring: /routez}
+  value: >-
+    dict(json.routes | map(attribute='remote_name' if json.routes[0].remote_name is defined else 'remote_id')
+    | zip(json.routes | map(attribute='ip')) | list + [[node_id, '']])
+
 version: {ask: {monitoring: /varz}, value: json.version}
 
 settings:

@@ -120,6 +120,10 @@ ways:
 
   shell: {program: [sh], runs: ["{{ patroni_psql }}"], user: "{{ patroni_user }}", mark: "echo {{ mark }}"}
 
+member_list:
+  ask: {api: /cluster}
+  value: dict(json.members | map(attribute='name') | zip(json.members | map(attribute='api_url', default='')))
+
 # The version covers both components, as in "4.1.5 with PostgreSQL 15.20". PostgreSQL reports 15.20 as 150020.
 version:
   ask: {api: /patroni}

@@ -77,6 +77,10 @@ ways:
         {{ 'check that `vault_token` is valid' if vault_token else 'set `vault_token` to a token' }} that can write to
         {{ vault_test_path }}/ and read sys/storage/raft/configuration
 
+member_list:
+  ask: {api: {path: /v1/sys/storage/raft/configuration, headers: {X-Vault-Token: "{{ vault_token }}"}}}
+  value: json.data.config.servers | map(attribute='address') | list
+
 version: {ask: {api: /v1/sys/seal-status}, value: json.version}
 
 settings:

@@ -92,6 +92,10 @@ ways:
     mark: echo /{{ mark }}
     denied: {}
 
+member_list:
+  ask: {client: get /zookeeper/config}
+  value: answer | regex_findall('server[.]\d+=((?:\[.*?\]|[^:]+):\d+)') | map('regex_replace', '^0[.]0[.]0[.]0:.*', node_id) | list
+
 version: {ask: {words: srvr}, value: "answer | regex_search('version: ([\\d.]+)', '\\1') | first"}
 
 # The epoch is the upper 32 bits of the zxid. A follower's zxid shows the previous epoch until the first write of the

@@ -50,6 +50,8 @@ class StatusCapability(Protocol):
 
     A drill then does not wait for its response, once that node has acknowledged later writes.
     """
+    reports_node_ids: bool = True
+    """Whether members are always reported by their `raft_node_id`, and never by another name."""
     leadership: Leadership | None = None
 
     def latest_status(self, at: Access, *, timeout: float) -> SeenStatus | None:
@@ -76,6 +78,15 @@ class StatusCapability(Protocol):
         """
         del at, timeout
         return ""
+
+    def member_list(self, at: Access, *, timeout: float) -> Sequence[tuple[str, str]] | None:
+        """Return the ID and the address of every member, for the comparison with the inventory.
+
+        Omit arbitrators. An empty list means that the members are unknown. With the default, None,
+        the members are the voters and learners in `status`. Raises `AccessError`.
+        """
+        del at, timeout
+        return None
 
     def topics(self, at: Access, *, timeout: float) -> Mapping[str, int]:
         """Return the number of replicas of each topic or queue of which a node holds one, by name.

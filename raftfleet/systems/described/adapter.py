@@ -71,6 +71,7 @@ class Described(System):
     discards = True
     keeps_learners = True
     rejoins_with_data = True
+    reports_node_ids = False
 
     def __init__(self, description: Description) -> None:
         self.name = description.name
@@ -342,6 +343,15 @@ class Described(System):
         """Return the ID of the node's cluster, or "" if the description has no `cluster_id` query."""
         part = self.description.cluster_id
         return self._client(at).send(part.ask, timeout=timeout).text(part.value) if part else ""
+
+    def member_list(self, at: Access, *, timeout: float) -> Sequence[tuple[str, str]]:
+        """Return the members from the `member_list` query, or else from the latest status."""
+        view, part = self._view(at), self.description.member_list
+        if part is None:
+            return view.members()
+        variables = {"node_id": at.node.identity.id}
+        value = self._client(at).send(part.ask, variables, timeout=timeout).value(part.value)
+        return view.identify(plain(value) or [])
 
     def topics(self, at: Access, *, timeout: float) -> Mapping[str, int]:
         """Return the result of the description's `topics` query."""

@@ -197,6 +197,8 @@ class Description(Keys, heading="Top level"):
     """How to read a node's version: `{ask: {api: /info}, value: json.version}`."""
     cluster_id = key(optional(nested(ReadSection)))
     """How to read an ID that only the nodes of one cluster share, in the same form as `version`. `raftfleet init` uses it to distinguish several clusters."""
+    member_list = key(optional(nested(ReadSection, results=["node_id"])))
+    """How to list all members except arbitrators, in the same form as `version`, for the comparison with the inventory. The value is a list of names or addresses, or maps names to addresses. By default, the members are those that `status` names."""
     topics = key(optional(nested(ReadSection)))
     """How to list the topics, queues or streams of which the node holds a replica, in the same form as `version`. The value maps each name to its number of replicas, of which a majority must be available. Use the names of `status.groups`."""
     led_topics = key(optional(nested(ReadSection, results=["called"])))

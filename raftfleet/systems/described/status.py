@@ -85,6 +85,33 @@ class StatusView:
                 raise AccessError(response.error)
         return {**self._groups.parse(result), self._name: main}
 
+    def members(self) -> list[tuple[str, str]]:
+        """Return the id and the address of each member that the latest status names."""
+        if not (responses := self.responses):
+            return []
+        part, result = self._part, self._evaluator(responses)
+        lists = map(result.value, (part.voters, part.members, part.learners, part.sees))
+        references = [entry for entries in lists if isinstance(entries, list) for entry in entries]
+        if references and not (part.voters or part.members):  # `sees` can omit the leader
+            is_leader = result.holds(part.leader)
+            references += [self._lookup["node_id"] if is_leader else result.text(part.follows)]
+        return [*dict(self.identify([*filter(None, references)])).items()]
+
+    def identify(self, members: object) -> list[tuple[str, str]]:
+        """Return the id and the address for a list of addresses, or a mapping of names to addresses."""
+        if isinstance(members, list):
+            return [(self._find(str(address)), str(address)) for address in members]
+        if not isinstance(members, dict):
+            raise AccessError(f"`member_list` must be a list or a mapping, not {members!r}")
+
+        def node_id(name: str, address: str) -> str:
+            candidates = (self._members.find(name), self._find(address))
+            return next((each for each in candidates if each in self._members.all_ids), name)
+
+        return [
+            (node_id(str(name), str(address)), str(address)) for name, address in members.items()
+        ]
+
     def _evaluator(self, responses: Sequence[Response]) -> Expressions:
         part = self._part
         if responses[0].error:
