@@ -198,7 +198,7 @@ def concerns(health: Health) -> Iterator[str]:
             "so tasks that write below `~` will fail"
         )
     if not health.tmp_runs:
-        yield "cannot run programs from /tmp (noexec or full), so `script` tasks need an `executable`"
+        yield "cannot run programs from /tmp (noexec or full), so your tasks have to install binaries elsewhere"
     if health.one_session:
         yield "sshd's MaxSessions is 1, and python3 is missing: commands run one at a time and cannot be killed on timeout"
     if health.clock and (

@@ -35,12 +35,16 @@ _AGE = 1  # seconds that the host must have been up before the first attempt
 _SCRIPT = r"""
 if [ -w /run ]; then rf_root=/run/raftfleet
 elif [ -w /var/lib ]; then rf_root=/var/lib/raftfleet
-elif [ -w "${HOME:-/}" ]; then rf_root=$HOME/.raftfleet
 else
+  # The home directory is the last resort: hosts that share it would expire each other's records.
+  [ -w /var/tmp ] && rf_root=/var/tmp || rf_root=/tmp
+  rf_root=$rf_root/raftfleet-$(id -u)
+  [ -d "$rf_root" ] || mkdir -m 700 -- "$rf_root" 2>/dev/null
   # Any user can create this path first, and could then replace the records below it.
-  rf_root=/var/tmp/raftfleet-$(id -u)
-  mkdir -m 700 -- "$rf_root" 2>/dev/null || [ ! -e "$rf_root" ] || { [ -O "$rf_root" ] && [ ! -L "$rf_root" ]; } ||
-    { echo "$rf_root is owned by another user, or is a symbolic link" >&2; exit 125; }
+  if [ -O "$rf_root" ] && [ ! -L "$rf_root" ] && [ -w "$rf_root" ]; then :
+  elif [ -w "${HOME:-/}" ]; then rf_root=$HOME/.raftfleet
+  else echo "$rf_root is owned by another user, is a symbolic link or cannot be created" >&2; exit 125
+  fi
 fi
 rf_root=$rf_root/commands rf_mine=$rf_root/$rf_token
 [ -d "$rf_root" ] || (umask 077; mkdir -p -- "$rf_root") || exit 125

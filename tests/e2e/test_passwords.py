@@ -112,7 +112,7 @@ def test_hosts_undo_a_fault_after_the_controller_is_killed(protected: Fleet, dri
             controller.kill()
         assert faulty(), controller.communicate()[0]
     for host in HOSTS:  # the undo does not depend on a stored password
-        places = "/run/raftfleet /home/ops /tmp /var/log /proc/[0-9]*/environ"
+        places = "/run/raftfleet /home/ops /tmp /var/tmp /var/log /proc/[0-9]*/environ"
         assert on(protected, host, f"grep -rls '{LOGIN[:-1]}[{LOGIN[-1]}]' {places} || :") == ""
     assert eventually(lambda: not faulty(), 120)
     assert eventually(lambda: protected.run("heal", "-i", "existing.ini", *OPTIONS).code == 0, 120)

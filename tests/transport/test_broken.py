@@ -248,8 +248,8 @@ def test_a_host_that_stays_away_is_lost_and_names_both_reasons(
 
 def test_the_next_command_removes_the_previous_record(ssh: MakeTransport) -> None:
     transport = ssh()
-    where = "for d in /run/raftfleet/commands /var/lib/raftfleet/commands $HOME/.raftfleet/commands"
-    count = f"{where}; do ls $d 2>/dev/null; done"
+    where = "for d in /run/raftfleet /var/lib/raftfleet /var/tmp/raftfleet-$(id -u)"
+    count = f"{where}; do ls $d/commands 2>/dev/null; done"
     before = set(transport.run(Command(count), timeout=TIMEOUT).out.split())
     for _ in range(20):
         assert transport.run(Command("echo", resumable=True), timeout=TIMEOUT).ok

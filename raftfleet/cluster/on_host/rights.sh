@@ -28,5 +28,7 @@ for line; do
   [ -n "$asks" ] && permitted_as=$(sudo -n -l "$@" 2>/dev/null) && echo "allowed.$number $permitted_as"
   number=$((number + 1))
 done
-[ -z "$asks" ] || sudo -n -l 2>/dev/null | while read -r rule; do echo "rule $rule"; done
+[ -z "$asks" ] || LC_ALL=C sudo -n -l 2>&1 | while read -r rule; do
+  case $rule in *'must have a tty'*) echo "sudo requiretty" ;; *) echo "rule $rule" ;; esac
+done
 exit 0
