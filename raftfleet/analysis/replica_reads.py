@@ -180,6 +180,12 @@ def _opened(
     else:
         lagging = behind(cluster_state, marks, cluster_state.nodes)
         read_round.catching_up = {n: f"it had not caught up: {what}" for n, what in lagging.items()}
+    if asked.cluster and asked.cluster.reads_any_replica:
+        down = cluster_state.nodes_in_state(ProcessState.DOWN)
+        if serving := [name for name in read_round.catching_up if name not in down]:
+            reason = f"its reads can be served by {some_of(serving)}, which had not caught up"
+            for name in cluster_state.nodes:
+                read_round.catching_up.setdefault(name, reason)
     return read_round
 
 

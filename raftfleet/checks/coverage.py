@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from raftfleet.analysis.cpu_waits import describe_starvation
 from raftfleet.analysis.observation_gaps import TICKS_LATE
-from raftfleet.analysis.spans import total, within
+from raftfleet.analysis.spans import longer, total, within
 from raftfleet.analysis.takeover_stalls import expected_stall
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import FREEZING
@@ -39,6 +39,10 @@ _WAKES = 3.0
 """Seconds that a node may need to respond again after a pause."""
 _LONGEST_DELAY = 5.0
 """A node that is silent for more seconds than this is not merely busy."""
+_FAR = 0.05
+"""A host is distant if even its shortest round trip takes this many seconds."""
+_RETRANSMISSIONS = 3.0
+"""Seconds for which TCP retransmissions can delay all traffic of a distant host."""
 _COARSE = 10
 """The resolution is reported if status responses are usually this many polling periods apart."""
 _HALTED = frozenset("TtZ")
@@ -115,20 +119,29 @@ def _was_only_late(window: DrillFacts, node: str, sampled: float, silent: float)
 
     The node's process has to be seen running throughout, so that a failed write counts against the
     cluster. Its statuses before and after have to show that no leadership went unnoticed.
+
+    Packet loss also delays a distant host's samples of the process, so a short gap in them is allowed.
     """
     ticks, gaps = window.of(ev.CoverageSampled), window.observation_gaps
     # The longest gap of a sample can have ended at any time since the previous sample.
     since = max((tick.t for tick in ticks if tick.t < sampled), default=window.start) - silent
     answered = (tick.t for tick in ticks if tick.polls.get(node, 0) > tick.misses.get(node, 0))
     until = next((t for t in answered if t >= sampled), None)
-    if until is None or gaps.at_end(node):
+    if until is None or node in gaps.lost_contact:
         return False
-    if within([*gaps.hosts.get(node, ()), *gaps.late_ticks, *gaps.suspensions], since, until):
+    delay = _RETRANSMISSIONS if _is_distant(window, node) else 0.0
+    host_gaps = longer(delay, gaps.hosts.get(node, ()))
+    if within([*host_gaps, *gaps.late_ticks, *gaps.suspensions], since, until):
         return False
-    samples = [s for s in window.of(ev.NodeBusy) if s.node == node and since < s.t <= until]
+    samples = [s for s in window.of(ev.NodeBusy) if s.node == node and since < s.t <= until + delay]
     if len({s.incarnation for s in samples}) != 1 or any(s.state in _HALTED for s in samples):
         return False
     return not _can_hide_leader(window, node, since, until)
+
+
+def _is_distant(window: DrillFacts, node: str) -> bool:
+    reads = (read for read in window.run.journal.of(ev.HostClockRead) if read.host == node)
+    return min((read.received - read.sent for read in reads), default=0.0) >= _FAR
 
 
 def _can_hide_leader(window: DrillFacts, node: str, since: float, until: float) -> bool:

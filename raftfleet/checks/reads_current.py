@@ -4,6 +4,9 @@ This rule applies to systems that consult a quorum or the leader for each read. 
 reads from its local data instead, they only have to reflect the writes that this node has applied.
 If any replica can serve a read, it only has to reflect the writes that all nodes have applied.
 A typical cause of stale reads is a deposed leader that keeps serving clients.
+
+If a coordinator chooses the leader, a former leader can serve its outdated local data until it has
+resynchronized. The product allows that, so it is only a warning.
 """
 
 from __future__ import annotations
@@ -11,11 +14,13 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from raftfleet.analysis.applied import AppliedEntries
 from raftfleet.analysis.spans import overlapping
 from raftfleet.journal import events as ev
 
-from .finding import Check, Examines, Finding, Severity
+from .finding import Check, Examines, Finding, Severity, count_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -47,6 +52,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         if replaced := _replaced(window, node, first.t):
             text += f", {replaced}"
         yield Finding(_NAME, Severity.VIOLATION, f"{text}: {example}", node, t=first.t)
+    if applied and window.after.votes.elsewhere:
+        yield from _before_resynchronization(window, applied)
     if not judged:
         text = "no read of an acknowledged write received a response, so stale reads could not be detected"
         yield Finding(
@@ -55,6 +62,36 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             text,
             hint="`raftfleet report --details` shows the outages; if there are none, raise `write_rate` or lengthen the drill",
         )
+
+
+def _before_resynchronization(window: DrillFacts, applied: AppliedEntries) -> Iterator[Finding]:
+    """Yield a warning for each former leader that served stale local data before it had caught up."""
+    stale_reads: dict[str, dict[float, str]] = {}
+    for failover in window.leadership_changes.failovers:
+        node, replaced = failover.victim, failover.t
+        if replaced is None or failover.new_leader in {None, node}:
+            continue
+        for read in window.of(ev.ReadEnded):
+            if read.via != node or read.latest or read.sent < replaced:
+                continue
+            if applied.has(node, replaced + _RECORDED, read.sent):
+                break
+            # Ordinary replication lag explains the absence of more recent writes.
+            earlier = replace(read, sent=read.sent - _RECORDED)
+            for key, value in read.values.items():
+                if _outdated(window, None, earlier, key, value):
+                    example = _outdated(window, None, read, key, value)
+                    stale_reads.setdefault(node, {})[read.t] = example
+    # `forbids:` would turn a warning into a violation.
+    severity = Severity.NOTE if _NAME in window.drill.forbids else Severity.WARNING
+    for node, examples in sorted(stale_reads.items()):
+        first = min(examples)
+        text = (
+            f"the former leader {node} returned stale values in {count_of(len(examples), 'read')}"
+            f" before it had resynchronized: {examples[first]}"
+        )
+        hint = "let clients look up the current leader, and read from a replica only while it is in sync"
+        yield Finding(_NAME, severity, text, node, t=first, hint=hint)
 
 
 def _outdated(

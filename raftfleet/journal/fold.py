@@ -480,7 +480,7 @@ def _covered(cluster_state: ClusterState, event: ev.CoverageSampled) -> ClusterS
         if polls > 0 and not misses:
             heard = max(node.heard or 0.0, event.t - gap)
             nodes[name] = replace(node, heard=heard, silent_since=None)
-        elif polls <= misses and node.silent_since is None:
+        elif polls <= misses and node.silent_since is None and name not in event.pending:
             nodes[name] = replace(node, silent_since=event.t - gap)
     return replace(cluster_state, nodes=nodes)
 

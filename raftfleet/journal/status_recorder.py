@@ -30,6 +30,9 @@ __all__ = ["StatusRecorder"]
 _BUFFERED_FOR = 0.2
 _RENEWED_AFTER = 2.0
 """Seconds after which a node's full status is recorded again even if it has not changed."""
+_LATE = 0.4
+"""A status that arrives this many seconds late is recorded at that interval even if it has not
+changed. It is the evidence that the node was observed while the controller received nothing."""
 _MANY = 10
 _MANY_BUFFERED_FOR = 1.0
 """Seconds between records of increasing indexes, if they concern many dynamic Raft groups."""
@@ -93,7 +96,8 @@ class StatusRecorder:
         t = self._clock.monotonic() if t is None else t
         with self._lock:
             polled_node = self._nodes[node]
-            is_due = polled_node.missing or t - polled_node.renewed >= _RENEWED_AFTER
+            is_late = min(self._clock.monotonic() - t, t - polled_node.written_at) >= _LATE
+            is_due = polled_node.missing or is_late or t - polled_node.renewed >= _RENEWED_AFTER
             if not (is_due or polled_node.buffered) and groups == polled_node.last:
                 return
             if self._is_sparse() and self._is_calm(polled_node, groups, t) and not is_due:

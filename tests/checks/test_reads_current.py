@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from raftfleet.checks import Severity
 from raftfleet.journal import events as ev
 from raftfleet.testing.journal import Story, with_changes
+from tests.analysis.test_recorded_gaps import judged
 from tests.checks.test_product_traits import of_product
 
 if TYPE_CHECKING:
@@ -125,3 +126,9 @@ def test_without_an_answer_nothing_is_known(ask: Ask) -> None:
     (gap,) = ask(NAME, cluster.let(1).end().journal())
     assert gap.severity is Severity.GAP
     assert re.match(r"no read .*response", gap.message)
+
+
+def test_a_former_master_that_serves_empty_data_is_a_warning() -> None:
+    judgement, _ = judged("redis-late-status")
+    (stale,) = [finding for finding in judgement.drills[0].findings if finding.check == NAME]
+    assert (stale.severity, stale.node) == (Severity.WARNING, judgement.failovers[0].victim)

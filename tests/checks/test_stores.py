@@ -14,6 +14,7 @@ from raftfleet.journal.values import MissingKeys
 from raftfleet.report.verdict_lines import result_rows
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story, with_changes
+from tests.checks.test_product_traits import of_product
 
 if TYPE_CHECKING:
     from raftfleet.journal import Journal
@@ -378,3 +379,17 @@ def test_a_loss_in_an_incomplete_read_is_shown_as_a_lower_bound() -> None:
     values: dict[str, str | None] = {"k": None}
     cluster.record(ev.StoreRead(node="n2", round=1, sent=cluster.now, values=values, unread=9))
     assert "n2 is missing at least 1 of" in verdict_lines(cluster.end().journal())["lost"]
+
+
+@pytest.mark.parametrize("name", BOTH)
+@pytest.mark.parametrize("is_running", [True, False])
+def test_a_lagging_replica_that_serves_other_nodes_reads_proves_no_loss(
+    ask: Ask, name: str, is_running: bool
+) -> None:
+    cluster = story() if is_running else story().stop("n3")
+    cluster.say("n1", last_applied=20).say("n2", last_applied=20)
+    del cluster.stored["n2"]["key-n1"]
+    cluster.read()
+    journal = of_product(cluster, reads_any_replica=True)
+    assert bool(ask(name, journal, Severity.VIOLATION)) != is_running
+    assert ask(name, journal, Severity.VIOLATION, Severity.GAP)

@@ -68,6 +68,7 @@ class Observer:
         self._recorder = recorder
         self._clock = clock
         self._reconcile = reconcile
+        self._timeout = timeout
         self._recheck_after = max(_RECHECK_AFTER, _RECHECK_PERIODS * period)
         self._wakeup = threading.Condition()
         self._observing = threading.Lock()  # held until `stop`; the cheapest object to sleep on
@@ -222,11 +223,19 @@ class Observer:
         """
         now = self._clock.monotonic()
         sampled = {name: poller.tally.sample(now) for name, poller in self._pollers.items()}
+        # A sample can fall between two polls. After `stop`, no poll is due at all.
+        pending = tuple(
+            name
+            for name, (polls, _, gap) in sampled.items()
+            if not (polls or self._pollers[name].missing)
+            and (gap < self._timeout or self._stopping)
+        )
         self._recorder.record(
             CoverageSampled(
                 polls={name: polls for name, (polls, _, _) in sampled.items()},
                 misses={name: misses for name, (_, misses, _) in sampled.items()},
                 gap={name: round(gap, 4) for name, (_, _, gap) in sampled.items()},
+                pending=pending,
                 t=now,
             )
         )

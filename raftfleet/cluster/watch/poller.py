@@ -298,6 +298,8 @@ class Poller:
         if self._missing_since is not None:
             long = self._clock.monotonic() - self._missing_since > _LONG
             return max(self._period, _LONG_DOWN if long else _DOWN)
-        if self._mean_latency > self._period:
-            return min(2 * self._mean_latency, max(_SLOWEST, self._period))
+        # One retransmission raises the mean, and must not delay the polls after it.
+        latency = min(self._mean_latency, self._last_answer - self._last_request)
+        if latency > self._period:
+            return min(2 * latency, max(_SLOWEST, self._period))
         return self._period

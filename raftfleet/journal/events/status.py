@@ -44,12 +44,13 @@ class CoverageSampled(Event, frozen=True, kw_only=True, tag="status.coverage"):
     """Summarises the status polls of the past second, per node.
 
     ``polls`` and ``misses`` count all polls and failed polls. ``gap`` is the longest time without a
-    response.
+    response. ``pending`` names the nodes for which no poll ended, but none is overdue either.
     """
 
     polls: dict[str, int]
     misses: dict[str, int]
     gap: dict[str, float]
+    pending: tuple[str, ...] = ()
 
 
 class StoreLed(Event, frozen=True, kw_only=True, tag="store.led"):

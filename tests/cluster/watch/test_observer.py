@@ -314,3 +314,22 @@ def test_a_suspended_controller_is_a_gap(bench: Bench) -> None:
     assert missed.reason == "this controller was suspended for 90.0 s"
     assert missed.suspended == 90
     assert missed.since <= missed.t
+
+
+def test_stopping_between_two_polls_leaves_a_node_alive(bench: Bench) -> None:
+    system = FakeSystem()
+    system.answers["n1"] = answering
+    accesses = {"n1": NodeAccess(toy_node("n1", 1, bench.folder, 1), {})}
+    with Observer(
+        system,
+        accesses,
+        {"1": "n1"},
+        bench.recorder,
+        bench.clock,
+        reconcile=bool,
+        period=600,
+        timeout=1200,
+    ):
+        until(lambda: any(s.polls["n1"] for s in bench.all(CoverageSampled)), "a sampled poll")
+    assert bench.all(CoverageSampled)[-1].polls == {"n1": 0}
+    assert bench.recorder.cluster_state.node("n1").silent_since is None

@@ -276,7 +276,7 @@ class TestBundledRole:
         (lost,) = [
             finding
             for finding in deployed.summary()["findings"]
-            if finding["severity"] == "warning"
+            if finding["severity"] == "warning" and finding["check"] != "reads-current"
         ]
         assert "as the configuration allows: min-replicas-to-write is 0" in lost["message"]
 
