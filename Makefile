@@ -40,7 +40,7 @@ help:
 	@echo "make release-check  every product's drills and proofs, and its oldest and newest release: PRODUCTS=\"nats redis\" BROKER=/path/to/broker-server"
 	@echo "make recordings   record the products' responses to audits again: PRODUCTS=nats TESTS=test_weaknesses"
 	@echo "make portability  tests with the oldest dependencies, the newest Python, and Python 3.6 on hosts"
-	@echo "make soak         long test repetitions, then raftfleet serve on a live cluster: MINUTES=60"
+	@echo "make soak         long test repetitions, then raftfleet serve on etcd: SOAK_DRILLS=100"
 	@echo "make real-broker  drills on the real RobustMQ: BROKER=/path/to/broker-server DRILLS=\"crash mix\" TIMES=3"
 	@echo "make published    reproduce published defects of the products: NAMES=\"zookeeper_2332\""
 	@echo "make accuracy     check that measured intervals contain the true times: TRIALS=200 BUSY=1"
@@ -107,7 +107,7 @@ portability: packages-all $(VENV)/.dev
 # Runs the test files that have soak-only tests or more repetitions in a soak, then the soak itself.
 soak: packages-soak $(VENV)/.dev
 	@RAFTFLEET_SOAK=1 $(BIN)/python -m pytest --release default $(shell grep -rlE "only_in_soak|SOAK|@given" tests --include="test_*.py")
-	@$(BIN)/python -m tests.soak --minutes $(or $(MINUTES),60)
+	@$(BIN)/python -m tests.soak --drills $(or $(SOAK_DRILLS),100)
 
 # Takes an hour. RECORD=1 stores the runs with correct verdicts as test data and updates docs/products/robustmq.md.
 real-broker: packages $(VENV)/.dev

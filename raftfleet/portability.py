@@ -7,6 +7,7 @@ portable fallback otherwise. Other controller code must not use those features d
 
 from __future__ import annotations
 
+import gc
 import os
 import resource
 import sys
@@ -36,6 +37,7 @@ __all__ = [
     "pin_thread_to_one_cpu",
     "process_start",
     "raise_open_file_limit",
+    "release_memory",
 ]
 
 _OPEN_FILES: Final = 10240  # the most that all macOS versions accept
@@ -195,6 +197,20 @@ def pin_thread_to_one_cpu() -> None:
     with suppress(AttributeError, OSError):
         allowed = sorted(os.sched_getaffinity(0))
         os.sched_setaffinity(0, {allowed[os.getpid() % len(allowed)]})
+
+
+def release_memory() -> None:
+    """Free the reference cycles of finished runs, and return the free memory to the system.
+
+    The command line makes automatic collections rare, and exempts the objects that exist after
+    many imports. glibc keeps the memory of ended threads until it is told to release it.
+    """
+    gc.unfreeze()
+    gc.collect()
+    with suppress(ImportError, AttributeError, OSError):
+        import ctypes  # noqa: PLC0415 - slow to import
+
+        ctypes.CDLL(None).malloc_trim(0)
 
 
 def lower_priority(niceness: int) -> None:

@@ -29,6 +29,7 @@ from raftfleet.metrics import MetricValues
 from raftfleet.metrics.compact import compacted
 from raftfleet.metrics.state import MetricsState, state_path
 from raftfleet.metrics.zero_counters import zeros
+from raftfleet.portability import release_memory
 from raftfleet.preflight.disk_space import check_free_space
 from raftfleet.project.options import PROJECT
 from raftfleet.project.shipped_drills import steps_of
@@ -67,6 +68,7 @@ _log = logging.getLogger(__name__)
 
 _DEFAULT_CONFIG = Path("config/serve.yml")
 _FINDINGS_IN_LOG = 3
+_RELEASE_EVERY = 600.0
 
 
 class ServeOptions(Record, frozen=True, kw_only=True):
@@ -291,6 +293,7 @@ class _Server:
         self._files = files
         self._listener = listener
         self._clock = SystemClock()
+        self._next_release = 0.0
         self._monitor = _Monitor(files, options.run)
         self._open_drill_metrics()
         self._self_metrics = SelfMetrics(self._clock, lambda: self._daemon.timetable.due)
@@ -363,9 +366,16 @@ class _Server:
         self._self_metrics.watch, self._pages.targets = monitor.watch, monitor.targets
         self._pages.groups = tuple(files.session.inventory.groups)
         previous.stop()
+        self._next_release = 0.0
 
     def _refresh(self) -> ClusterMonitor:
-        """Repeat the discovery of the nodes if that is due, and return the current monitor."""
+        """Repeat the discovery of the nodes if that is due, and return the current monitor.
+
+        This is called between drills, so it also frees the memory of earlier drills and audits.
+        """
+        if self._clock.monotonic() >= self._next_release:
+            release_memory()
+            self._next_release = self._clock.monotonic() + _RELEASE_EVERY
         known = self._files.session
         if known.fleet.externally_managed and self._monitor.rediscovery.is_due():
             try:
@@ -440,6 +450,7 @@ class _Server:
     # --- scheduled drills ----------------------------------------------------------------------
 
     def _run_drills(self, schedule: Schedule, daemon: Daemon) -> DrillResult:
+        self._next_release = 0.0
         extra_vars = {**self._options.run.extra_vars, **schedule.variables}
         options = replace(self._options.run, name=schedule.name, keep=True, extra_vars=extra_vars)
         options.cluster = self._files.session.options.cluster

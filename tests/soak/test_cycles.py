@@ -25,7 +25,7 @@ from raftfleet.transport import LocalOptions, make_transport
 from tests.cluster.bench import Bench, end_lives, until
 from tests.serve.conftest import get
 from tests.serve.test_daemon import Scene
-from tests.soak.usage import Usage, grown, halves
+from tests.soak.usage import Usage, early_and_late, grown
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -138,8 +138,11 @@ def test_a_leak_of_one_file_descriptor_per_cycle_is_detected(tmp_path: Path) -> 
         in_own_process(measure_open_files, tmp_path / "x")
 
 
-def test_growth_between_quarters_is_reported() -> None:
+def test_growth_after_the_warm_up_is_reported() -> None:
     flat = [Usage(20, 10, 60.0)] * 4
-    leaking = [Usage(20 + i, 10, 60.0 + 5 * i) for i in range(16)]
-    assert grown(*halves(flat)) == []
-    assert grown(*halves(leaking)) == ["handles: 25.5, later 33.5", "memory: 87.5, later 127.5"]
+    leaking = [Usage(20 + i, 10, 60.0 + 5 * i) for i in range(20)]
+    assert grown(*early_and_late(flat)) == []
+    assert grown(*early_and_late(leaking)) == [
+        "handles: 22.5, later 38.5",
+        "memory: 72.5, later 152.5",
+    ]

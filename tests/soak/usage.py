@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import os
 import statistics
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = ["BOUNDS", "Usage", "grown", "halves"]
+__all__ = ["BOUNDS", "Usage", "early_and_late", "grown"]
 
 _TICKS = os.sysconf("SC_CLK_TCK")
 
@@ -40,19 +40,26 @@ class Usage:
             cpu=(int(stat[11]) + int(stat[12])) / _TICKS,
         )
 
+    def lowest(self, other: Usage) -> Usage:
+        """Return the lower value of each resource."""
+        return Usage(*map(min, astuple(self), astuple(other)))
+
+    def __str__(self) -> str:
+        return f"{self.handles:g} descriptors, {self.threads:g} threads, {self.memory:.1f} MiB"
+
 
 BOUNDS = Usage(handles=3, threads=3, memory=8.0)
 """The allowed growth. It is not zero because a scrape or connection may be in progress."""
 
 
-def halves(seen: Sequence[Usage]) -> tuple[Usage, Usage]:
-    """Return the median usage in the second and in the last quarter of the samples.
+def early_and_late(seen: Sequence[Usage]) -> tuple[Usage, Usage]:
+    """Return the median usage in the second and in the last tenth of the samples.
 
-    The first quarter is a warm-up, during which modules are imported and pools are filled.
+    The first tenth is a warm-up, during which modules are imported and pools are filled.
     """
-    quarter = len(seen) // 4
-    assert quarter, "at least four samples are required"
-    return _usual(seen[quarter : 2 * quarter]), _usual(seen[-quarter:])
+    assert len(seen) > 1, "at least two samples are required"
+    tenth = max(1, len(seen) // 10)
+    return _usual(seen[tenth : 2 * tenth]), _usual(seen[-tenth:])
 
 
 def _usual(seen: Sequence[Usage]) -> Usage:
