@@ -41,11 +41,11 @@ from raftfleet.session.connections import Connections
 from .address import Address, listen, require_protection
 from .auditor import Auditor
 from .daemon import STOP_SIGNALS, Daemon, DrillResult
+from .discovery_retry import FIRST_PAUSE, LONGEST_PAUSE, DiscoveryRetry
 from .log import log_to
 from .pages import Pages
 from .past_drills import PastDrills
 from .probe import Targets, unconnected_transports
-from .rediscovery import FIRST_PAUSE, LONGEST_PAUSE, Rediscovery
 from .self_metrics import SelfMetrics
 from .serve_yml import GRACE, Settings, read_settings
 from .suspension import Suspension, reason_to_suspend
@@ -255,7 +255,7 @@ class _Monitor:
             command_to_add_hosts=fleet.command_to_add_hosts,
         )
         self.targets = Targets(session, self.watch, self._connections)
-        self.rediscovery = Rediscovery(self.watch, _unreached(session), session.clock)
+        self.discovery_retry = DiscoveryRetry(self.watch, _unreached(session), session.clock)
         self._audit_every = files.settings.audit_every
         selected = options.for_group(fleet.group)
         exports = _with_defaults(options.exports, stale_after=(self._audit_every or 0.0) + GRACE)
@@ -377,7 +377,7 @@ class _Server:
             release_memory()
             self._next_release = self._clock.monotonic() + _RELEASE_EVERY
         known = self._files.session
-        if known.fleet.externally_managed and self._monitor.rediscovery.is_due():
+        if known.fleet.externally_managed and self._monitor.discovery_retry.is_due():
             try:
                 session = _discover(known.options)
                 self._require_same_nodes(session)

@@ -191,11 +191,11 @@ def _losses(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
         )
         hint = "check that the endpoint serves reads after the faults, and run the drill again"
         yield _finding(endpoint, Severity.GAP, text, hint, stated=required)
-    for finding in _losses(window, endpoint):
+    for finding in _lost_writes(window, endpoint):
         yield replace(finding, loses_writes=True)
 
 
-def _losses(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
+def _lost_writes(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
     drill, of = window.drill, f"of {endpoint.acknowledged} acknowledged writes"
     enforced = has_loss_limit(drill) or "writes-survive" in enforced_checks(window)
     if endpoint.lost:

@@ -17,14 +17,14 @@ if TYPE_CHECKING:
 
     from .watch import ClusterMonitor
 
-__all__ = ["FIRST_PAUSE", "LONGEST_PAUSE", "Rediscovery"]
+__all__ = ["FIRST_PAUSE", "LONGEST_PAUSE", "DiscoveryRetry"]
 
 FIRST_PAUSE = 15.0
 LONGEST_PAUSE = 300.0
 """The seconds between two attempts double from `FIRST_PAUSE` to this limit."""
 
 
-class Rediscovery:
+class DiscoveryRetry:
     """Tracks whether the discovery on which the monitor ``watch`` is based has to be repeated.
 
     ``unreached`` names the hosts that this discovery could not connect to.

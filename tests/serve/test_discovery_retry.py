@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from raftfleet.clock import FakeClock
 from raftfleet.journal.cluster_state import ClusterState, NodeState, ProcessState
-from raftfleet.serve.rediscovery import Rediscovery
+from raftfleet.serve.discovery_retry import DiscoveryRetry
 
 
 class Monitor:
@@ -17,7 +17,7 @@ class Monitor:
         self.cluster_state = ClusterState()
         self.host_errors = dict.fromkeys(unreached, ("authentication", "rejected"))
         self._clock = FakeClock()
-        self._rediscovery = Rediscovery(self, unreached, self._clock)
+        self._discovery_retry = DiscoveryRetry(self, unreached, self._clock)
 
     def health_problem(self) -> str | None:
         return self.problem
@@ -27,7 +27,7 @@ class Monitor:
         due = []
         for second in range(1, 121):
             self._clock.advance(1)
-            due += [second] * self._rediscovery.is_due()
+            due += [second] * self._discovery_retry.is_due()
         return due
 
 
