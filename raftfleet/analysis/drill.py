@@ -20,7 +20,6 @@ from .failovers import leadership_changes
 from .failsafe import FailsafeOutage, failsafe_outages
 from .fault_periods import FaultPeriod, fault_periods
 from .feature_results import FeatureResult, FeatureResults, Substitute, WorkloadResult
-from .late_statuses import with_late_statuses
 from .log_lines import LogLines, log_lines
 from .lost_load import with_lost_load
 from .lost_writes import StoresChecked, check_stores
@@ -215,7 +214,7 @@ def drills_of(run: Run, first: int = 0, until: int | None = None) -> Iterator[Dr
 
 
 def _facts(run: Run, span: Span, before: ClusterState) -> DrillFacts:
-    recorded = with_late_statuses(run.journal.events[span.start : span.until])
+    recorded = run.journal.events[span.start : span.until]
     facts = DrillFacts(run, span, recorded, before)
     if not facts.drill.run_kind.excuses_own_damage:
         return facts

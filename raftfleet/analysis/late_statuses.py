@@ -1,7 +1,8 @@
-"""Correct the polling statistics for statuses that a host took in time, but that arrived late.
+"""Account for statuses that a host took in time, but that arrived late.
 
 While a status is delayed by the network or by a busy controller, the controller records silence.
-The status then arrives with its host's timestamp, which shows that the node was observed.
+The status then arrives with its host's timestamp, which shows that the node was observed. A status
+that arrives after the drill has ended shows nothing, because no check examines it.
 """
 
 from __future__ import annotations
@@ -10,14 +11,15 @@ from bisect import bisect_right
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from msgspec.structs import replace
-
 from raftfleet.journal import events as ev
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from .spans import TimeSpan
+    from .window import Window
 
-__all__ = ["with_late_statuses"]
+__all__ = ["LateStatuses"]
+
+_Poll = ev.StatusSeen | ev.StatusMissed
 
 _LATE = 0.25
 """A status is late if it was recorded after an event that is this many seconds newer."""
@@ -25,76 +27,53 @@ _CONSECUTIVE = 0.6
 """Two statuses that are at most this many seconds apart are consecutive polls of a host."""
 
 
-def with_late_statuses(events: Sequence[ev.Event]) -> Sequence[ev.Event]:
-    """Return the events without the silences that late statuses disprove. No event changes its index."""
-    samples: list[int] = []
-    polls: dict[str, list[int]] = {}
-    late: set[str] = set()
-    now = 0.0
-    for index, event in enumerate(events):
-        if isinstance(event, ev.StatusSeen):
-            polls.setdefault(event.node, []).append(index)
-            if event.t < now - _LATE:
-                late.add(event.node)
-        elif isinstance(event, ev.StatusMissed):
-            polls.setdefault(event.node, []).append(index)
-            now = event.t
-        elif isinstance(event, ev.CoverageSampled):
-            samples.append(index)
-            now = event.t
-    if not late:
-        return events
-    corrected = list(events)
-    for node in late:
-        _withdraw_misses(corrected, polls[node])
-        _correct_samples(corrected, node, polls[node], samples)
-    return corrected
+class LateStatuses:
+    """The effect of a drill's late statuses on its silences.
 
+    Attributes:
+        gaps: The longest time without a status by the host's timestamps, for each sample that was
+            recorded while a status was in transit. The key is the node and the sample's `seq`.
+        timeouts: For each node, the periods in which nothing arrived although its host kept polling.
+    """
 
-def _withdraw_misses(events: list[ev.Event], polls: Sequence[int]) -> None:
-    """Replace each timeout during which the host kept polling by a status without changes."""
-    for index, following in pairwise(polls):
-        miss, seen = events[index], events[following]
-        if (
-            isinstance(miss, ev.StatusMissed)
-            and isinstance(seen, ev.StatusSeen)
-            and not miss.suspended
-            and seen.t <= min(miss.t - _LATE, miss.since + _CONSECUTIVE)
-        ):
-            events[index] = ev.StatusSeen(
-                seq=miss.seq,
-                t=miss.since,
-                wall=miss.wall - (miss.t - miss.since),
-                node=miss.node,
-                since=miss.since,
-                groups={},
-            )
+    def __init__(self, window: Window) -> None:
+        self.gaps: dict[tuple[str, int], float] = {}
+        self.timeouts: dict[str, list[TimeSpan]] = {}
+        self._samples = window.of(ev.CoverageSampled)
+        self._start, self._end = window.drill, window.end
+        polls: dict[str, list[_Poll]] = {}
+        for event in window.events:
+            if isinstance(event, _Poll):
+                polls.setdefault(event.node, []).append(event)
+        for node, of_node in polls.items():
+            self._correct(node, self._without_timeouts(node, of_node))
 
+    def _without_timeouts(self, node: str, polls: list[_Poll]) -> list[_Poll]:
+        kept: list[_Poll] = []
+        for poll, following in pairwise(polls):
+            if (
+                isinstance(poll, ev.StatusMissed)
+                and not poll.suspended
+                and following.t <= min(poll.t - _LATE, poll.since + _CONSECUTIVE)
+            ):
+                arrived = next((s.t for s in self._samples if s.seq > following.seq), self._end)
+                self.timeouts.setdefault(node, []).append((poll.since, arrived))
+            else:
+                kept.append(poll)
+        return [*kept, polls[-1]]
 
-def _correct_samples(
-    events: list[ev.Event], node: str, polls: Sequence[int], samples: Sequence[int]
-) -> None:
-    """Recalculate a node's part of each sample that was recorded while its statuses were in transit."""
-    statuses = [event for index in polls if isinstance(event := events[index], ev.StatusSeen)]
-    responses = sorted(t for status in statuses for t in (status.since, status.t))
-    for previous, index in pairwise([0, *samples]):
-        sample, after = events[index], bisect_right(polls, index)
-        assert isinstance(sample, ev.CoverageSampled)  # noqa: S101 - selected by its type
-        in_transit = after < len(polls) and events[polls[after]].t <= sample.t - _LATE
-        if not (in_transit or sample.misses.get(node)):  # a miss can have been withdrawn
-            continue
-        around = polls[max(0, bisect_right(polls, previous) - 1) : after + 1]
-        first, last = (bisect_right(responses, t) for t in (events[previous].t, sample.t))
-        if not (first and after) or any(
-            isinstance(events[poll], ev.StatusMissed) for poll in around
-        ):
-            continue
-        times = [*responses[first - 1 : last], sample.t]
-        gap = max((later - earlier for earlier, later in pairwise(times)), default=0.0)
-        answered = sample.polls.get(node, 0) - sample.misses.get(node, 0)
-        events[index] = replace(
-            sample,
-            polls={**sample.polls, node: answered or int(last > first)},
-            misses={**sample.misses, node: 0},
-            gap={**sample.gap, node: min(gap, sample.gap.get(node, gap))},
-        )
+    def _correct(self, node: str, polls: list[_Poll]) -> None:
+        seqs = [poll.seq for poll in polls]
+        statuses = (poll for poll in polls if isinstance(poll, ev.StatusSeen))
+        responses = sorted(t for status in statuses for t in (status.since, status.t))
+        previous: ev.Event = self._start
+        for sample in self._samples:
+            begin, end = (bisect_right(seqs, event.seq) for event in (previous, sample))
+            first, last = (bisect_right(responses, event.t) for event in (previous, sample))
+            previous = sample
+            if not first or end == len(polls) or polls[end].t > sample.t - _LATE:
+                continue
+            if all(isinstance(poll, ev.StatusSeen) for poll in polls[max(0, begin - 1) : end + 1]):
+                times = pairwise([*responses[first - 1 : last], sample.t])
+                gap = max((later - earlier for earlier, later in times), default=0.0)
+                self.gaps[node, sample.seq] = min(gap, sample.gap.get(node, gap))

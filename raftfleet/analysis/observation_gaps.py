@@ -18,6 +18,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.values import WriteRequest, majority
 
+from .late_statuses import LateStatuses
 from .spans import TimeSpan, joined, longer, overlapping, within, without
 
 if TYPE_CHECKING:
@@ -52,6 +53,7 @@ class ObservationGaps:
             window
         )  # avoids a reference cycle, so that both objects are freed after the drill
         self._silent = _silences(window)
+        self.late_statuses = LateStatuses(window)
         self._away: _Spans = {name: [] for name in window.after.nodes}
         first = min([window.start, *(lo for spans in self._silent.values() for lo, _ in spans)])
         for absence in window.absences:
@@ -168,9 +170,14 @@ class ObservationGaps:
         for sample in self._window.of(ev.NodeBusy):
             if sample.t - sample.since <= _SAMPLES_LATE:
                 sampled.setdefault(sample.node, []).append((sample.since, sample.t))
+        # A stalled link hides no status that arrives later, but it does delay the test writes.
+        silent = self._silent | {
+            name: joined([*self._silent.get(name, ()), *spans])
+            for name, spans in self.late_statuses.timeouts.items()
+        }
         return {
             name: without(spans, sampled[name]) if name in sampled else self._unrefused(name, spans)
-            for name, spans in self._silent.items()
+            for name, spans in silent.items()
         }
 
     def _unrefused(self, node: str, spans: list[TimeSpan]) -> list[TimeSpan]:

@@ -108,6 +108,7 @@ def _silences(window: DrillFacts, limit: float) -> Iterator[_Silence]:
                 silent = max(silent, event.t - node.silent_since)
             if name not in event.polls:
                 silent = event.t - (window.start if node.heard is None else node.heard)
+            silent = window.observation_gaps.late_statuses.gaps.get((name, event.seq), silent)
             accountable = _accountable(processes.get(name, []), event.t - silent, event.t)
             accountable -= total(within(expected.get(name, ()), event.t - silent, event.t))
             if accountable > limit:
@@ -171,8 +172,9 @@ def _can_hide_leader(window: DrillFacts, node: str, since: float, until: float) 
 
 def _coarse_resolution(window: DrillFacts) -> Iterator[Finding]:
     """Yield one note if slow responses have made the status polls much rarer than usual."""
+    corrected = window.observation_gaps.late_statuses.gaps
     gaps = [
-        sample.gap.get(name, 0.0)
+        corrected.get((name, sample.seq), sample.gap.get(name, 0.0))
         for sample in window.of(ev.CoverageSampled)
         for name, polls in sample.polls.items()
         if polls and not sample.misses.get(name)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from raftfleet.analysis.drill import drills_of
+from raftfleet.analysis.run import Run
 from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.journal import events as ev
 from raftfleet.testing.journal import Story
@@ -31,7 +33,10 @@ def stalled_link(seconds: int, polled: int, round_trip: float = 0.001) -> list[s
         story.record(ev.CoverageSampled(polls=polls, misses={"n3": 1}, gap={"n3": second}))
     for t in [*(began + tenth / 10 for tenth in range(1, 10 * polled)), story.now]:
         statuses.saw("n3", groups, min(t - 0.1, began + polled), t)
-    (drill,) = judge(story.let(3).end().journal()).drills
+    journal = story.let(3).end().journal()
+    (facts,) = drills_of(Run(journal))
+    assert facts.observation_gaps.unsent("n3"), "a write that failed meanwhile proves no outage"
+    (drill,) = judge(journal).drills
     return [finding.message for finding in drill.of(Severity.GAP) if finding.node == "n3"]
 
 
