@@ -19,7 +19,7 @@ patroni-dcs:
   skipped: [membership-agrees, membership-unchanged, applied-within-log, cache-agrees, node-list-complete, logs-clean]
 redis-switchover:
   skipped: [membership-agrees, membership-unchanged, applied-within-log]
-  system-out: [writes-survive]
+  system-out: [writes-survive, reads-current]
 robustmq-upgrade:
   skipped: [upgraded, failover-in-interval]
 vault-crash:

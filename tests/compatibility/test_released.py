@@ -132,6 +132,8 @@ WITH_LATE_STATUSES = {"etcd-endpoints", "nats-messaging"}
 """Journals from a busy machine. 1.0.0 reports an observation gap for every late status."""
 WITH_UNLISTED_VIOLATION = {"rabbitmq-lost-messages": "applied-monotonic"}
 """1.0.0 reports the violation of a check that the drill does not list as a note, not a warning."""
+WITH_NEW_WARNING = {"redis-switchover": "reads-current"}
+"""1.0.0 does not report the stale reads from a former master."""
 CORRECTED_RANGES = {
     "etcd-endpoints": re.compile(
         r"/endpoints/1/(counted_)?outage.*/1 was|raftfleet_endpoint_outage"
@@ -154,7 +156,7 @@ def comparable(name: str, derived: dict[str, Any]) -> dict[str, Any]:
     derived["metrics"] = {k: v for k, v in derived["metrics"].items() if not QUOTED_LINES.search(k)}
     for drill in summary["drills"] if name in WITH_PINNED_WATCHES else ():
         del drill["watches"]["longest_stall"], drill["watches"]["stalled_on"]
-    if unlisted := WITH_UNLISTED_VIOLATION.get(name):
+    if unlisted := (WITH_UNLISTED_VIOLATION | WITH_NEW_WARNING).get(name):
         summary["findings"] = [f for f in summary["findings"] if f["check"] != unlisted]
         derived["metrics"] = {k: v for k, v in derived["metrics"].items() if unlisted not in k}
     if name in WITH_LATE_STATUSES:
