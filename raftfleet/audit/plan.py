@@ -74,7 +74,13 @@ def product_actions(
     ``script_user`` runs the scripts on the hosts, and ``user_of`` returns the user of a connection.
     """
     of_defects = (name for defect in rules.defects for name in names_in(defect.when))
-    others = ("data_directories", "client_addresses", *keys.STATE, *keys.DEFINITIONS)
+    others = (
+        "data_directories",
+        "client_addresses",
+        *keys.STATE,
+        *keys.DEFINITIONS,
+        *keys.EVIDENCE,
+    )
     used = rules.with_dependencies([*rules.needed, *of_defects, *others])
     facts = [fact for name, fact in rules.facts.items() if name in used]
     queries = dict(_built_in_queries(system.description)) if isinstance(system, Described) else {}

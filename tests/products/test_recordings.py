@@ -7,8 +7,11 @@ from functools import cache
 import pytest
 
 from raftfleet.audit.keys import DEFINITIONS, EVIDENCE
+from raftfleet.audit.user_data import parsed_fact
 from raftfleet.inventory import load_yaml
+from raftfleet.journal.deletions import ReplicatedLog
 from raftfleet.systems.facts.unknown import UnknownFactError
+from tests.audit.helpers import rules_of
 from tests.audit.test_harms import permitted_despite
 from tests.products import DIRECTORY, GENERAL, PRODUCTS, recorder
 from tests.products.cluster import cluster_class
@@ -86,3 +89,15 @@ def test_every_fact_and_rule_is_tested(system: str) -> None:
     }
     lines = [f"{gap}: {', '.join(sorted(names))}" for gap, names in untested.items() if names]
     assert not lines, "\n".join(lines)
+
+
+@pytest.mark.parametrize("product", ["etcd", "galera", "patroni", "redis"])
+def test_the_log_of_a_healthy_cluster_protects_its_objects(product: str) -> None:
+    fact = rules_of(product).facts["state_log"]
+    healthy = (path for path in recordings_of(product) if path.name == "healthy.json.xz")
+    for result in (r for path in healthy for r in replays_of(path) if r.recorded.system == product):
+        value = fact.function(*(result.outcomes[0][name] for name in fact.parameters))
+        log = parsed_fact(value, ReplicatedLog, fact.name)
+        kinds = {entry.kind for entry in result.audit.facts.data.objects}
+        assert kinds - {"component", "replication slot"} <= {*log.kinds}
+        assert (log.callbacks, log.unlogged) == ((), ())

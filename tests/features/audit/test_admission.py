@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import datetime as dt
 import threading
 from itertools import chain, repeat
 from unittest.mock import MagicMock
 
 import pytest
+from msgspec.structs import replace
 
 from raftfleet.clock import FakeClock
 from raftfleet.errors import TaskError
 from raftfleet.features.audit import run
-from raftfleet.journal.audit import Hazard
+from raftfleet.journal.audit import AcceptedFinding, Hazard
+from raftfleet.journal.history_events import FaultsPermitted
 from raftfleet.plan.hazards import PlannedHazard
 from raftfleet.systems import system_names
 from tests.audit.helpers import cluster_facts, rules_of
@@ -75,3 +78,21 @@ def test_every_refusing_rule_is_evaluated_unless_it_is_ignored(monkeypatch, syst
         admission.ignored = ignored
         admission.admit("raft_reboot", "raft_partition")
         assert admission.evaluated == {*refusing} - {*ignored}
+
+
+def test_an_accepted_finding_refuses_the_drill_unless_it_permits_faults(monkeypatch) -> None:
+    admission, tables = Admission(monkeypatch, "Synced"), [["shop.cache", "MEMORY", 1]]
+    facts = cluster_facts("galera", *[{"engine_tables": tables}] * 3, engine_tables=tables)
+    entry = AcceptedFinding(
+        rule="memory-tables", reason="a cache", expires=dt.date.max, items=("shop.cache",)
+    )
+    monkeypatch.setattr(run, "collect", lambda target, _: replace(facts, accepted=target.accepted))
+    monkeypatch.setattr(run, "accepted_findings", lambda *_: (entry,))
+    with pytest.raises(TaskError, match="permit_faults: true"):
+        admission.admit()
+    entry = replace(entry, permit_faults=True)
+    admission.admit()
+    admission.feature.join(admission.control, MagicMock())
+    admission.feature.run.recorder.record.assert_any_call(
+        FaultsPermitted(rule="memory-tables", items=("shop.cache",))
+    )

@@ -112,7 +112,14 @@ LIBRARY = {"path": "/lib/postgis-3.so", "exists": False, "readable": False}
             {"fixed_standbys": STANDBYS},
             {"fixed_standbys": STANDBYS | {"connected": 2}},
         ),
-        ("replica-not-streaming", {"receiver": "not connected"}, {"receiver": "primary"}),
+        *(
+            (
+                "replica-not-streaming",
+                {"receiver": "not connected", "state": {"witness": False}},
+                fix,
+            )
+            for fix in ({"receiver": "primary"}, {"state": {"witness": True}})
+        ),
         (
             "no-watchdog",
             {"supervisor": "systemd", "user": "postgres", "watchdog_device": WATCHDOG},
