@@ -22,12 +22,14 @@ from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
 from raftfleet.analysis.spans import within
 from raftfleet.features import provided
 from raftfleet.journal import events as ev
+from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.values import describe_group
 from raftfleet.lazy_mapping import LazyMapping
 
 from .finding import Counter, Finding, Severity
 from .incomplete_runs import HINT_COPY, evidence_gap, interruptions
 from .interference import interference_findings
+from .lost_connection import lost_connections
 from .missing_evidence import HINT_CONTROLLER, HINT_STATUS, HINT_VERSION, shortfall
 from .required_evidence import FAULT_COUNTERS, required_evidence
 from .selection import required_checks
@@ -272,8 +274,11 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
     Examples are too few acknowledged writes and an aborted run. These findings affect the verdict
     regardless of the checks that the drill lists under `expects:`.
     """
-    yield from interference_findings(window)
-    yield from interruptions(window)
+    causes = [*interference_findings(window), *lost_connections(window)]
+    aborts = list(interruptions(window))
+    # The verdict shows the first finding. A fault that may still be active is the most urgent one.
+    is_unhealed = window.after.faults or window.after.nodes_in_state(ProcessState.DOWN)
+    yield from aborts + causes if is_unhealed else causes + aborts
     yield from _undone_early(window)
     for name, wanted in required_evidence(window).items():
         have = counts.get(name)

@@ -9,8 +9,15 @@ from typing import TYPE_CHECKING
 from raftfleet.cluster import check_access, refusals
 from raftfleet.cluster.concurrently import meanwhile
 from raftfleet.cluster.inspection.supervision import logout_warning
-from raftfleet.errors import AuthenticationError, RaftfleetError, try_all
+from raftfleet.errors import (
+    AuthenticationError,
+    LockLostError,
+    RaftfleetError,
+    UnreachableError,
+    try_all,
+)
 from raftfleet.faults import injected, undo, undo_first
+from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.events import (
     DrillEnded,
     DrillStarted,
@@ -19,7 +26,7 @@ from raftfleet.journal.events import (
     WritesAdded,
     WritesSkipped,
 )
-from raftfleet.reasons import causes_of, no_steady_state, prefixed
+from raftfleet.reasons import Cause, causes_of, no_steady_state, prefixed
 from raftfleet.workload.participants import Participants
 
 from .convergence import record_disagreement
@@ -191,6 +198,8 @@ class LiveSteps:
         """Undo the faults that this drill injected. Return an error message, or "" on success."""
         control = self._control
         control.triggers.cancel()
+        if control.cluster.lock is not None:
+            control.cluster.lock.await_renewal()
         try:
             undo_faults = partial(undo, control, keep=self._kept_faults)
             try_all([control.upgrades.abandon, undo_faults, control.cluster.restore_dependents])
@@ -199,8 +208,23 @@ class LiveSteps:
                 control.host_faults.record_undone_by_hosts()
                 if control.stopped:
                     control.cluster.find()
-            return prefixed("healing failed", error.as_reason())
+            return prefixed(self._outcome_of_failed_undo(error), error.as_reason())
         return ""
+
+    def _outcome_of_failed_undo(self, error: RaftfleetError) -> str:
+        """Describe the hosts' state. Without a connection or the lock, they undo faults themselves."""
+        is_excluded = isinstance(error, LockLostError | UnreachableError)
+        if is_excluded or Cause.LOCK_LOST in error.causes:
+            residue, unreachable = self._control.cluster.find_residue()
+            state = self._control.recorder.cluster_state
+            if unreachable:
+                return (
+                    f"the connection to {', '.join(unreachable)} is lost, so healing is unconfirmed. "
+                    "Hosts undo their faults by themselves, which `raftfleet heal` verifies"
+                )
+            if not (residue or state.faults or state.nodes_in_state(ProcessState.DOWN)):
+                return "the nodes' hosts have undone the faults by themselves"
+        return "healing failed"
 
     def observe(self) -> None:
         """Keep the workload running for the drill's observation period."""

@@ -12,6 +12,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.reader import read_journal
 from raftfleet.journal.values import Incarnation, Interval
 from raftfleet.testing.journal import Story
+from raftfleet.testing.lost_link import Cut, with_cut
 
 KINDS = ["partition", "pause", "kill"]
 
@@ -105,3 +106,11 @@ def test_an_interference_in_another_cluster_ends_a_dcs_outage(cluster: str) -> N
 def test_a_partition_that_leaked_without_a_recorded_interference_is_inconclusive() -> None:
     journal = read_journal(Path(__file__).with_name("journals") / "etcd-firewall-reload.jsonl.gz")
     assert judge(journal).verdict is Verdict.INCONCLUSIVE
+
+
+@pytest.mark.parametrize(("nodes", "named"), [(("n1", "n2", "n3"), True), (("n1", "n2"), False)])
+def test_a_lost_connection_to_all_hosts_is_named_first(nodes: tuple[str, ...], named: bool) -> None:
+    story = Story().running().drill().let(2)
+    cut = Cut(story.now, story.now + 20, nodes)
+    (drill,) = judge(with_cut(story.let(30).end().journal(), cut)).drills
+    assert ("lost its connection" in drill.of(Severity.GAP)[0].message) is named

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import sys
 import threading
@@ -417,6 +418,21 @@ def test_a_renewal_that_comes_late_is_recorded(hosts: Hosts) -> None:
     late = events_of(us.recorder, LockRenewedLate)[0]
     assert 1.5 < late.seconds < 3.0
     assert us.change("n1") == "done"
+
+
+def test_hosts_accept_commands_again_soon_after_a_late_renewal(hosts: Hosts) -> None:
+    us = hosts.controller("run one")
+    us.lock.acquire()
+    us.lock._granted -= LONG
+    us.lock._proven, us.lock._read = dict.fromkeys(NAMES, -5000), dict.fromkeys(NAMES, -5000)
+    for name in NAMES:
+        held = hosts.folder / name / "locks/bench/held"
+        held.write_text(re.sub(r"acts \d+", "acts 1", held.read_text()))
+    assert us.changes() == [EXPIRED] * 3
+    with us.lock._wakeup:
+        us.lock._wakeup.notify_all()
+    us.lock.await_renewal()
+    assert us.changes() == ["done"] * 3
 
 
 def test_many_who_race_are_never_in_together(hosts: Hosts) -> None:

@@ -14,7 +14,13 @@ from raftfleet.clock import FakeClock
 from raftfleet.drills.declaration import Declaration
 from raftfleet.drills.live_steps import LiveSteps
 from raftfleet.drills.run import run_drill
-from raftfleet.errors import AuthenticationError, InterruptedRun, NodeError, TaskError
+from raftfleet.errors import (
+    AuthenticationError,
+    InterruptedRun,
+    LockLostError,
+    NodeError,
+    TaskError,
+)
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import DrillEnded, DrillStarted, NodeStopIntent, WritesSkipped
 from raftfleet.session.drill_steps import PlaybookSteps
@@ -384,6 +390,22 @@ def test_a_drill_that_leaves_the_cluster_down_heals_nothing() -> None:
     scene.run_drill(drill, scene.stops("n1"))
     assert not any(word.startswith("restart") for word in scene.did)
     assert not scene.guarded_while_running
+
+
+@pytest.mark.parametrize(
+    ("on_hosts", "outcome"),
+    [
+        (([], {}), "the nodes' hosts have undone the faults"),
+        ((["stop"], {}), "healing failed"),
+        (([], {"n1": NodeError("timeout")}), "the connection to n1 is lost"),
+    ],
+)
+def test_without_the_lock_the_hosts_show_whether_healing_failed(
+    on_hosts: object, outcome: str
+) -> None:
+    scene = Scene(healing=LockLostError("expired"))
+    scene.cluster.find_residue = lambda: on_hosts if scene.stopped else ([], {})
+    assert scene.run_drill(DRILL, scene.stops("n1")).aborted.startswith(outcome)
 
 
 def test_a_failed_undo_is_recorded() -> None:

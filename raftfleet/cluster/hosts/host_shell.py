@@ -247,7 +247,7 @@ class HostShell(Record, frozen=True):
         stdin: bytes,
         max_output: int | None = None,
     ) -> Outcome:
-        once = script in _RUN_ONCE and ("act", "check") not in variables.items()
+        once = script in _RUN_ONCE and variables.get("act") not in {"check", "verify"}
         configured = configured_seconds(self.node, SCRIPT_TIMEOUT)
         longest = _LONGEST_LOCK_TIMEOUT if script == _LOCK else max(configured, _LONGEST_TIMEOUT)
         timeout = max(timeout, min(configured, longest))

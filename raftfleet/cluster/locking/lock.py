@@ -64,6 +64,8 @@ _DRIFT = 1 / 30
 _ACQUIRE_TIMEOUT = 5.0
 _JITTER = (0.02, 0.3)
 _REGAIN_EVERY = 0.5
+_AFTER_LAPSE = 2
+"""After a late renewal, hosts can need this many more before they accept commands again."""
 _RELEASE_TIMEOUT = 2.0
 _RELEASE_POLL = (0.01, 0.06)
 
@@ -102,6 +104,7 @@ class ClusterLock:
         self._not_ready: set[str] = set()  # hosts that respond but still reject commands
         self._unshared: set[str] = set()  # hosts that could not store a reservation
         self._granted = 0.0
+        self._renewals_owed = 0
         self._epoch = 0
         self._previous_lock = ""
         self._wakeup = threading.Condition()
@@ -298,6 +301,8 @@ class ClusterLock:
                 self._proven.pop(host, None)
         if len(granted) >= self._hosts.majority:
             self._proven = dict(self._read)
+            is_late = self.held and self._is_overdue()
+            self._renewals_owed = _AFTER_LAPSE if is_late else max(0, self._renewals_owed - 1)
             self._granted = start
         self._read |= granted
         return len(granted)
@@ -319,6 +324,20 @@ class ClusterLock:
                 return
             if held >= self._hosts.majority and late > self._ttl / 2:
                 self._record(ev.LockRenewedLate(seconds=late))
+            if held >= self._hosts.majority and self._renewals_owed:
+                due = Deadline.after(0.0, self._clock)
+
+    def _is_overdue(self) -> bool:
+        return self._clock.boottime() - self._granted > self._ttl / 2
+
+    def await_renewal(self) -> None:
+        """After a lost connection, wait until the hosts accept commands again or the lock is lost."""
+        deadline, wakeup = Deadline.after(self._ttl / 2, self._clock), threading.Condition()
+        while (self._is_overdue() or self._renewals_owed) and not deadline.passed:
+            if self._renewer is None or not self._renewer.is_alive():
+                return
+            with wakeup:
+                self._clock.wait(wakeup, min(_REGAIN_EVERY, deadline.left))
 
     def _cannot_renew(self) -> bool:
         """Return whether this run no longer holds the cluster lock on a majority of the hosts."""
