@@ -119,7 +119,7 @@ class Observer:
             thread.join(_JOIN)
         alive = [thread.name for thread in self._threads if thread.is_alive()]
         self._threads = []
-        self.sample()
+        self._sample()
         self._recorder.flush()
         if alive:
             raise RuntimeError(
@@ -210,7 +210,7 @@ class Observer:
             if slept > _SUSPENDED:
                 for poller in self._pollers.values():
                     poller.record_suspension(slept)
-            self.sample()
+            self._sample()
 
     def _asleep(self) -> float:
         return self._clock.boottime() - self._clock.monotonic()
@@ -219,8 +219,14 @@ class Observer:
         """Write each node's polling statistics since the previous call to the journal.
 
         They are the number of polls, the number of failed polls, and the longest time without a
-        response.
+        response. An overdue response is awaited first, so that a drill does not begin or end with
+        a node that only seems to be silent.
         """
+        if any(poller.overdue for poller in self._pollers.values()):
+            self.await_fresh_status()
+        self._sample()
+
+    def _sample(self) -> None:
         now = self._clock.monotonic()
         sampled = {name: poller.tally.sample(now) for name, poller in self._pollers.items()}
         # A sample can fall between two polls. After `stop`, no poll is due at all.

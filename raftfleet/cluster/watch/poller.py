@@ -24,8 +24,8 @@ if TYPE_CHECKING:
 __all__ = ["Poller", "Tally", "with_node_names"]
 
 _log = logging.getLogger(__name__)
-_SLOWEST = 1.0
-"""The longest period to which the polls of a slow node back off."""
+_SLOWEST = 0.5
+"""The longest period to which the polls of a slow node back off. One second would count as a gap."""
 _LONGEST_TIMEOUT = 2.5
 """The longest timeout for a slow node. After 3 s without a response, its state counts as unknown."""
 _DOWN = 0.05
@@ -144,6 +144,11 @@ class Poller:
     def timeout(self) -> float:
         """The timeout of the next poll, which is longer if the node has been responding slowly."""
         return max(self._timeout, min(5 * self._mean_latency, _LONGEST_TIMEOUT))
+
+    @property
+    def overdue(self) -> bool:
+        """Whether the next response is taking longer than the usual timeout, but has not failed."""
+        return not self.missing and self._clock.monotonic() - self._last_answer >= self._timeout
 
     def answered_since(self, t: float) -> bool:
         """Whether the node has responded to a status poll that was sent after the time ``t``."""
