@@ -15,6 +15,9 @@ if TYPE_CHECKING:
 
 __all__ = ["Channel", "MultiplexedChannel"]
 
+# Long scripts are sent as input. Other input would only fill the cache.
+_SHORTEST_SCRIPT, _LONGEST_SCRIPT = 4096, 2 * frames.BLOCK
+
 
 class MultiplexedChannel:
     """A channel with the part of `paramiko.Channel`'s interface that the transport uses.
@@ -39,7 +42,7 @@ class MultiplexedChannel:
         self._changed = threading.Condition()
         self._timeout: float | None = None
         self._window = frames.WINDOW
-        self._consumed = 0
+        self._consumed = self._sent = 0
 
     def deliver(self, kind: int, payload: bytes = b"") -> None:
         """Apply a frame from the host, and wake the threads that wait for this channel."""
@@ -120,7 +123,11 @@ class MultiplexedChannel:
                 raise BrokenPipeError("the channel is closed")
             piece = data[: min(self._window, frames.BLOCK)]
             self._window -= len(piece)
-        self._request(frames.DATA, piece)
+        self._sent += len(piece)
+        is_script = (
+            _SHORTEST_SCRIPT < len(piece) <= self._sent <= _LONGEST_SCRIPT and piece.isascii()
+        )
+        self._request(frames.TEXT if is_script else frames.DATA, piece)
         return len(piece)
 
     def sendall(self, data: bytes) -> None:

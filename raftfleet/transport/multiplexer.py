@@ -12,10 +12,10 @@ import math
 import secrets
 import threading
 import time
-import zlib
+from collections import deque
 from functools import cache, partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
 import paramiko
 
@@ -32,13 +32,10 @@ from raftfleet.transport.running_command import ConnectionLostError, Refused
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.transport.ssh_connection import SshConnection
-
 __all__ = ["Multiplexer"]
 
 _log = logging.getLogger(__name__)
 _START_TIMEOUT = 120.0  # seconds; each caller waits only until its own deadline
-_CACHE_BYTES = 1024 * 1024
 _DRIFT = 0.001  # the highest relative rate of two machines' clocks
 _NEAR = 0.05  # seconds of a round trip that is cheap enough for a check before every command
 _RECENT = 3.0  # seconds for which a distant host counts as connected after its last frame
@@ -49,6 +46,16 @@ def _program() -> bytes:
     return program_input(for_old_python(Path(frames.__file__).read_text(encoding="utf-8")))
 
 
+class _Connection(Protocol):
+    """The members of `SshConnection` that the multiplexer uses."""
+
+    @property
+    def reason(self) -> str: ...
+    def session(self, deadline: Deadline) -> paramiko.Channel: ...
+    def execute(self, channel: paramiko.Channel, line: bytes, deadline: Deadline) -> None: ...
+    def release(self, channel: paramiko.Channel) -> None: ...
+
+
 class Multiplexer:
     """The session with the helper process of one SSH connection. It is thread-safe.
 
@@ -56,7 +63,7 @@ class Multiplexer:
     frame behind. ``preamble`` is the output of the login shell.
     """
 
-    def __init__(self, link: SshConnection) -> None:
+    def __init__(self, link: _Connection) -> None:
         self.preamble = b""
         self._link = link
         self._lock = threading.RLock()
@@ -64,8 +71,8 @@ class Multiplexer:
         self._numbers = itertools.count()
         self._channels: dict[int, MultiplexedChannel] = {}
         self._received, self._unsent = bytearray(), bytearray(_program())
-        self._paragraphs: dict[bytes, int] = {}
-        self._cached_bytes = 0
+        self._requests: deque[tuple[int, int, bytes, float]] = deque()
+        self._scripts = frames.ScriptCache()
         self._round_trip = math.inf
         self._last_frame, self._clock_offset = 0.0, -math.inf
         self._ended = self._unsupported = False
@@ -115,26 +122,7 @@ class Multiplexer:
     ) -> None:
         """Start a command without waiting. The host does not start it after the deadline."""
         kind = frames.RUN_ON_TERMINAL if terminal else frames.RUN
-        with self._lock:
-            if self._cached_bytes > _CACHE_BYTES:
-                self._request(0, frames.FORGET, b"")
-                self._paragraphs, self._cached_bytes = {}, 0
-            # After an interrupt in between, the next command resets the caches of both sides.
-            cached, self._cached_bytes = self._cached_bytes, _CACHE_BYTES + 1
-            encoded = self._encoded(arguments)
-            self._request(channel.number, kind, zlib.compress(encoded, 1), deadline.left)
-            self._cached_bytes = cached + len(encoded)
-
-    def _encoded(self, arguments: Sequence[bytes]) -> bytes:
-        known, lines, new = self._paragraphs, [], []
-        for argument in arguments:
-            paragraphs = argument.split(frames.PARAGRAPH)
-            for paragraph in paragraphs:
-                if paragraph not in known:
-                    known[paragraph] = len(known)
-                    new.append(paragraph)
-            lines.append(b" ".join(b"%d" % known[paragraph] for paragraph in paragraphs))
-        return b"\0".join([b"\n".join(lines), *new])
+        self._request(channel.number, kind, b"\0".join(arguments), deadline.left)
 
     def connect(self, host: str, port: int, timeout: float) -> MultiplexedChannel:
         """Open a TCP connection from the host. Raise `Refused` or `TimeoutError` on failure."""
@@ -157,7 +145,7 @@ class Multiplexer:
     def _request(self, number: int, kind: int, payload: bytes, timeout: float = 0.0) -> None:
         with self._lock:
             expiry = time.monotonic() + self._clock_offset + timeout
-            self._unsent += frames.frame(kind, number, payload, expiry)
+            self._requests.append((kind, number, payload, expiry))
             if kind == frames.CLOSE:
                 channel = self._channels.pop(number, None)
                 if channel is None or channel.closed:
@@ -211,22 +199,24 @@ class Multiplexer:
                 self._unsupported = not self._start.confirmed
                 _log.debug("the multiplexer has exited: %r", errors.value())
                 return
+            self._encode_requests()
             if self._unsent and session.send_ready() and out.group is not None:
                 self._send(session)
             else:
                 self._wakeup.wait()
 
+    def _encode_requests(self) -> None:
+        while self._requests:
+            kind, number, payload, expiry = self._requests.popleft()
+            encoded = self._scripts.encode(payload) if kind in frames.CACHED else payload
+            self._unsent += frames.frame(kind, number, encoded, expiry)
+
     def _send(self, session: paramiko.Channel) -> None:
-        with self._lock:
-            piece = bytes(self._unsent[: session.out_max_packet_size])
         try:
-            sent = session.send(piece)
+            del self._unsent[: session.send(bytes(self._unsent[: session.out_max_packet_size]))]
         except OSError:
-            if session.closed:
-                return  # its last output has not been read yet
-            raise
-        with self._lock:
-            del self._unsent[:sent]
+            if not session.closed:  # otherwise its last output has to be read first
+                raise
 
     def feed(self, data: bytes) -> None:
         """Receive output of the helper."""

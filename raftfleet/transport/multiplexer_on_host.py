@@ -22,14 +22,14 @@ from typing import Any
 HEADER = struct.Struct("!BIId")  # kind, channel, payload size, time
 WINDOW = 1536 * 1024  # below sshd's own window, so that an upload leaves room for requests
 BLOCK = 64 * 1024
-PARAGRAPH = b"\n\n"
+CACHE_BYTES = 1024 * 1024
 
 # From the controller
-RUN = 1  # a command's arguments, as `Server.arguments` decodes them
+RUN = 1  # a command's arguments, separated by NUL
 RUN_ON_TERMINAL = 2  # the same, with a controlling terminal
 CONNECT = 3  # PORT HOST
 PING = 4
-FORGET = 5  # empties the cache of scripts
+TEXT = 5  # DATA that is likely to be a script
 CLOSE = 6
 # From the host
 CONFIRMED = 7  # the reply to CONNECT and PING. On channel 0, the helper has started
@@ -40,6 +40,8 @@ EXITED = 10  # the exit status, or the name of a signal
 DATA = 11
 EOF = 12
 CONSUMED = 13  # a number of bytes that no longer count against the window
+
+CACHED = (RUN, RUN_ON_TERMINAL, TEXT)  # the payloads that pass through the `ScriptCache`
 
 
 def frame(kind: int, number: int, payload: bytes, at: float) -> bytes:
@@ -58,6 +60,41 @@ def take_frames(buffer: bytearray) -> list[tuple[int, int, bytes, float]]:
         frames.append((kind, number, bytes(buffer[HEADER.size : end]), at))
         del buffer[:end]
     return frames
+
+
+class ScriptCache:
+    """Encodes or decodes scripts, so that each of their paragraphs is sent only once.
+
+    An encoded script is compressed, and consists of paragraphs. The first lists the numbers of the
+    script's paragraphs, and the others are new. Both sides empty a full cache at the same script.
+    """
+
+    def __init__(self) -> None:
+        self.entries: Any = {}  # the encoder's number of each paragraph, or the reverse
+        self.size = 0
+
+    def encode(self, script: bytes) -> bytes:
+        """Return the payload for a script."""
+        paragraphs = script.split(b"\n\n")
+        new = [text for text in dict.fromkeys(paragraphs) if text not in self.entries]
+        for text in new:
+            self.entries[text] = len(self.entries)
+        numbers = b" ".join(b"%d" % self.entries[text] for text in paragraphs)
+        return zlib.compress(self.counted(b"\n\n".join([numbers, *new])), 3)
+
+    def decode(self, payload: bytes) -> bytes:
+        """Return the script of a payload."""
+        entries = self.entries
+        numbers, *new = self.counted(zlib.decompress(payload)).split(b"\n\n")
+        entries.update(enumerate(new, len(entries)))
+        return b"\n\n".join(entries[int(number)] for number in numbers.split())
+
+    def counted(self, encoded: bytes) -> bytes:
+        """Add an encoded script to the size, and begin a new cache if this one is full."""
+        self.size += len(encoded)
+        if self.size > CACHE_BYTES:
+            self.entries, self.size = {}, 0
+        return encoded
 
 
 class Channel:
@@ -104,7 +141,7 @@ class Server:
         self.channels: dict[int, Channel] = {}
         self.children: dict[int, tuple[int, Any]] = {}  # the channel and the terminal of each pid
         self.connected: list[tuple[int, Any]] = []  # appended to by other threads
-        self.paragraphs: list[bytes] = []
+        self.scripts = ScriptCache()
         self.received, self.unsent = bytearray(), bytearray()
         self.wakeup, self.wake = os.pipe()
         os.set_blocking(self.wake, False)
@@ -151,15 +188,15 @@ class Server:
     def handle(self, kind: int, number: int, payload: bytes, expiry: float) -> None:
         """Carry out one request."""
         channel = self.channels.get(number)
+        if kind in CACHED:
+            payload = self.scripts.decode(payload)
         if kind in (RUN, RUN_ON_TERMINAL, CONNECT):
             self.open(kind, Channel(number), payload, expiry)
         elif kind == PING:
             self.send(CONFIRMED, number)
-        elif kind == FORGET:
-            self.paragraphs.clear()
         elif channel is None:
             pass
-        elif kind == DATA:
+        elif kind in (DATA, TEXT):
             channel.unwritten += payload
         elif kind == CONSUMED:
             channel.window += int(payload)
@@ -170,7 +207,6 @@ class Server:
 
     def open(self, kind: int, channel: Channel, payload: bytes, expiry: float) -> None:
         """Start a command or a connection, unless the controller has stopped waiting for it."""
-        arguments = [] if kind == CONNECT else self.arguments(payload)
         seconds = expiry - time.monotonic()
         if seconds <= 0:
             self.send(FAILED, channel.number, b"timed out")
@@ -179,24 +215,11 @@ class Server:
             if kind == CONNECT:
                 self.connect(channel.number, payload, seconds)
             else:
-                self.run(channel, arguments, on_terminal=kind == RUN_ON_TERMINAL)
+                self.run(channel, payload.split(b"\0"), on_terminal=kind == RUN_ON_TERMINAL)
         except (OSError, RuntimeError) as error:
             self.send(FAILED, channel.number, str(error).encode())
         else:
             self.channels[channel.number] = channel
-
-    def arguments(self, payload: bytes) -> list[bytes]:
-        """Decode a command's arguments, whose paragraphs are sent only once.
-
-        The payload is compressed, and NUL separates its fields. The first field has a line for each
-        argument, with the numbers of its paragraphs. The other fields are the new paragraphs.
-        """
-        index, *new = zlib.decompress(payload).split(b"\0")
-        self.paragraphs += new
-        return [
-            PARAGRAPH.join(self.paragraphs[int(number)] for number in line.split())
-            for line in index.splitlines()
-        ]
 
     def run(self, channel: Channel, arguments: list[bytes], *, on_terminal: bool) -> None:
         """Start a command with pipes as its standard input and outputs."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import random
 import secrets
 import signal
 import socket
@@ -95,6 +96,14 @@ def test_a_command_starts_as_in_a_session_of_its_own(ssh, monkeypatch):
     without_multiplexer(monkeypatch)
     assert multiplexed == output(ssh(), line)
     assert "SigIgn" in multiplexed
+
+
+def test_the_script_cache_reproduces_any_input(monkeypatch):
+    monkeypatch.setattr(frames, "CACHE_BYTES", 300)
+    encoder, decoder, seeded = frames.ScriptCache(), frames.ScriptCache(), random.Random(1)
+    for _ in range(5000):
+        script = bytes(seeded.choices(b"\n\n\n a1\0", k=seeded.randrange(14)))
+        assert decoder.decode(encoder.encode(script)) == script
 
 
 def test_a_script_is_sent_once_until_the_cache_is_full(sshd, ssh):
