@@ -1,6 +1,10 @@
-"""Compare the cost of `drill crash` and `status` with that of release 1.0.0, on etcd under systemd.
+"""Compare the cost of commands with that of release 1.3.0, on etcd under systemd.
 
-    python -m tests.bench.bench_drill [--runs 5]
+    python -m tests.bench.bench_drill [--runs 5] [cost] [distance] [loss]
+
+`cost` measures `drill crash` and `status` next to the hosts. `distance` measures the seconds that a
+round trip of 150 ms adds to `crash`, `init` and `audit`. `loss` also drops 1% of the packets, and
+counts the conclusive drills of the working tree on etcd and Redis.
 
 The two versions take turns on one cluster, and the figures are medians. A host's CPU time includes
 sshd, systemd and raftfleet's scripts, but not etcd. Its process count includes threads. The total
@@ -21,19 +25,26 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
+from raftfleet import sandbox
 from raftfleet.journal import events as ev
 from raftfleet.journal import read_journal
 from tests.e2e.by_hand.hosts import empty_hosts
+from tests.e2e.links import delayed_links
 from tests.e2e.observe.test_etcd import MEMBERS, list_hosts, start_etcd
 from tests.e2e.observe.workstation import Workstation
 
-from .released import RAFTFLEET, RELEASE, versions
+from .bench_state import running
+from .released import RAFTFLEET, versions
 
+RELEASE, ROUND_TRIP = "542f411b", 0.15
 TARGETS = {
     "drill: seconds more than the cluster needs": 5,
     "drill: CPU seconds of the controller": 2,
-    "drill: processes and threads in total": 300,
+    "drill: processes and threads in total": 625,
     "status: seconds": 0.8,
+    "drill: seconds that the distance adds": 10,
+    "init: seconds that the distance adds": 5,
+    "audit: seconds that the distance adds": 5,
 }
 _TICKS = os.sysconf("SC_CLK_TCK")
 
@@ -88,14 +99,46 @@ def measure(station: Workstation, environment: dict[str, str]) -> dict[str, floa
     }
 
 
+def distance(station: Workstation, environment: dict[str, str]) -> dict[str, float]:
+    commands = (("drill", "crash"), ("init", "--output", "-"), ("audit",))
+    near = [run(station, environment, *words)[0] for words in commands]
+    with delayed_links(station.sandbox, ROUND_TRIP):
+        return {
+            f"{words[0]}: seconds that the distance adds": run(station, environment, *words)[0]
+            - seconds
+            for words, seconds in zip(commands, near, strict=True)
+        }
+
+
+def stays_conclusive(product: str, runs: int) -> bool:
+    with (
+        running(product) as cluster,
+        delayed_links(sandbox.load(cluster.hosts.fleet.name), ROUND_TRIP, loss=1),
+    ):
+        command = [*RAFTFLEET, "drill", "crash", "-i", "hosts.yml", "--quiet"]
+        codes = [subprocess.run(command, check=False).returncode for _ in range(runs)]
+    print(f"{product} with 1% loss: {codes.count(0)} of {runs} drills passed, exit codes {codes}")
+    return not any(codes)
+
+
 def main() -> int:
-    """Run the benchmark. Return 1 if a figure with a target is worse than that of the release."""
+    """Run the benchmark. Return 1 if a drill does not pass, or a figure with a target got worse."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else None)
     parser.add_argument("--runs", type=int, default=5)
-    runs = parser.parse_args().runs
+    parser.add_argument("parts", nargs="*", default=["cost", "distance", "loss"])
+    options = parser.parse_args()
+    parts = {
+        "cost": lambda: compare(measure, options.runs),
+        "distance": lambda: compare(distance, options.runs),
+        "loss": lambda: min(stays_conclusive(name, options.runs) for name in ("etcd", "redis")),
+    }
+    return int(not min(parts[name]() for name in options.parts))
+
+
+def compare(measure, runs: int) -> bool:
     with (
         tempfile.TemporaryDirectory() as folder,
-        versions() as environments,
+        versions(RELEASE) as environments,
         empty_hosts(Path(folder), "bench") as hosts,
     ):
         station = Workstation(hosts.fleet)
@@ -111,7 +154,7 @@ def main() -> int:
         old, new = (statistics.median(r[name][figure] for r in rounds) for name in environments)
         print(f"{figure:44} {old:9.2f} {new:8.2f} {new / old:6.2f} {TARGETS.get(figure, ''):>7}")
         is_worse |= figure in TARGETS and new > old
-    return int(is_worse)
+    return not is_worse
 
 
 if __name__ == "__main__":

@@ -133,7 +133,8 @@ def distance(folder: Path, round_trip: float, trials: int, drills: list[str]) ->
     met = True
     with ExitStack() as stack:
         cluster = stack.enter_context(etcd(3, folder))
-        stack.enter_context(delayed_links(cluster.box, round_trip))
+        # With unequal shares, a measurement that assumes symmetric delays is wrong.
+        stack.enter_context(delayed_links(cluster.box, round_trip, inbound_shares=(0.1, 0.9, 0.5)))
         trace = stack.enter_context(kernel.Kernel())
         for drill, via in product(drills * trials, ("direct", "ssh")):
             parents = {host.name: parent_of_etcd(host) for host in cluster.box.hosts}

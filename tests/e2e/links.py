@@ -62,27 +62,42 @@ def cut_links(made: Sandbox, names: Iterable[str] | None = None) -> Iterator[Non
 
 
 @contextmanager
-def delayed_links(made: Sandbox, round_trip: float) -> Iterator[None]:
-    """Add ``round_trip`` seconds to the round trip between the controller and every host.
+def delayed_links(
+    made: Sandbox, round_trip: float, *, loss: float = 0, inbound_shares: Iterable[float] = (1,)
+) -> Iterator[None]:
+    """Add ``round_trip`` seconds between the controller and every host, and lose ``loss`` percent each way.
 
-    The two directions get unequal shares that differ between the hosts. A measurement that assumes
-    symmetric delays is then wrong.
+    By default the whole delay is on arrival at the host. Packets that wait in its output hook
+    throttle its TCP to four segments per round trip, so other shares do not suit a test of speed.
     """
     with ExitStack() as stack:
-        for host, share in zip(made.hosts, cycle((0.1, 0.9, 0.5))):
+        for host, share in zip(made.hosts, cycle(inbound_shares)):
             inbound, outbound = f"ip saddr {made.gateway}", f"ip daddr {made.gateway}"
-            stack.enter_context(_delay(host, "aaa1", "input", inbound, share * round_trip))
-            stack.enter_context(_delay(host, "aaa2", "output", outbound, (1 - share) * round_trip))
+            stack.enter_context(_delay(host, "aaa1", "input", inbound, share * round_trip, loss))
+            if share < 1 or loss:
+                stack.enter_context(
+                    _delay(host, "aaa2", "output", outbound, (1 - share) * round_trip, loss)
+                )
         yield
 
 
 @contextmanager
-def _delay(host: SandboxHost, queue: str, hook: str, match: str, seconds: float) -> Iterator[None]:
+def _delay(
+    host: SandboxHost, queue: str, hook: str, match: str, seconds: float, loss: float
+) -> Iterator[None]:
     table = f"delay_{queue}"
     chains = f"chain late {{ }}; chain every {{ type filter hook {hook} priority -400; {match} goto late; }};"
     nft(host, rules=f"table inet {table} {{ {chains} }}\n")
     enter = ["nsenter", "--target", str(host.init_pid), "--net"]
-    program = [sys.executable, "-c", queue_program("slow_queue"), table, str(seconds), "0", "0"]
+    program = [
+        sys.executable,
+        "-c",
+        queue_program("slow_queue"),
+        table,
+        str(seconds),
+        "0",
+        str(loss),
+    ]
     with subprocess.Popen([*enter, *program]) as process:
         try:
             until = time.monotonic() + 30
