@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 PACKAGE = Path(raftfleet.__file__).parent
 
 LAYERS = (
-    ("secret_syntax", "dates", "disk_cache", "drill_names"),
+    ("secret_syntax", "dates", "disk_cache", "drill_names", "threads"),
     ("claims", "record", "portability", "reasons", "redaction", "suggestions"),
     ("errors", "clock", "encodings", "lazy_mapping", "features", "products"),
     ("debug_log", "messages", "unavailable"),

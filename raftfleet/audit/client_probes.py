@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
@@ -13,6 +12,7 @@ from raftfleet.errors import RaftfleetError
 from raftfleet.journal.audit import ClientAddress, ClientProbes, Unknown
 from raftfleet.journal.masking import masked_value
 from raftfleet.systems.facts.unknown import UnknownFactError
+from raftfleet.threads import ThreadPool
 from raftfleet.transport.local import SocketTunnel
 
 from .next_start import PROBE_TIMEOUT
@@ -49,7 +49,7 @@ class ClientHosts:
 
     def reach(self, addresses: Sequence[tuple[str, int]]) -> list[bool]:
         """Return for each address whether one of the hosts can connect to it. No data is sent."""
-        with ThreadPoolExecutor(_PARALLEL, "audit") as pool:
+        with ThreadPool(_PARALLEL, "audit") as pool:
             return [*pool.map(self._connects, addresses)]
 
     def _connects(self, address: tuple[str, int]) -> bool:
@@ -62,7 +62,7 @@ class ClientHosts:
 
 def probe_client_addresses(nodes: Sequence[NodeFacts], clients: ClientHosts) -> ClientProbes:
     """Probe the fact `client_addresses`. The nodes try only the addresses that ``clients`` cannot reach."""
-    with ThreadPoolExecutor(_PARALLEL, "audit") as pool:
+    with ThreadPool(_PARALLEL, "audit") as pool:
         listed = [*zip(nodes, pool.map(_entries, nodes), strict=True)]
         gaps = [why for _, (_, why) in listed if why]
         pairs = [(node, entry) for node, (entries, _) in listed for entry in entries]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 import msgspec
@@ -15,6 +14,7 @@ from raftfleet.journal.masking import masked_value
 from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.record import Record
 from raftfleet.systems.facts.unknown import UnknownFactError
+from raftfleet.threads import ThreadPool
 
 from . import keys
 from .client_facts import UNREACHABLE
@@ -192,7 +192,7 @@ def _state(nodes: Sequence[NodeFacts], rules: RuleSet, *, in_drill: bool) -> Dat
             node.outcome(name)
 
     listing = {"": first} if is_shared else {node.node.name: node for node in nodes}
-    with ThreadPoolExecutor(len(listing), "state") as pool:
+    with ThreadPool(len(listing), "state") as pool:
         pool.map(read_definitions, listing.values() if in_drill else ())
         data = read_data(nodes, once=rules.facts["objects"].once)
     if not in_drill:
@@ -258,7 +258,7 @@ def _denials(nodes: Sequence[NodeFacts]) -> tuple[str, ...]:
 
 
 def _on_each(nodes: Sequence[NodeFacts], read: Callable[[NodeFacts], Any]) -> list[Any]:
-    with ThreadPoolExecutor(min(_PARALLEL, len(nodes)), "audit") as pool:
+    with ThreadPool(min(_PARALLEL, len(nodes)), "audit") as pool:
         return list(pool.map(read, nodes))
 
 

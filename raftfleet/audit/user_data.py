@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import msgspec
@@ -11,6 +10,7 @@ import msgspec
 from raftfleet.journal.masking import masked_value
 from raftfleet.journal.user_data import TOTAL, DataObject, DataState, compacted, with_totals
 from raftfleet.systems.facts.unknown import UnknownFactError
+from raftfleet.threads import ThreadPool
 
 from . import keys
 
@@ -45,7 +45,7 @@ def read_data(nodes: Sequence[NodeFacts], *, once: bool) -> DataState:
         lists = not once or node is nodes[0]
         return node.outcome("health"), node.outcome("objects") if lists else None
 
-    with ThreadPoolExecutor(len(nodes), "state") as pool:
+    with ThreadPool(len(nodes), "state") as pool:
         outcomes = dict(zip((n.node.name for n in nodes), pool.map(read, nodes), strict=True))
     return merged(outcomes, once=once)
 

@@ -8,6 +8,7 @@ from collections import deque
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from raftfleet.portability import cpu_count, fork_is_safe
+from raftfleet.threads import end_idle_threads
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -20,6 +21,7 @@ Result = TypeVar("Result")
 
 def can_fork() -> bool:
     """Return whether forking is safe and useful (more than one CPU)."""
+    end_idle_threads()
     return fork_is_safe() and cpu_count() > 1
 
 

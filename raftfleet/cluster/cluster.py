@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from signal import SIGKILL
 from typing import TYPE_CHECKING, Protocol
@@ -12,6 +11,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.events import ClusterDescribed
 from raftfleet.journal.values import MemberState
 from raftfleet.systems.protocol import PARTS, AccessError, ExitTimes
+from raftfleet.threads import ThreadPool
 
 from .api.helper_session import EVERY
 from .api.settings import access_to
@@ -328,7 +328,7 @@ class Cluster:
                 return self.system.version(self._accesses[name], timeout=_VERSION)
             return ""
 
-        with ThreadPoolExecutor(len(names), "version") as pool:
+        with ThreadPool(len(names), "version") as pool:
             versions = dict(zip(names, pool.map(ask, names), strict=True))
         reported = {name: version for name, version in versions.items() if version}
         for name, version in reported.items():

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from raftfleet.errors import RaftfleetError
+from raftfleet.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator
@@ -22,14 +22,14 @@ T = TypeVar("T")
 @contextmanager
 def meanwhile(work: Callable[[], T]) -> Iterator[Future[T]]:
     """Run ``work`` in a thread, and wait for it as the block ends. Only the future raises its error."""
-    with ThreadPoolExecutor(1, "meanwhile") as pool:
+    with ThreadPool(1, "meanwhile") as pool:
         yield pool.submit(work)
 
 
 def on_each(names: Collection[str], act: Callable[[str], object]) -> dict[str, RaftfleetError]:
     """Call ``act(name)`` for all nodes in parallel. Return each `RaftfleetError` raised, by node."""
     failed: dict[str, RaftfleetError] = {}
-    with ThreadPoolExecutor(min(_FORKS, len(names) or 1), "cluster") as pool:
+    with ThreadPool(min(_FORKS, len(names)), "cluster") as pool:
         for name, future in {name: pool.submit(act, name) for name in names}.items():
             try:
                 future.result()

@@ -32,6 +32,7 @@ from raftfleet.project.playbook_kinds import is_drill
 from raftfleet.reasons import Cause, FaultSkipped, Reason, causes_of
 from raftfleet.record import Record
 from raftfleet.systems.protocol import PARTS
+from raftfleet.threads import ThreadPool
 from raftfleet.transport import Command
 
 from .single_points import why_quorum_at_risk
@@ -309,8 +310,10 @@ def _replicated_writes(control: Control) -> str:
 
 
 def _restart_policy(control: Control) -> str:
-    for name in control.cluster.names:
-        facts = _host_facts(control, name)
+    names = control.cluster.names
+    with ThreadPool(len(names), "restart policy") as pool:
+        by_node = pool.map(lambda name: _host_facts(control, name), names)
+    for name, facts in zip(names, by_node, strict=True):
         if facts["restarts"] is False:
             return f"{name} is not set to restart after a crash ({facts['restart_policy']})"
         if facts["restarts"] is not True:

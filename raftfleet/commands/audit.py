@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Final
@@ -24,6 +23,7 @@ from raftfleet.project.unused_settings import warn_about_unused_settings
 from raftfleet.session.session import Session
 from raftfleet.systems import system_named
 from raftfleet.systems.unread_config import ASSUME_DEFAULTS
+from raftfleet.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -135,7 +135,7 @@ def audit_clusters(
 
     if len(names) == 1:
         return [audit_one(names[0])]
-    with ThreadPoolExecutor(len(names), "audit") as pool:
+    with ThreadPool(len(names), "audit") as pool:
         return list(pool.map(audit_one, names))
 
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import socket
 from collections import Counter
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from raftfleet.cluster.inspection.node_network import NodeNetwork, is_ip_address
 from raftfleet.errors import RaftfleetError
 from raftfleet.record import Record
+from raftfleet.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -57,7 +57,7 @@ def link_ends(control: TaskControl, names: Collection[str], *, query: bool) -> d
             return control.host_faults.network_of(name)
         return NodeNetwork()
 
-    with ThreadPoolExecutor(len(names), "addresses") as pool:
+    with ThreadPool(len(names), "addresses") as pool:
         networks = dict(zip(names, pool.map(ask, names), strict=True)) if query else {}
     nodes = {name: control.node(name) for name in names}
     located = {

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import time
-from concurrent.futures import ThreadPoolExecutor
 from itertools import product
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from raftfleet.errors import ForwardingError, PrerequisiteError, RaftfleetError
+from raftfleet.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -70,7 +70,7 @@ def working_probes(control: TaskControl, links: Sequence[tuple[str, LinkEnd]]) -
         return None
 
     ranks = range(max((len(end.probes) for _, end in links), default=0))
-    with ThreadPoolExecutor(len(links) or 1, "connect") as pool:
+    with ThreadPool(len(links), "connect") as pool:
         for timeout, rank in product((_TIMEOUT, _LONG_TIMEOUT), ranks):
             attempts = [pool.submit(first_working, *link, rank, timeout) for link in links]
             if probes := [probe for attempt in attempts if (probe := attempt.result())]:
@@ -102,5 +102,5 @@ def all_blocked(control: TaskControl, probes: Sequence[Probe]) -> bool:
     def is_blocked(probe: Probe) -> bool:
         return connection_time(control, probe, max(_TIMEOUT, _MARGIN * probe.seconds)) is None
 
-    with ThreadPoolExecutor(len(probes) or 1, "connect") as pool:
+    with ThreadPool(len(probes), "connect") as pool:
         return all(pool.map(is_blocked, probes))

@@ -16,6 +16,7 @@ from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.project.clusters import DEFAULT_GROUP
 from raftfleet.record import Record
 from raftfleet.session.session import Session
+from raftfleet.threads import ThreadPool
 
 from .cluster import find_clusters
 from .command_line import (
@@ -259,11 +260,12 @@ def _attach_environment(
 
 
 def _missing_privileges(cluster: FoundCluster, group: str) -> tuple[MissingPrivilege, ...]:
-    return tuple(
-        privilege
-        for member in cluster.nodes
-        for privilege in missing_privileges(cluster.system, group, member.node, member.transport)
-    )
+    with ThreadPool(len(cluster.nodes), "privileges") as pool:
+        by_node = pool.map(
+            lambda member: missing_privileges(cluster.system, group, member.node, member.transport),
+            cluster.nodes,
+        )
+    return tuple(privilege for missing in by_node for privilege in missing)
 
 
 def _verify(options: RunOptions, text: str, output: Path, group: str, *, writes: bool) -> str:

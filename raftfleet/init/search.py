@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
@@ -12,6 +11,7 @@ from raftfleet.errors import TaskError, UnreachableError, UsageError
 from raftfleet.messages import warn
 from raftfleet.record import Record
 from raftfleet.systems import system_names
+from raftfleet.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -165,5 +165,5 @@ def in_parallel(
         except UnreachableError as error:
             return error
 
-    with ThreadPoolExecutor(len(items), "init") as pool:
+    with ThreadPool(len(items), "init") as pool:
         return list(pool.map(tried, items))

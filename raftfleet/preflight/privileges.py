@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext, suppress
 from itertools import compress
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import UnreachableError
 from raftfleet.messages import say
+from raftfleet.threads import ThreadPool
 from raftfleet.transport import Command
 from raftfleet.transport.sudo import ROOT_IF_PERMITTED
 
@@ -80,7 +80,7 @@ def _nodes_with_root_scripts(control: Control) -> list[str]:
     names = [
         name for name in control.cluster.names if control.limit is None or name in control.limit
     ]
-    with ThreadPoolExecutor(len(names) or 1, "privileges") as pool:
+    with ThreadPool(len(names), "privileges") as pool:
         return list(compress(names, pool.map(runs_as_root, names)))
 
 
@@ -98,7 +98,7 @@ def all_missing_privileges(
             return missing_privileges(control.system, control.cluster.name, node, transport)
         return ()
 
-    with ThreadPoolExecutor(len(nodes) or 1, "privileges") as pool:
+    with ThreadPool(len(nodes), "privileges") as pool:
         return [privilege for missing in pool.map(ask, nodes) for privilege in missing]
 
 
@@ -133,7 +133,7 @@ def unsupported_faults(
 
     limit = cluster.limit
     nodes = [node for node in cluster.nodes if limit is None or node.name in limit]
-    with ThreadPoolExecutor(len(nodes) or 1, "fault-support") as pool:
+    with ThreadPool(len(nodes), "fault-support") as pool:
         return {key: why for reasons in pool.map(ask, nodes) for key, why in reasons.items() if why}
 
 
@@ -148,7 +148,7 @@ def find_watchdogs(control: Control) -> dict[str, Watchdog]:
             return control.host_faults.watchdog(node.name)
         return None
 
-    with ThreadPoolExecutor(len(control.nodes), "watchdog") as pool:
+    with ThreadPool(len(control.nodes), "watchdog") as pool:
         return {watchdog.node: watchdog for watchdog in pool.map(query, control.nodes) if watchdog}
 
 

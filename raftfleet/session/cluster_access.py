@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 import threading
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Protocol
@@ -14,6 +13,7 @@ from raftfleet.errors import (
 )
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import Event, FaultInterfered, LockNotShared
+from raftfleet.threads import ThreadPool
 from raftfleet.transport import SILENT_HOST_TIMEOUT, add_defaults
 
 if TYPE_CHECKING:
@@ -170,7 +170,7 @@ class ClusterAccess:
             except UnreachableError:  # reported later, when the node is needed
                 return variables[name]
 
-        with ThreadPoolExecutor(len(variables), "setup") as pool:
+        with ThreadPool(len(variables), "setup") as pool:
             return dict(zip(variables, pool.map(ask, variables), strict=True))
 
     def silent_host_timeout(self, hosts: Sequence[Host]) -> float | None:

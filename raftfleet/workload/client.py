@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
 from zlib import crc32
 
@@ -12,6 +11,7 @@ from raftfleet.errors import RaftfleetError
 from raftfleet.journal.values import WriteRequest
 from raftfleet.record import Record
 from raftfleet.systems.protocol import Ack, CasMismatch, Refused, Unknown, needed
+from raftfleet.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -124,7 +124,7 @@ class WriteClient:
                 stalled.add(via)
             return key if result.outcome == "ok" else None
 
-        with ThreadPoolExecutor(_REMOVERS, "remove") as pool:
+        with ThreadPool(_REMOVERS, "remove") as pool:
             return [key for key in pool.map(remove_key, keys.items()) if key is not None]
 
     def clean_up(self, vias: Sequence[str]) -> list[str]:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from raftfleet.clock import Deadline
 from raftfleet.journal import events as ev
 from raftfleet.systems.protocol import AccessError
+from raftfleet.threads import ThreadPool
 
 from .verification import REQUEST_TIMEOUT, format_size
 
@@ -74,19 +75,25 @@ class DigestReader:
     def _survey(
         self, digests: Digests, nodes: Sequence[str], number: int
     ) -> tuple[dict[str, int], int]:
-        revisions: dict[str, int] = {}
-        largest = 0
-        for name in nodes:
+        sizes = [0]
+
+        def read_revision(name: str) -> int | str:
             access = self._accesses[name]
             try:
-                largest = max(largest, self._system.data_size(access, timeout=REQUEST_TIMEOUT) or 0)
-                if revision := digests.reached(access, timeout=REQUEST_TIMEOUT):
-                    revisions[name] = revision
-                else:
-                    self._skip([name], "no revision with a digest was reported", number)
+                sizes.append(self._system.data_size(access, timeout=REQUEST_TIMEOUT) or 0)
+                revision = digests.reached(access, timeout=REQUEST_TIMEOUT)
             except AccessError as error:
-                self._skip([name], str(error), number)
-        return revisions, largest
+                return str(error)
+            return revision or "no revision with a digest was reported"
+
+        revisions: dict[str, int] = {}
+        with ThreadPool(len(nodes), "revisions") as pool:
+            for name, result in zip(nodes, pool.map(read_revision, nodes), strict=True):
+                if isinstance(result, str):
+                    self._skip([name], result, number)
+                else:
+                    revisions[name] = result
+        return revisions, max(sizes)
 
     def _hash(self, digests: Digests, nodes: Sequence[str], until: int, number: int) -> None:
         for index, name in enumerate(nodes):

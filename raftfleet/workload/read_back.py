@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import hashlib
 import zlib
-from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -17,6 +16,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import awaits_quorum
 from raftfleet.journal.values import MissingKeys
 from raftfleet.systems.protocol import AccessError, needed
+from raftfleet.threads import ThreadPool
 
 from .digests import DigestReader
 from .verification import REQUEST_TIMEOUT
@@ -80,7 +80,7 @@ class ReadBack:
         """Read the workload's keys from these nodes; return each node's count of lost writes."""
         self.round += 1
         number = self.round
-        with ThreadPoolExecutor(max(1, len(nodes)), "read") as pool:
+        with ThreadPool(len(nodes), "read") as pool:
             counts = list(pool.map(lambda name: self._node(name, number, keys), nodes))
         self._digests.read(nodes, number)
         return dict(zip(nodes, counts, strict=True))
@@ -169,7 +169,7 @@ class ReadBack:
             return {}
 
         batches = [keys[start : start + _BATCH] for start in range(0, len(keys), _BATCH)]
-        with ThreadPoolExecutor(_PARALLEL, "read batch") as pool:
+        with ThreadPool(_PARALLEL, "read batch") as pool:
             values = {
                 key: value for batch in pool.map(read, batches) for key, value in batch.items()
             }

@@ -10,7 +10,6 @@ from __future__ import annotations
 import logging
 import math
 import threading
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from functools import partial
 from types import MappingProxyType
@@ -22,6 +21,7 @@ from raftfleet.clock import Deadline
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import MissingKeys
 from raftfleet.systems.protocol import needed
+from raftfleet.threads import ThreadPool
 
 from .client import WriteClient, write_timeout
 from .entry_budget import EntryBudget, Pace
@@ -373,7 +373,7 @@ class Traffic:
             )
             for via in vias
         ]
-        with ThreadPoolExecutor(len(vias), "burst") as pool:
+        with ThreadPool(len(vias), "burst") as pool:
             done = pool.map(
                 lambda writer, share: writer.burst(share, self._stop.is_set), writers, shares
             )
@@ -436,6 +436,6 @@ def _burst_keys(prefix: str, kind: str) -> Keys:
 def _run_concurrently(acts: Sequence[Callable[[], None]]) -> None:
     if not acts:
         return
-    with ThreadPoolExecutor(len(acts), "writers") as pool:
+    with ThreadPool(len(acts), "writers") as pool:
         for done in [pool.submit(act) for act in acts]:
             done.result()

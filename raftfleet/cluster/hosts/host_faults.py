@@ -8,7 +8,6 @@ switch. The switch runs that script if this run stops renewing the cluster lock 
 from __future__ import annotations
 
 import threading
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
 from secrets import token_hex
@@ -26,6 +25,7 @@ from raftfleet.errors import NodeError, RaftfleetError, try_all
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import REBOOT, Interval
 from raftfleet.record import Record
+from raftfleet.threads import ThreadPool
 
 from .fault_monitor import FaultMonitor
 from .host_clocks import SHELL_TICK
@@ -396,7 +396,7 @@ def _how_to_allow(refused: Sequence[MissingPrivilege]) -> str:
 
 
 def _in_parallel(nodes: Sequence[str], step: Callable[[str], T]) -> dict[str, T]:
-    with ThreadPoolExecutor(len(nodes), "fault") as pool:
+    with ThreadPool(len(nodes), "fault") as pool:
         steps = {node: pool.submit(step, node) for node in nodes}
     return {node: future.result() for node, future in steps.items()}
 

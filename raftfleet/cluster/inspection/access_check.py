@@ -6,13 +6,13 @@ The check runs first, because during a drill a wrong password would look like an
 from __future__ import annotations
 
 import re
-from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.api.settings import api_settings_of
 from raftfleet.cluster.api.tls_detection import uses_tls
 from raftfleet.errors import AuthenticationError, RaftfleetError, UnreachableError, UsageError
 from raftfleet.systems.protocol import AccessError
+from raftfleet.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -47,7 +47,7 @@ def refusals(
     def ask(connection: tuple[Access, Transport]) -> RaftfleetError | None:
         return _refusal(system, *connection, writes=writes)
 
-    with ThreadPoolExecutor(len(accesses) or 1, "access check") as pool:
+    with ThreadPool(len(accesses), "access check") as pool:
         results = dict(zip(accesses, pool.map(ask, accesses.values()), strict=True))
     return list(_merged({name: error for name, error in results.items() if error is not None}))
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Final
@@ -12,6 +11,7 @@ from raftfleet.errors import try_all
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.values import REBOOT, Interval
+from raftfleet.threads import ThreadPool
 
 from .boot_state import start_units
 from .returning_node import ReturningNode
@@ -111,7 +111,7 @@ class Unassisted:
         names = ", ".join(dict.fromkeys(node.name for node in nodes))
         with (
             recorder.waiting(f"{names} to return without assistance", timeout) as wait,
-            ThreadPoolExecutor(len(nodes), "return") as pool,
+            ThreadPool(len(nodes), "return") as pool,
         ):
             outcomes = tuple(
                 pool.map(lambda node: node.await_return(deadline, self._stop, units), nodes)

@@ -8,7 +8,6 @@ hosts send at about the same time, so a stateful firewall accepts the datagrams 
 from __future__ import annotations
 
 import json
-from concurrent.futures import ThreadPoolExecutor
 from secrets import token_hex
 from typing import TYPE_CHECKING, Any, Final
 
@@ -17,6 +16,7 @@ from raftfleet.errors import RaftfleetError
 from raftfleet.journal.timing_events import HostClocksCompared
 from raftfleet.journal.values import Interval
 from raftfleet.systems.protocol import AccessError
+from raftfleet.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -56,7 +56,7 @@ class ClockComparison:
         Returns, for each host, the offsets of the other hosts' clocks, as far as they are known.
         """
         names = [*self._accesses]
-        with ThreadPoolExecutor(max(1, len(names)), "compare clocks") as pool:
+        with ThreadPool(len(names), "compare clocks") as pool:
             replies = dict(zip(names, pool.map(self._ask, names), strict=True))
         reports = {node: report for node, report in replies.items() if report}
         ports = {node: report["port"] for node, report in reports.items()}

@@ -6,7 +6,7 @@ import threading
 from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING
 
-from raftfleet.cluster.concurrently import meanwhile
+from raftfleet.cluster.concurrently import meanwhile, on_each
 
 from .activities import ActivityWatcher
 from .cpu_time import CpuTimeSampler
@@ -107,5 +107,4 @@ class ClusterWatch:
     def close(self) -> None:
         """Wait until the sampling has ended, and close the connections to the nodes' APIs."""
         self._stopping.close()
-        for access in self._accesses.values():
-            access.close()
+        on_each(self._accesses, lambda name: self._accesses[name].close())

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor, wait
+from concurrent.futures import wait
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from raftfleet.session.feature_run import FeatureRun
+from raftfleet.threads import ThreadPool
 from raftfleet.workload.participants import Participant
 
 if TYPE_CHECKING:
@@ -42,7 +43,7 @@ class _Marker(Participant):
         from raftfleet.history.stored_runs import mark_unfinished  # noqa: PLC0415
 
         del undo
-        with ThreadPoolExecutor(1, "history") as pool:
+        with ThreadPool(1, "history") as pool:
             # The end of the run reports an unusable history.
             self._marked = pool.submit(mark_unfinished, history_path(), self._folder)
             yield ""

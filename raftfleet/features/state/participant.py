@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
@@ -21,6 +20,7 @@ from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.history_events import Moment, StateRecorded
 from raftfleet.project.unused_settings import warn_once
 from raftfleet.reasons import Cause, Reason
+from raftfleet.threads import ThreadPool
 from raftfleet.workload.participants import Participant
 
 from .comparison import DAMAGE, changes_between, new_findings
@@ -31,6 +31,7 @@ from .exceptions import permitted_losses, unmatched
 if TYPE_CHECKING:
     import threading
     from collections.abc import Callable, Collection, Iterator
+    from concurrent.futures import Future
 
     from raftfleet.analysis.data_changes import DataChange
     from raftfleet.cluster import Control
@@ -103,7 +104,7 @@ class StateGate(Participant):
         self._read_until = self._control.now
         self._control.recorder.subscribe(self._note)
         try:
-            with ThreadPoolExecutor(1, "state") as pool:
+            with ThreadPool(1, "state") as pool:
                 self._configuration = pool.submit(self._reader.configuration, after=False)
                 yield ""
         finally:

@@ -1,0 +1,97 @@
+"""An executor that reuses the threads of earlier executors.
+
+A drill works on all nodes in parallel about a hundred times. `ThreadPoolExecutor` would start new
+threads each time, and wait for each of them to be scheduled.
+"""
+
+from __future__ import annotations
+
+import queue
+import threading
+from collections import deque
+from concurrent.futures import Executor, Future
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+__all__ = ["ThreadPool", "end_idle_threads"]
+
+T = TypeVar("T")
+_Inbox: TypeAlias = "queue.SimpleQueue[Callable[[_Inbox], None] | None]"
+
+_IDLE_SECONDS: Final = 6.0
+_lock = threading.RLock()
+_idle: dict[_Inbox, threading.Thread] = {}
+
+
+class ThreadPool(Executor):
+    """Runs up to ``size`` calls at a time, in threads called ``name``. Use it in a ``with`` block."""
+
+    def __init__(self, size: int, name: str) -> None:
+        self._size, self._name = max(1, size), name
+        self._calls: deque[tuple[Future[Any], Callable[[], Any]]] = deque()
+        self._workers = 0
+        self._finished = threading.Condition(_lock)
+
+    def submit(self, fn: Callable[..., T], /, *args: Any, **kwargs: Any) -> Future[T]:
+        """Schedule a call, and return its future."""
+        future: Future[T] = Future()
+        with _lock:
+            self._calls.append((future, partial(fn, *args, **kwargs)))
+            if self._workers < self._size:
+                (_idle.popitem()[0] if _idle else _new_thread()).put(self._work)
+                self._workers += 1
+        return future
+
+    def __exit__(self, *_: object) -> None:
+        with _lock:
+            self._finished.wait_for(lambda: self._workers <= 0)
+
+    def _work(self, inbox: _Inbox) -> None:
+        thread = threading.current_thread()
+        thread.name = self._name
+        while True:
+            with _lock:
+                if not self._calls:
+                    thread.name = "idle"
+                    _idle[inbox] = thread
+                    self._workers -= 1
+                    self._finished.notify_all()
+                    return
+                future, call = self._calls.popleft()
+            if future.set_running_or_notify_cancel():
+                try:
+                    future.set_result(call())
+                except BaseException as error:  # noqa: BLE001 - the future raises it
+                    future.set_exception(error)
+
+
+def end_idle_threads() -> None:
+    """End the threads that wait to be reused, because a process with threads cannot fork safely."""
+    with _lock:
+        ending = [_idle.popitem() for _ in range(len(_idle))]
+    for inbox, thread in ending:
+        inbox.put(None)
+        thread.join()
+
+
+def _new_thread() -> _Inbox:
+    inbox: _Inbox = queue.SimpleQueue()
+    threading.Thread(target=_serve, args=(inbox,), daemon=True).start()
+    return inbox
+
+
+def _serve(inbox: _Inbox) -> None:
+    while True:
+        try:
+            work = inbox.get(timeout=_IDLE_SECONDS)
+        except queue.Empty:
+            with _lock:
+                if _idle.pop(inbox, None):
+                    return
+        else:
+            if work is None:
+                return
+            work(inbox)
