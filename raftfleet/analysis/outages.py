@@ -29,8 +29,8 @@ from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
 from .operations import SWITCHOVER
-from .outage_meter import PERIODS_SEEN, SHORTEST_SEEN, Unavailability, earliest_start
 from .spans import longest_of, total, within, without
+from .unavailability import PERIODS_SEEN, SHORTEST_SEEN, Unavailability, earliest_start
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence

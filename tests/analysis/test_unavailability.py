@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from pathlib import Path
 
-from raftfleet.analysis.outage_meter import Unavailability
+from raftfleet.analysis.unavailability import Unavailability
 from raftfleet.checks import judge
 from raftfleet.journal import read_journal
 from raftfleet.journal.values import Interval

@@ -22,6 +22,7 @@ from raftfleet.journal import Journal, read_journal
 from raftfleet.journal import events as ev
 from raftfleet.journal.codec import encode
 from raftfleet.journal.events.drills import Acceptance
+from raftfleet.metrics import run_metrics
 from raftfleet.project.options import ExportOptions
 from raftfleet.report import Terminal, junit_xml, show_end
 from raftfleet.report.junit import series_junit_xml
@@ -243,3 +244,20 @@ def test_an_exceeded_percentile_is_exported_until_the_drill_passes(
     Variant().store(folder, 7, exports)
     exports.deliver_series(series)
     assert alerted(folder) is Verdict.PASS
+
+
+def test_a_pass_without_verified_writes_is_marked() -> None:
+    lenient = replace(STARTED, expects=("leader-moves",), evidence={}, standard=False)
+    events = (
+        lenient if e == STARTED else e
+        for e in STORED.events
+        if not type(e).__name__.startswith(("Write", "Store"))
+    )
+    unverified = Journal(
+        tuple(replace(e, seq=n) for n, e in enumerate(events, STORED.events[0].seq))
+    )
+    for journal in (STORED, unverified):
+        judgement = judge(journal)
+        assert judgement.verdict is Verdict.PASS
+        gauge = run_metrics(judgement, journal).value("raftfleet_drill_unverified", CLUSTER, DRILL)
+        assert bool(gauge) == ("writes verified" in junit_xml(journal)) == (journal is unverified)

@@ -11,10 +11,11 @@ from msgspec.structs import replace
 
 from raftfleet.analysis.feature_results import FeatureResult
 from raftfleet.analysis.limits import Measurement
-from raftfleet.analysis.outage_meter import Unavailability, excluded_in
+from raftfleet.analysis.outage_meter import excluded_in
 from raftfleet.analysis.outages import SHORTEST_SEEN, outage_cause
 from raftfleet.analysis.roles import DATA_LEADER
 from raftfleet.analysis.spans import joined, longest_of, within, without
+from raftfleet.analysis.unavailability import Unavailability
 from raftfleet.claims import Evidence, Unknown
 from raftfleet.journal.cluster_state import SETTLES
 from raftfleet.journal.dynamic_groups import needed_to_write, newest_status, some_of

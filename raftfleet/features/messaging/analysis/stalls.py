@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.outage_meter import Unavailability, earliest_start
 from raftfleet.analysis.outages import Outage, outage_cause
 from raftfleet.analysis.spans import joined, longer, total, within, without
+from raftfleet.analysis.unavailability import Unavailability, earliest_start
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
