@@ -34,7 +34,7 @@ REPOSITORY = Path(__file__).parents[2]
 _PROGRAMS = {"etcd": ("etcd",), "redis": ("redis-sentinel",)}
 _OBSERVATION_GAP = re.compile(
     "gave no status response|recorded no observations|no lock renewal|were observed for only"
-    "|much of that time was not observed|has not responded to status requests"
+    "|much of that time was not observed|has not responded to status requests|lost its connection"
 )
 SOAK = bool(os.environ.get("RAFTFLEET_SOAK"))
 only_in_soak = pytest.mark.skipif(not SOAK, reason="make soak runs it")

@@ -57,7 +57,9 @@ def test_a_lost_link_is_never_blamed_on_the_cluster(
     assert process.returncode in {0, 6}, out
     if seconds > 3:
         assert "verdict: INCONCLUSIVE" in out, "the observation gap is too long"
-        unseen = re.findall(r"n3 gave no status response for (\S+) s", out)
+        unseen = re.findall(
+            r"(?:n3 gave no status response|connection to the hosts) for (\S+) s", out
+        )
         assert max(map(float, unseen)) >= seconds, out
     assert "run.ended" in kinds(run), "recorded events are kept"
     healed(cluster)
