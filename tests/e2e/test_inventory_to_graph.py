@@ -1,6 +1,6 @@
 """The files and commands of docs/guides/inventory-to-graph.md work, as they are read from that page.
 
-Only the hosts' addresses are replaced. Prometheus gets a network namespace, so its ports are free.
+The hosts are hardened. Prometheus gets a network namespace, so its ports are free.
 """
 
 from __future__ import annotations
@@ -21,17 +21,19 @@ from tests.metrics.servers import until
 from tests.requirements import need, need_hosts
 
 from .conftest import REPOSITORY
+from .hardening import Hardening, harden
 from .pages import execute, start
 
 PAGE = (REPOSITORY / "docs/guides/inventory-to-graph.md").read_text().replace("\\\n", "")
 INSTALL, STACK, PLAY, QUERY, GRAFANA = re.findall(r"^\$ (.*)$", PAGE, re.MULTILINE)
 INVENTORY, PLAYBOOK = re.findall(r"```yaml\n(.*?)```", PAGE, re.DOTALL)
 ISOLATED = """unshare --net sh -c 'ip link set lo up && exec "$@"' sh"""
+HARDENING = {"etcd": Hardening("2379", "2380"), "robustmq": Hardening("1883, 18080", "1228, 1779")}
 
 pytestmark = pytest.mark.hosts
 
 
-def follow_guide(folder: Path, binaries: Path) -> Path:
+def follow_guide(folder: Path, binaries: Path, product: str = "etcd") -> Path:
     """Run the steps after the installation, and return the directory that Grafana would mount."""
     need_hosts()
     for program in ("etcd", "promtool", "prometheus-node-exporter"):
@@ -44,19 +46,24 @@ def follow_guide(folder: Path, binaries: Path) -> Path:
         assert any("press Ctrl-C" in line for line in stack.stdout)
         hosts = sandbox.up(f"graph-{os.getpid()}")
         cleanup.callback(sandbox.down, hosts.name)
+        harden(hosts, HARDENING[product])
         addresses = [host.address for host in hosts.hosts]
         inventory = re.sub(r"(?<=ansible_host: )[^}]+", lambda _: addresses.pop(0), INVENTORY)
         assert not addresses
+        if product == "robustmq":  # as the guide's next steps describe
+            inventory = re.sub(r"(n(\d): {)", r"\1raft_node_id: \2, ", inventory)
+            inventory = inventory.replace("/usr/bin/etcd", "simulator").replace("etcd", product)
+            inventory += "    api_via: ssh\n"
         (folder / "hosts.yml").write_text(inventory)
-        (folder / "site.yml").write_text(PLAYBOOK)
+        (folder / "site.yml").write_text(PLAYBOOK.replace("etcd", product))
         run = partial(
             execute, folder=folder, PATH=path, ANSIBLE_PRIVATE_KEY_FILE=str(hosts.key_file)
         )
 
         for _ in range(3):  # the guide says to repeat a run that lacks a timing
             played = run(PLAY).text
-            assert "verdict: PASS  my-drill on etcd" in played
-            assert "robustmq" not in played.lower()
+            assert re.search(f"verdict: PASS  my-drill on .*(?i:{product})", played)
+            assert product == "robustmq" or "robustmq" not in played.lower()
             metrics = (folder / "metrics/textfile/raftfleet-staging.prom").read_text()
             exported = timings(r'run_timing_seconds{.*measure="(failover|exit)".*} (\S+)', metrics)
             if len(exported) == 2:
@@ -92,8 +99,11 @@ def panel_query(grafana: Path, title: str) -> str:
     return query.replace("$cluster", "staging").replace("$drill", ".*").replace("$__range", "1h")
 
 
-def test_the_guide_leads_to_both_timings_in_prometheus(tmp_path: Path) -> None:
-    follow_guide(tmp_path, Path(sys.executable).parent)
+@pytest.mark.parametrize(
+    "product", ["etcd", pytest.param("robustmq", marks=pytest.mark.release_check)]
+)
+def test_the_guide_leads_to_both_timings_in_prometheus(product: str, tmp_path: Path) -> None:
+    follow_guide(tmp_path, Path(sys.executable).parent, product)
 
 
 @pytest.mark.release_check
