@@ -52,6 +52,13 @@ def application_address(made: Sandbox) -> str:
     return str(ip_address(made.gateway) + 1)
 
 
+def documented_sudoers(unit: str) -> str:
+    """Return the manual's sudoers lines for stopping, killing and pausing the node in a unit."""
+    page = (Path(__file__).parents[2] / "docs/guides/privileges.md").read_text()
+    lines = page.partition("```sudoers\n")[2].partition("```")[0]
+    return lines.replace("etcd.service", f"{unit}.service")
+
+
 def harden(made: Sandbox, hardening: Hardening) -> None:
     """Harden all hosts of a sandbox, with or without systemd."""
     need("sudo")

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.audit import Audit
     from tests.e2e.by_hand.hosts import Hosts
     from tests.e2e.conftest import Fleet, Output
+    from tests.e2e.hardening import Hardening
 
 _TIMED_OUT = re.compile("(command|handshake) did not finish within")
 
@@ -47,6 +48,8 @@ class ProductCluster(ABC):
     SYSTEM: ClassVar[str]
     RELEASES: ClassVar[Collection[str]]
     """The names of the tested releases. The first is the default, on which all tests run."""
+    HARDENING: ClassVar[Hardening | None]
+    """The hosts of the contract. The firewall admits only the listeners that the vendor documents."""
     HOST_OPTIONS: ClassVar[tuple[str, ...]] = ()
     """Options for `raftfleet sandbox up`."""
     DRILL_OPTIONS: ClassVar[tuple[str, ...]] = ()
@@ -146,7 +149,9 @@ class ProductCluster(ABC):
     def audit_without(self, host: str, name: str = "") -> Audit:
         """Return the audit of a single cluster while a host is missing from its inventory."""
         complete = self.fleet.inventory.read_text()
-        self.fleet.inventory.write_text(complete.replace(f" {self.hosts.addresses[host]}:\n", "\n"))
+        self.fleet.inventory.write_text(
+            complete.replace(f" {self.hosts.ssh_address(host)}:\n", "\n")
+        )
         try:
             return self.audit(name)
         finally:

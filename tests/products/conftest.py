@@ -10,7 +10,7 @@ import pytest
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.products import DIRECTORY
 from tests.products.cluster import ProductCluster, cluster_class
-from tests.products.plugin import shares_cluster
+from tests.products.plugin import is_hardened, shares_cluster
 
 _FAILED = pytest.StashKey[bool]()
 
@@ -37,7 +37,9 @@ def cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
         kind = cluster_class(product)
         made = kind(next(iter(kind.RELEASES)) if release in {None, "default"} else release)
         made.install()
-        hosts = empty_hosts(tmp_path_factory.mktemp(product), product, *kind.HOST_OPTIONS)
+        folder = tmp_path_factory.mktemp(product)
+        hardening = kind.HARDENING if is_hardened(request.node) else None
+        hosts = empty_hosts(folder, product, *kind.HOST_OPTIONS, hardening=hardening)
         made.hosts = _shared.enter_context(hosts)
         _shared.callback(made.close)
         made.start()
@@ -73,7 +75,10 @@ def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None):
         )
     finally:
         is_needed = (
-            nextitem and shares_cluster(nextitem) and nextitem.path.parent == item.path.parent
+            nextitem
+            and shares_cluster(nextitem)
+            and nextitem.path.parent == item.path.parent
+            and is_hardened(nextitem) == is_hardened(item)
         )
         if not (is_sound and is_needed and _shared.cluster):
             _shared.remove()

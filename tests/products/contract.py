@@ -23,7 +23,7 @@ class Contract:
         assert f"raft_system: {cluster.SYSTEM}\n" in cluster.fleet.inventory.read_text()
         status = cluster.fleet.run("status", "-i", cluster.fleet.inventory)
         assert status.code == 0, status.text
-        assert all(address in status.text for address in cluster.hosts.addresses.values())
+        assert all(cluster.hosts.ssh_address(host) in status.text for host in cluster.hosts)
         versions = cluster.versions()
         assert versions
         assert all(versions.values())
@@ -105,7 +105,7 @@ class Contract:
                 f for f in summary["failovers"] if cluster.LEADER_GROUP in {"", f["group"]}
             )
             # In an inventory with several clusters, a node's name also has its cluster's name.
-            assert cluster.hosts.addresses[before] in failover["victim"]
-            assert cluster.hosts.addresses[cluster.leader()] in failover["new_leader"]
+            assert cluster.hosts.ssh_address(before) in failover["victim"]
+            assert cluster.hosts.ssh_address(cluster.leader()) in failover["new_leader"]
         cluster.check_user_data()
         return summary

@@ -38,6 +38,15 @@ def shares_cluster(item: pytest.Item) -> bool:
     return is_live(item) and "cluster" in item.fixturenames
 
 
+def is_hardened(item: pytest.Item) -> bool:
+    """Return whether a test's shared cluster has the product's `HARDENING`.
+
+    Other tests change ports and logins, and a recording needs the privileges to read every fact.
+    """
+    is_regular = item.path.name == LIVE_FILES[0] or item.get_closest_marker("in_ci") is not None
+    return is_regular and not item.config.option.record
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]):
     for item in items:
@@ -57,7 +66,8 @@ def _position(item: pytest.Item) -> tuple[object, ...]:
         return (1,)
     spoils = item.get_closest_marker("spoils_cluster") is not None
     product = item.path.parent.name not in _FIRST_PAIR, item.path.parent
-    return 0, product, not shares_cluster(item), spoils, LIVE_FILES.index(item.path.name)
+    hosts = (0, not is_hardened(item)) if shares_cluster(item) else (1,)
+    return 0, product, hosts, spoils, LIVE_FILES.index(item.path.name)
 
 
 class _ByProductOrFile(LoadFileScheduling):

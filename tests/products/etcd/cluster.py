@@ -15,6 +15,7 @@ import yaml
 from raftfleet import sandbox
 from tests.e2e.by_hand.hosts import only
 from tests.e2e.conftest import sandbox_fleet
+from tests.e2e.hardening import Hardening
 from tests.products.cluster import Damage, ProductCluster
 from tests.products.etcd.adapter.versions import SOURCES, program
 from tests.published.releases import go_program
@@ -106,6 +107,8 @@ class Cluster(ProductCluster):
     """Three members with TLS for clients and with authentication. The client is Debian's etcdctl."""
 
     SYSTEM = "etcd"
+    HARDENING = Hardening("2379", "2380", data_network=True)
+    UNCHECKED = ("client-address-unreachable",)  # the controller cannot reach the client port
     RELEASES: ClassVar = {"3.4": "", "3.7": "v3.7.5"}
     """Debian's package, and a version of etcd's Go module. conda-forge has no current release."""
 

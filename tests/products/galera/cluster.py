@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import pymysql
 
 from tests.audit.helpers import findings_of
+from tests.e2e.hardening import Hardening
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
 from tests.requirements import need, need_hosts
@@ -79,6 +80,7 @@ class Cluster(ProductCluster):
     """Three nodes with their own port, data directory and log file, and TLS for clients."""
 
     SYSTEM = "galera"
+    HARDENING = Hardening(str(PORT), "4444, 4567, 4568")
     RELEASES = (*_SUITES,)
     HOST_OPTIONS = ("--disk-mb", "1024")
 

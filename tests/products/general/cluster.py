@@ -73,6 +73,7 @@ class Cluster(ProductCluster):
     """Debian's etcd without TLS or authentication. Each release is a supervisor."""
 
     SYSTEM = "etcd"
+    HARDENING = None
     RELEASES = ("systemd", "docker", "podman")
     HOST_OPTIONS = ("--disk-mb", "1500")
     UNCHECKED = ("start-at-risk-after-reboot",)  # out of scope in a container

@@ -33,6 +33,7 @@ from raftfleet.products.kafka.encoding import array, pack, string
 from raftfleet.products.kafka.messaging_driver import KafkaClient
 from raftfleet.systems.messaging import Confirmed
 from tests.e2e.conftest import REPOSITORY, sandbox_hosts
+from tests.e2e.hardening import Hardening
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
 from tests.products.waiting import eventually
@@ -76,6 +77,7 @@ class Cluster(ProductCluster):
     """Three nodes that are both broker and controller, each in its own rack."""
 
     SYSTEM = "kafka"
+    HARDENING = Hardening("9092, 9094", "9093")
     RELEASES = (VERSION, OLDEST)
     LEADER_GROUP = "controller"
 

@@ -19,6 +19,7 @@ from nats.errors import Error
 
 from tests.audit.helpers import findings_of
 from tests.e2e.by_hand.hosts import empty_hosts
+from tests.e2e.hardening import Hardening
 from tests.e2e.test_heal import hosts_of
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
@@ -78,6 +79,7 @@ class Cluster(ProductCluster):
     """Three servers, with the stream `orders` and its durable consumer `billing`."""
 
     SYSTEM = "nats"
+    HARDENING = Hardening("4333, 8333", "6333")
     RELEASES: ClassVar = {DEFAULT: "2.15.3", "2.14": "2.14.10"}
 
     zones = "abc"

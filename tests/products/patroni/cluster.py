@@ -24,6 +24,7 @@ from tests.audit.helpers import findings_of
 from tests.conda_forge import from_conda_forge
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.e2e.conftest import REPOSITORY, sandbox_hosts
+from tests.e2e.hardening import Hardening
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
 from tests.products.etcd.cluster import start_etcd
@@ -165,6 +166,7 @@ class Cluster(ProductCluster):
     """Three hosts, each with Patroni and a member of etcd. Replication is asynchronous."""
 
     SYSTEM = "patroni"
+    HARDENING = Hardening("5432, 8008", "2379, 2380")
     RELEASES: ClassVar = {"3.0": DEBIAN, "4.1": NEWEST}
     HOST_OPTIONS = ("--disk-mb", "1024")
     WARNINGS = ("known-defects", "no-watchdog")

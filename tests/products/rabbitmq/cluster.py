@@ -13,6 +13,7 @@ from pika.exceptions import AMQPError
 
 from tests.conda_forge import from_conda_forge
 from tests.e2e.conftest import shipped_fleet
+from tests.e2e.hardening import Hardening
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
 from tests.products.waiting import eventually
@@ -45,6 +46,7 @@ class Cluster(ProductCluster):
     """The nodes rabbit@n1, rabbit@n2 and so on, with Khepri and an additional TLS listener."""
 
     SYSTEM = "rabbitmq"
+    HARDENING = Hardening("5671, 5672", "4369, 6000-6500, 25672, 35672-35682")
     RELEASES = (VERSION, "4.1.3")
     HOST_OPTIONS = ("--disk-mb", "1500")
     WARNINGS = ("known-defects", "open-files-limit")  # hosts inherit the machine's hard limit

@@ -18,6 +18,7 @@ from raftfleet import sandbox
 from tests.audit.helpers import findings_of
 from tests.conda_forge import from_conda_forge
 from tests.e2e.conftest import REPOSITORY, sandbox_hosts, shipped_fleet
+from tests.e2e.hardening import Hardening
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
 from tests.requirements import need
@@ -106,6 +107,7 @@ class Cluster(ProductCluster):
     """Three servers with a Sentinel each. All releases use Debian's units, files and client."""
 
     SYSTEM = "redis"
+    HARDENING = Hardening("6379, 6380, 26379, 26380")
     RELEASES: ClassVar = {
         "debian": "",
         "redis-8": "redis-server=8.8.0",

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from raftfleet import sandbox
 from raftfleet.simulator.bundle import bundle
+from tests.e2e.hardening import Hardening
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
 from tests.requirements import need
@@ -75,6 +76,7 @@ class Cluster(ProductCluster):
     """Three nodes under systemd. The user's data is a tenant, because the simulator has no messages."""
 
     SYSTEM = "robustmq"
+    HARDENING = Hardening("1883, 58080", "1228, 1779")
     RELEASES = ("simulator",)
     LEADER_GROUP = "metadata_0"
     WARNINGS = ()

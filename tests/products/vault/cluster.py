@@ -12,10 +12,12 @@ from pathlib import Path
 from string import Template
 from typing import TYPE_CHECKING, Any
 
+from raftfleet import sandbox
 from tests.audit.helpers import findings_of
 from tests.conda_forge import from_conda_forge
 from tests.e2e.by_hand.hosts import only
 from tests.e2e.conftest import sandbox_hosts
+from tests.e2e.hardening import Hardening, application_address
 from tests.e2e.test_heal import hosts_of
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
@@ -68,10 +70,12 @@ class Cluster(ProductCluster):
     """
 
     SYSTEM = "vault"
+    HARDENING = Hardening(str(PORT), "8301", bastion=True)
+    UNCHECKED = ("client-address-unreachable",)  # the controller cannot reach the client port
     RELEASES = ("2.0", "1.19")
     WARNINGS = ("manual-unseal",)
 
-    root_token = ""
+    root_token = source = ""
     damaged: tuple[str, ...] = ()
     """The nodes that `check_user_data` does not use."""
 
@@ -79,6 +83,8 @@ class Cluster(ProductCluster):
         self.binary = _binary(self.release)
 
     def start(self) -> None:
+        if self.hosts.hardening:
+            self.source = application_address(sandbox.load(self.fleet.name))
         _link_on_hosts(self.binary, self.fleet)
         self.on_each(self._prepare)
         self.hosts.give_certificates("/opt/vault/tls", "vault", days=90)
@@ -111,7 +117,13 @@ class Cluster(ProductCluster):
         """Return a node's response, which has the key `errors` if the request failed."""
         method = method or ("GET" if body is None else "PUT")
         payload = None if body is None else json.dumps(body)
-        client = HTTPSConnection(self.hosts.addresses[host], PORT, timeout=60, context=self.tls)
+        client = HTTPSConnection(
+            self.hosts.addresses[host],
+            PORT,
+            timeout=60,
+            source_address=(self.source, 0),
+            context=self.tls,
+        )
         try:
             with closing(client):
                 client.request(method, f"/v1/{path}", payload, {"X-Vault-Token": self.root_token})

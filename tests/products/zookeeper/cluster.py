@@ -14,6 +14,7 @@ from kazoo.exceptions import KazooException
 from tests.audit.helpers import findings_of
 from tests.e2e.by_hand.hosts import only
 from tests.e2e.conftest import REPOSITORY
+from tests.e2e.hardening import Hardening, documented_sudoers
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
 from tests.published import releases
@@ -82,6 +83,16 @@ class Cluster(ProductCluster):
     """Three voters under systemd. Their certificates in /etc/zk are not in use."""
 
     SYSTEM = "zookeeper"
+    HARDENING = Hardening(
+        "2181",
+        "2888, 3888",
+        sudoers=documented_sudoers("zookeeper"),
+        unix_groups="proc,systemd-journal,zookeeper",
+    )
+    UNCHECKED = (  # restricted sudo cannot inspect the process
+        *("peer-unreachable", "cannot-rejoin", "binary-replaced", "open-files", "start-would-fail"),
+        *("start-at-risk", "start-at-risk-after-reboot", "start-conflicts-with-state"),
+    )
     RELEASES = (*_MAVEN_VERSIONS,)
 
     @property

@@ -11,11 +11,12 @@ from tests.audit.helpers import findings_of
 from tests.e2e.by_hand.hosts import empty_hosts, only
 from tests.e2e.client_loop import ZooKeeperServer
 from tests.e2e.conftest import only_in_soak, shipped_fleet
+from tests.e2e.hardening import Hardening
 from tests.e2e.many_kills import check_many_kills
 from tests.products.audited_hosts import assert_fit_for_production, audit
 from tests.products.no_mark import assert_audits_leave_no_mark
 from tests.products.public_layout import check_layout, public_layout
-from tests.products.zookeeper.cluster import C_CLIENT, CLIENT_TLS, SMALL_JVM, Cluster, mode
+from tests.products.zookeeper.cluster import C_CLIENT, CLIENT_TLS, DATA, SMALL_JVM, Cluster, mode
 from tests.requirements import need
 
 SCRIPT = "/etc/init.d/zookeeper"
@@ -128,3 +129,13 @@ def test_the_public_layout(tmp_path) -> None:
     (newest := Cluster("3.9")).install()
     with public_layout(tmp_path, "zookeeper", jars=newest._jars) as hosts:
         check_layout(hosts, "no-autopurge")
+
+
+def test_sudo_reads_the_epoch_from_a_private_data_directory(tmp_path) -> None:
+    cluster = Cluster(Cluster.RELEASES[0])
+    cluster.install()
+    hardening = Hardening(Cluster.HARDENING.client_ports, Cluster.HARDENING.peer_ports)
+    with empty_hosts(tmp_path, "zookeeper", hardening=hardening) as cluster.hosts:
+        cluster.start()
+        cluster.on_each(lambda host: cluster.hosts.on(host, f"chmod 700 {DATA}"))
+        cluster.hosts.crash(cluster.leader)
