@@ -45,7 +45,7 @@ _INTRODUCTION: Final = (
     "A variable that the inventory does not set, such as a client's user, is discovered on the host or has the default shown."
 )
 _SSH: Final = (
-    "Scripts are passed to /bin/sh, and are not stored on the host. raftfleet tests the login with `true`, "
+    "Scripts are passed to /bin/sh, and are not stored on the host. If the host has python3, one process of the login user starts them. raftfleet tests the login with `true`, "
     "and its permissions with `sudo -l` and `sudo true`. Requests to a node's API come from the controller, or through this connection."
 )
 

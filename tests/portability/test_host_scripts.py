@@ -25,6 +25,7 @@ SCRIPTS = (
     "faults/slow_queue.py",
     "faults/shift_clock.py",
     "modules/ansible/packages/with_dnf.py",
+    "transport/multiplexer_on_host.py",
 )
 _IN_SHELL = re.compile(
     r"""python\S* [^\n']*?(?:-\w*c '(import [^']+)'|<<'END'.*?\n(.*?)\nEND)""", re.DOTALL
