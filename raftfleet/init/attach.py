@@ -15,6 +15,7 @@ from raftfleet.cluster.selection import SELECTORS
 from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.project.clusters import DEFAULT_GROUP
 from raftfleet.record import Record
+from raftfleet.session.connections import reusing_connections
 from raftfleet.session.session import Session
 from raftfleet.threads import ThreadPool
 
@@ -109,6 +110,7 @@ class EnvironmentInitResult(Record, frozen=True):
     left_out: tuple[str, ...]
 
 
+@reusing_connections()
 def attach(
     options: RunOptions,
     names: Sequence[str],

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import math
 import threading
-from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
 from msgspec import field
@@ -13,6 +14,7 @@ from raftfleet.clock import Deadline
 from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.journal.events import HostConnected, HostLost
 from raftfleet.record import Record
+from raftfleet.threads import ThreadPool
 from raftfleet.transport import (
     Command,
     Exited,
@@ -27,7 +29,7 @@ from raftfleet.transport import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Iterator, Mapping, Sequence
     from pathlib import Path
 
     from raftfleet.clock import Clock
@@ -35,10 +37,25 @@ if TYPE_CHECKING:
     from raftfleet.journal import Recorder
     from raftfleet.transport import SshOptions, Transport
 
-__all__ = ["Connections"]
+    _Transports = dict[tuple[str, SshOptions | LocalOptions], Transport]
+
+__all__ = ["Connections", "reusing_connections"]
 
 _LOOKUP = 20.0  # seconds allowed for evaluating ssh_config
 _AT_MOST = 600.0  # upper bound in seconds; a host's ConnectTimeout (default 10) is usually shorter
+_KEPT: ContextVar[_Transports | None] = ContextVar("kept connections", default=None)
+
+
+@contextmanager
+def reusing_connections() -> Iterator[None]:
+    """Let the consecutive sessions in the block reuse connections whose settings are equal."""
+    kept: _Transports = {}
+    token = _KEPT.set(kept)
+    try:
+        yield
+    finally:
+        _KEPT.reset(token)
+        _close(kept.values())
 
 
 class _Attempts(Record, eq=False):
@@ -77,7 +94,8 @@ class Connections:
         self._lock = threading.Lock()
         self._attempts: dict[str, _Attempts] = {}
         self._connected: list[Transport] = []
-        self._open: dict[tuple[str, SshOptions | LocalOptions], Transport] = {}
+        self._kept = _KEPT.get()
+        self._open: _Transports = dict(self._kept or {})
         self._read: dict[str, tuple[Mapping[str, object], SshOptions | LocalOptions]] = {}
 
     def connect(self, host: Host, *, timeout: float = math.inf) -> Transport:
@@ -223,13 +241,17 @@ class Connections:
     def close(self) -> None:
         """Close all connections in parallel, except those that are still being opened."""
         connecting = {host for host, attempts in self._attempts.items() if attempts.lock.locked()}
-        transports = [
-            transport for transport in self._open.values() if transport.host not in connecting
-        ]
+        opened = {key: t for key, t in self._open.items() if t.host not in connecting}
         self._open = {}
-        if transports:
-            with ThreadPoolExecutor(len(transports)) as pool:
-                list(pool.map(lambda transport: transport.close(), transports))
+        if self._kept is None:
+            _close(opened.values())
+        else:
+            self._kept |= opened
+
+
+def _close(transports: Collection[Transport]) -> None:
+    with ThreadPool(len(transports), "disconnect") as pool:
+        list(pool.map(lambda transport: transport.close(), transports))
 
 
 def _check_login(transport: Transport, timeout: float) -> None:

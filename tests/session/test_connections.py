@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import threading
 from typing import TYPE_CHECKING
+from unittest.mock import Mock
 
 import pytest
 
@@ -13,7 +14,7 @@ from raftfleet.errors import HostKeyError, UnreachableError
 from raftfleet.inventory import Host
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import HostLost
-from raftfleet.session.connections import Connections, _Attempts
+from raftfleet.session.connections import Connections, _Attempts, reusing_connections
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -102,3 +103,22 @@ def test_connecting_respects_the_task_timeout(
     assert gone.waited == [waits]
     lost = connections._recorder.journal().of(HostLost)
     assert [event.host for event in lost] == ["gone"]
+
+
+def test_consecutive_sessions_reuse_only_a_connection_with_equal_settings(tmp_path, monkeypatch):
+    monkeypatch.setattr("raftfleet.session.connections.make_transport", lambda *_: Mock())
+
+    def session(user):
+        clock = FakeClock()
+        connections = Connections(tmp_path, Recorder(None, clock), clock, {"ansible_user": user})
+        transport = connections.unconnected(Host("gone"))
+        connections.close()
+        return transport
+
+    with reusing_connections():
+        first = session("ops")
+        assert session("ops") is first
+        assert session("root") is not first
+        first.close.assert_not_called()
+    first.close.assert_called_once()
+    session("ops").close.assert_called_once()

@@ -23,7 +23,6 @@ from __future__ import annotations
 import logging
 import random
 import threading
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import cache
 from typing import TYPE_CHECKING
@@ -34,6 +33,7 @@ from raftfleet.errors import LockHeldError, RaftfleetError, TaskError, Unreachab
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import majority
 from raftfleet.reasons import Cause, Reason
+from raftfleet.threads import ThreadPool
 
 from .lock_holder import Holder, LockStatus
 from .reservations import reservation_variables
@@ -455,7 +455,7 @@ class LockHosts:
                 _log.debug("a request for the cluster lock failed: %s", error.message)
                 return error
 
-        with ThreadPoolExecutor(len(self), "lock") as pool:
+        with ThreadPool(len(self), "lock") as pool:
             return dict(zip(self._shells, pool.map(run_on, self._shells), strict=True))
 
     def silent(self, seen: Mapping[str, LockStatus | RaftfleetError]) -> RaftfleetError:
