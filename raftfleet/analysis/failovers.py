@@ -319,13 +319,20 @@ class _Tracker:
             elif isinstance(event, ev.NodeExited | ev.NodeFound | ev.FaultIntent):
                 self._count_voters(after)
         for pending in self._pending:
-            end = self._last_seen_leaderless(pending.departure)
-            if not self._retained(pending, end):
-                self._close(pending, end)
+            self._finish(pending)
         if not self._window.drill.run_kind.records_changes:
             self._changes.failovers = [replace(f, predicted=None) for f in self._changes.failovers]
         self._changes.failovers.sort(key=lambda f: (f.counted_from.lo, f.t or 0.0, f.group))
         return self._changes
+
+    def _finish(self, pending: _PendingFailover) -> None:
+        """Record a failover for which no successor was observed until the end of the drill."""
+        end = self._last_seen_leaderless(pending.departure)
+        if self._window.after.can_have_unlisted_leader(pending.group):
+            untimed = self._record(pending, Outcome.NOT_EXERCISED)
+            self._changes.failovers.append(replace(untimed, unobserved=True))
+        elif not self._retained(pending, end):
+            self._close(pending, end)
 
     def _rebuilt(self, event: ev.StatusSeen) -> None:
         """Start over with the Raft groups that an observed procedure has rebuilt with lower terms."""

@@ -49,10 +49,13 @@ _OF_LOSS: Final = frozenset({"writes-survive"})
 
 
 def unlisted_member_findings(window: DrillFacts) -> Iterator[Finding]:
-    """Yield a warning if the cluster has members that the drill did not observe."""
+    """Yield a warning for members that the drill did not observe, and a gap if one became the leader."""
     if unlisted := window.after.unlisted:
         text = f"{unlisted.problem}. The drill covered only the listed nodes"
         yield Finding("evidence", Severity.WARNING, text, hint=unlisted.advice)
+        if any(map(window.after.unlisted_leader, window.after.fixed_groups)):
+            text = "the new leader is not in the inventory, so the recovery was not observed"
+            yield Finding("evidence", Severity.GAP, text, hint=unlisted.advice)
 
 
 def discounted_for_unlisted_members(
@@ -73,10 +76,7 @@ def _doubtful_checks(window: DrillFacts) -> frozenset[str]:
     state = window.after
     can_vote = not state.unlisted.only_learners
     followed = {view.status.leader for view in window.status_changes} - {None, *state.nodes}
-    # The followers of some products do not report their leader.
-    has_no_leader = not all(map(state.claimant, state.fixed_groups)) and not state.leaderless
-    is_inferred = window.cluster and "voters" in window.cluster.inapplicable
-    if followed or (can_vote and has_no_leader and is_inferred):
+    if followed or any(map(state.can_have_unlisted_leader, state.fixed_groups)):
         # The configuration allows a loss only at a failover, and that failover was not observed.
         may_lose = window.cluster and window.cluster.may_lose
         return _NEED_THE_LEADER | _OF_LOSS if may_lose else _NEED_THE_LEADER

@@ -314,6 +314,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
     coverage = tuple(coverage_gaps(window))
     findings = (
         *misnamed_limits(window),
+        *unlisted_member_findings(window),
         *unconfirmed_fault_findings(window),
         *evidence_gaps(window, counts),
         *nothing_to_check(window),
@@ -322,7 +323,6 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         *trigger_findings(window),
         *incomplete_partitions(window),
         *arbitrator_notes(window),
-        *unlisted_member_findings(window),
         *checked,
         *log_hints(window, checked),
     )

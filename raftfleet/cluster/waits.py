@@ -131,6 +131,20 @@ class _HopelessError(Exception):
     """Ends a wait that cannot succeed. The journal records its message."""
 
 
+def _with_listed_leader(
+    unmet: Callable[[ClusterState], str | None],
+) -> Callable[[ClusterState], str | None]:
+    """Return a condition that ends its wait once a member outside the inventory is the leader."""
+
+    def checked(state: ClusterState) -> str | None:
+        reason = unmet(state)
+        if reason and state.unlisted and any(map(state.unlisted_leader, state.fixed_groups)):
+            raise _HopelessError(f"the leader is not in the inventory: {reason}")
+        return reason
+
+    return checked
+
+
 class Waits:
     """Waits for cluster conditions. Most waits return None on success or a message on timeout.
 
@@ -182,7 +196,7 @@ class Waits:
         led = self._cluster.led.get(victim, {})
         named = sorted(g for g in led if not is_whole_cluster(g, self._cluster.system.name))
         self.until(
-            lambda cluster_state: failover(cluster_state, victim, led).pending_reason,
+            _with_listed_leader(lambda state: failover(state, victim, led).pending_reason),
             f"failover of {some_of(named, 2)}, which {victim} led"
             if named
             else f"failover from {victim}",
@@ -242,7 +256,7 @@ class Waits:
             ]
             return f"no leader for {some_of(without)}" if without else None
 
-        if self.until(unmet, "a leader of every group", timeout):
+        if self.until(_with_listed_leader(unmet), "a leader of every group", timeout):
             return None
         return unmet(self._recorder.cluster_state) or "a leader was elected too late"
 
@@ -327,12 +341,15 @@ class Waits:
         The callback ``unmet`` receives the cluster state. It returns None if the condition is met,
         and an explanation otherwise. ``what`` names the wait in the journal.
         """
-        met = self.find(
-            lambda cluster_state: True if unmet(cluster_state) is None else None,
-            what,
-            timeout,
-            last_seen=lambda cluster_state: unmet(cluster_state) or "",
-        )
+        try:
+            met = self.find(
+                lambda cluster_state: True if unmet(cluster_state) is None else None,
+                what,
+                timeout,
+                last_seen=lambda cluster_state: unmet(cluster_state) or "",
+            )
+        except _HopelessError:
+            return False
         return met is True
 
     def _until_recovered(
@@ -347,10 +364,7 @@ class Waits:
                 raise _HopelessError(f"{obstacle}: {reason}")
             return reason
 
-        try:
-            return self.until(checked, what, timeout)
-        except _HopelessError:
-            return False
+        return self.until(_with_listed_leader(checked), what, timeout)
 
     def find(
         self,

@@ -409,6 +409,16 @@ class ClusterState(Record, frozen=True):
         leader, *others = {status.leader for status in self.views(group, now).values()} or {None}
         return leader if leader and not others and leader not in self.nodes else ""
 
+    def can_have_unlisted_leader(self, group: str) -> bool:
+        """Return whether a member that is missing from the inventory can be a Raft group's leader."""
+        if not self.unlisted or self.leaderless or self.claimant(group):
+            return False
+        # A follower that does not report the voters need not report its leader either.
+        is_inferred = self.cluster is not None and "voters" in self.cluster.inapplicable
+        return bool(self.unlisted_leader(group)) or (
+            is_inferred and not self.unlisted.only_learners
+        )
+
     def leaders(self, now: float | None = None) -> dict[str, str]:
         """Return the name of each Raft group's leader, omitting Raft groups without one."""
         by_group = {group: self.leader(group, now) for group in self.groups}

@@ -152,9 +152,8 @@ def _can_hide_leader(
     views = cluster_state.views(group, now)
     if any(view.leader and view.leader not in cluster_state.nodes for view in views.values()):
         return True  # its ID was not discovered, or it is not in the inventory
-    cluster = cluster_state.cluster
-    if cluster_state.unlisted and cluster and "voters" in cluster.inapplicable:
-        return True  # the followers of such a product need not report their leader
+    if cluster_state.can_have_unlisted_leader(group):
+        return True
     members = {node for node in cluster_state.voting if cluster_state.holds(node, group)}
     if not members & unknown:
         return False

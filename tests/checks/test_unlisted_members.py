@@ -34,6 +34,7 @@ def test_only_an_unobserved_leader_changes_the_verdict(successor, verdict):
         story.say("n2", leader=successor, term=9).say("n3", leader=successor, term=9)
     (drill,) = judge(story.let(120).end().journal()).drills
     assert drill.verdict is verdict
+    assert all(each.elected is None for each in drill.failovers) == (successor == "#n4")
     assert "add n4" in {finding.hint for finding in drill.of(Severity.WARNING)}
 
 
