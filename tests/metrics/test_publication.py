@@ -228,7 +228,10 @@ def test_a_compact_export_drops_details_to_stay_within_its_limit() -> None:
 
 
 def test_a_compact_export_always_has_the_metrics_of_alerts() -> None:
-    kept = {m.series[0] for m in (*map(METRICS.__getitem__, REQUIRED), *TABLE["Audits"])}
+    kept = {
+        m.series[0]
+        for m in (*map(METRICS.__getitem__, REQUIRED), *TABLE["Audits"], *TABLE["Serve"])
+    }
     queries = " ".join(alert["expr"] for alert in ALERTS.values())
     assert {name for name in SERIES if name in queries} <= kept
 
