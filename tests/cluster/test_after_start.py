@@ -160,3 +160,18 @@ def test_the_inventory_sets_the_start_timeout(bench: Bench) -> None:
     node.variables["raft_start_timeout"] = "2m"
     with pytest.raises((UsageError, SourceError), match="`raft_start_timeout` must be a positive"):
         bench.cluster(system, [node])
+
+
+def test_a_listening_node_without_a_status_suggests_a_firewall(bench: Bench) -> None:
+    class Blocked(FakeSystem):
+        def status(self, *_: object, **__: object) -> Mapping[str, GroupStatus]:
+            raise AccessError("timed out")
+
+        def ports(self, _: Node) -> tuple[()]:
+            return ()
+
+    (node,) = bench.nodes(1)
+    node.variables["raft_start_timeout"] = "0.5"
+    with pytest.raises(NodeError, match="does not answer") as raised:
+        bench.cluster(Blocked(), [node]).start(["n1"])
+    assert "set `api_via: ssh`" in raised.value.hint

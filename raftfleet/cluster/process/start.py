@@ -40,6 +40,7 @@ __all__ = ["Readiness", "Starter"]
 
 
 _MOST_PORTS = 4
+_NO_STATUS = "it does not answer"
 
 
 class Readiness(Record):
@@ -178,7 +179,7 @@ def _not_a_member(
     )
     live = cluster_state.live()
     if node not in live:
-        return "it does not answer", ()
+        return _NO_STATUS, ()
     if not cluster_state.groups:
         return "no node reports a Raft group", ()
     for other in live:
@@ -410,8 +411,12 @@ class Starter:
 
     def _timeout_error(self, timeout: float) -> NodeError:
         name, readiness = next(iter(self._pending.items()))
-        return NodeError(
-            f"{name} is not up after {timeout:g} s: {readiness.unmet}\n{readiness.explain()}",
-            hint=f"check the node on its host, or allow more time (`timeout: {2 * timeout:g}` in the "
-            "task, or `raft_start_timeout` in the inventory)",
+        hint = (
+            f"check the node on its host, or allow more time (`timeout: {2 * timeout:g}` in the "
+            "task, or `raft_start_timeout` in the inventory)"
         )
+        is_direct = readiness.process.shell.node.variables.get("api_via") != "ssh"
+        if readiness.unmet == _NO_STATUS and is_direct:
+            hint += ". The node listens on its ports. If a firewall blocks the controller, set `api_via: ssh`"
+        problem = f"{name} is not up after {timeout:g} s: {readiness.unmet}"
+        return NodeError(f"{problem}\n{readiness.explain()}", hint=hint)
