@@ -145,11 +145,11 @@ def port_overrides(system: System, node: Node, variables: Mapping[str, Any]) -> 
     return moved
 
 
-def _other_routes(system: System, group: str, member: FoundNode) -> Iterator[dict[str, str]]:
+def _other_routes(system: System, group: str, member: FoundNode) -> Iterator[dict[str, Any]]:
     """Yield the `api_*` variables of other ways to reach a node that does not respond directly.
 
     The node's name may resolve only in ssh_config, a firewall may block its port, or it may listen
-    only on another address than its SSH address.
+    only on another address than its SSH address. Its ports can listen on different addresses.
     """
     node = member.node
     advertised = node.variables.get("raft_peer_address")
@@ -165,16 +165,17 @@ def _other_routes(system: System, group: str, member: FoundNode) -> Iterator[dic
         yield through
     if "api_address" in node.variables:
         return
-    supervisor, port = supervisor_of(system, node, group), system.ports(node)[0].number
+    shell = HostShell(node, group, member.transport, supervisor=supervisor_of(system, node, group))
+    first, *others = ports = system.ports(node)
     try:
-        network = read_network(
-            HostShell(node, group, member.transport, supervisor=supervisor), [port]
-        )
+        network = read_network(shell, [port.number for port in ports])
     except RaftfleetError:
         return
-    yield from (
-        {**through, "api_address": address} for address in network.bound_to(port) if address
-    )
+    routes = [{**through, "api_address": at} for at in network.bound_to(first.number) if at]
+    yield from routes
+    tunnels = {port.name: at for port in others for at in network.bound_to(port.number) if at}
+    if tunnels and "api_tunnels" not in node.variables:
+        yield from ({**route, "api_tunnels": tunnels} for route in routes or [through])
 
 
 def query_node(system: System, member: FoundNode) -> FoundNode:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -102,3 +103,19 @@ def test_an_api_that_only_its_host_reaches_is_asked_through_ssh(
         "raft_service": "db.service",
         "api_via": "ssh",
     }
+
+
+def test_a_blocked_port_with_its_own_address_gets_a_tunnel(monkeypatch: pytest.MonkeyPatch) -> None:
+    def query(_system: object, member: FoundNode) -> FoundNode:
+        if "api_tunnels" not in member.node.variables:
+            raise AccessError("timed out")
+        return member
+
+    network = SimpleNamespace(bound_to={2379: [""], 2380: ["192.0.2.1"]}.get)
+    monkeypatch.setattr(discovered, "find_setup", lambda *given: given[3])
+    monkeypatch.setattr(discovered, "query_node", query)
+    monkeypatch.setattr(discovered, "uses_tls", lambda *_: False)
+    monkeypatch.setattr(discovered, "read_network", lambda *_: network)
+    running = RunningNode("etcd", "db", {"raft_service": "db.service"}, "")
+    added = discovered.found_node(SYSTEM, "raft", Host("a"), "a", running, FakeTransport("a")).added
+    assert (added["api_via"], added["api_tunnels"]) == ("ssh", {"peer": "192.0.2.1"})
