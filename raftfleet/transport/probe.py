@@ -32,8 +32,12 @@ _SLOW_SHELL = 0.03
 _MAX_CLOCK_OFFSET = 0.5
 _TICK = 0.01
 
-# Without the multiplexer, the login shell execs this process, whose age is then the shell's startup time.
-_AGE = "read -r up _ </proc/uptime; read -r s </proc/$$/stat; set -- ${s##*) }; echo $up ${20}"
+# The login shell execs this process, so the process's age is the login shell's startup time. The
+# multiplexer starts it without a login shell.
+_AGE = (
+    "read -r up _ </proc/uptime; read -r parent </proc/$PPID/comm; case $parent in python*) exit ;; esac; "
+    "read -r s </proc/$$/stat; set -- ${s##*) }; echo $up ${20}"
+)
 
 _FACTS = r"""
 has() { if command -v "$1" >/dev/null 2>&1; then echo "has $1"; fi; }

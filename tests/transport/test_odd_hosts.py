@@ -148,6 +148,7 @@ def test_what_bashrc_prints_is_left_out_and_named_by_ping(odd: Odd) -> None:
 def test_a_slow_login_shell_is_measured_and_named(
     odd: Odd, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    assert probe(odd.transport(odd.user(bashrc="sleep 0.3\n")), become=None).shell_cost == 0
     without_multiplexer(monkeypatch)
     slow = probe(odd.transport(odd.user(bashrc="sleep 0.3\n")), become=None)
     quick = probe(odd.transport(odd.user()), become=None)
