@@ -27,7 +27,7 @@ def unverified_writes(window: DrillFacts) -> Iterator[Unknown]:
         for status in (observation.status for observation in node.groups.values()):
             if status.delay and status.witness:
                 yield Unknown(
-                    f"the data of {name}", f"it is a replica with a delay of {status.delay:,} s"
+                    f"the delayed replica {name}", f"it applies writes {status.delay:,} s late"
                 )
 
 
