@@ -51,6 +51,7 @@ _RUN_ONCE = frozenset(
     {"fault.sh", "files_before.sh", "keep_down.sh", "start.sh", "stop.sh", "wipe.sh"}
 )
 """Scripts that are not idempotent. After a broken connection they are not run again."""
+_READ_ONLY = (("act", "check"), ("act", "verify"))
 _LOCK = "lock.sh"
 """`HostShell` does not retry this script, because `ClusterLock` has its own retries."""
 _LONGEST_TIMEOUT = 120.0
@@ -247,7 +248,7 @@ class HostShell(Record, frozen=True):
         stdin: bytes,
         max_output: int | None = None,
     ) -> Outcome:
-        once = script in _RUN_ONCE and variables.get("act") not in {"check", "verify"}
+        once = script in _RUN_ONCE and variables.items().isdisjoint(_READ_ONLY)
         configured = configured_seconds(self.node, SCRIPT_TIMEOUT)
         longest = _LONGEST_LOCK_TIMEOUT if script == _LOCK else max(configured, _LONGEST_TIMEOUT)
         timeout = max(timeout, min(configured, longest))
