@@ -116,6 +116,7 @@ def test_an_installed_release_runs_the_guide(origin: str, tmp_path: Path) -> Non
         execute(f"python -m pip wheel --no-deps {shlex.quote(str(REPOSITORY))}", tmp_path)
         (source,) = map(str, tmp_path.glob("*.whl"))
     home, binaries = tmp_path / "pipx", tmp_path / "bin"
-    install = INSTALL.removesuffix(".") + shlex.quote(source)
+    package = f"raftfleet[clients] @ {source}" if "://" in source else f"{source}[clients]"
+    install = INSTALL.removesuffix("'.[clients]'") + shlex.quote(package)
     execute(install, tmp_path, PIPX_HOME=str(home), PIPX_BIN_DIR=str(binaries))
     assert follow_guide(tmp_path, binaries).is_relative_to(home)

@@ -96,6 +96,7 @@ def add_night(totals: MetricValues, journal: Journal, history: Path) -> MetricVa
     judgement, described = judge(journal), journal.of(ev.ClusterDescribed)[0]
     add_entries(history, entries_of(judgement, journal))
     run = MetricValues(run_metrics(judgement, journal).values)
+    run.values.pop("raftfleet_drill_unverified", None)  # these stories omit the read-back
     run.add(MetricValues.of(setting_samples(judgement, journal, None, REPORTS)))
     totals = add_run(totals, run, [node.name for node in described.nodes])
     return Publication(history_metrics(history, described)).of(totals)
