@@ -12,7 +12,7 @@ import pytest
 
 from raftfleet.cli import run
 from raftfleet.transport.probe import Health, concerns
-from tests.transport.sshd import Sshd, free_port, missing
+from tests.transport.sshd import Sshd, free_port, missing, without_multiplexer
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -29,10 +29,11 @@ def place(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @pytest.fixture
-def inventory(place: Path) -> Iterator[Path]:
+def inventory(place: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     """A host that answers, one whose login shell is slow and talks, and one that is not there."""
     if reason := missing():
         pytest.skip(reason)
+    without_multiplexer(monkeypatch)  # otherwise the login shell delays no command
     for name in ("good", "odd"):
         (place / name).mkdir()
     shell = place / "odd/shell"
