@@ -122,7 +122,7 @@ def _drills(cluster_state: ClusterState, progress: DrillProgress, cluster: str) 
 
 def _groups(cluster_state: ClusterState, cluster: str, now: float) -> Iterator[Sample]:
     unknown = set(cluster_state.nodes_in_state(ProcessState.UNKNOWN, now=now))
-    unknown -= cluster_state.isolated.keys()
+    unknown -= {*cluster_state.isolated, *cluster_state.stopped_by_us}
     if cluster_state.cluster and cluster_state.cluster.dynamic_groups:
         # One series stands for all of them, because every drill creates Raft groups with new names.
         unled = [
