@@ -111,8 +111,8 @@ def not_exercised(check: str, failover: Failover) -> Finding:
     text = f"{describe_group(failover.group)}: failover not exercised: {why}"
     if failover.unobserved and failover.outcome is Outcome.NOT_EXERCISED:
         text = (
-            f"{describe_group(failover.group)}: {failover.victim} is leader again in a later term, and an "
-            "observation gap hides whether another node was leader in between"
+            f"{describe_group(failover.group)}: an observation gap hides whether another node "
+            f"was leader after {failover.victim}"
         )
         hint = HINT_GAP
     t = failover.counted_from.hi

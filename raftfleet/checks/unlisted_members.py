@@ -30,6 +30,7 @@ _ASSUME_NO_QUORUM: Final = frozenset(
 """The checks that assume that a fault left its targets, or the whole cluster, without a quorum."""
 _NEED_THE_LEADER: Final = _ASSUME_NO_QUORUM | {
     "cache-agrees",
+    "cluster-restored",
     "converges",
     "endpoints",
     "ends-healthy",
@@ -45,7 +46,17 @@ _NEED_THE_LEADER: Final = _ASSUME_NO_QUORUM | {
     "switchover-completes",
     "topics-available",
 }
-_OF_LOSS: Final = frozenset({"writes-survive"})
+_OF_LOSS: Final = frozenset(
+    {
+        "applied-monotonic",
+        "reads-and-writes-in-order",
+        "reads-current",
+        "stores-equal",
+        "user-data-survives",
+        "writes-survive",
+    }
+)
+"""The checks that tolerate a configured loss of writes only around an observed failover."""
 
 
 def unlisted_member_findings(window: DrillFacts) -> Iterator[Finding]:
@@ -77,7 +88,6 @@ def _doubtful_checks(window: DrillFacts) -> frozenset[str]:
     can_vote = not state.unlisted.only_learners
     followed = {view.status.leader for view in window.status_changes} - {None, *state.nodes}
     if followed or any(map(state.can_have_unlisted_leader, state.fixed_groups)):
-        # The configuration allows a loss only at a failover, and that failover was not observed.
         may_lose = window.cluster and window.cluster.may_lose
         return _NEED_THE_LEADER | _OF_LOSS if may_lose else _NEED_THE_LEADER
     # A partition leaves the links to these members intact, and a count of voters omits them.

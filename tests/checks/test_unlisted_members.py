@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import gzip
+from pathlib import Path
+
 import pytest
 
 from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.cluster.membership.quorum_guard import check_fault_allowed, is_too_soon
 from raftfleet.errors import TaskError
 from raftfleet.journal.events import MembershipCompared
+from raftfleet.journal.reader import parse_journal
 from raftfleet.journal.unlisted_members import UnlistedMembers
 from raftfleet.testing.journal import Story
 
@@ -36,6 +40,12 @@ def test_only_an_unobserved_leader_changes_the_verdict(successor, verdict):
     assert drill.verdict is verdict
     assert all(each.elected is None for each in drill.failovers) == (successor == "#n4")
     assert "add n4" in {finding.hint for finding in drill.of(Severity.WARNING)}
+
+
+def test_a_configured_loss_at_an_unobserved_failover_is_no_failure():
+    path = Path(__file__).with_name("journals") / "redis-unlisted-leader.jsonl.gz"
+    journal = parse_journal(gzip.decompress(path.read_bytes()), path)
+    assert judge(journal).verdict is Verdict.INCONCLUSIVE
 
 
 def test_the_quorum_guard_advises_updating_the_inventory():
