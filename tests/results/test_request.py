@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import datetime as dt
 import io
+import os
 import re
 import xml.etree.ElementTree as ET
 from pathlib import Path
@@ -43,6 +44,7 @@ if TYPE_CHECKING:
 
     import pytest
 
+SCALE = 20 if os.environ.get("RAFTFLEET_SOAK") else 1
 STORED = read_journal(Path(__file__).parents[1] / "compatibility/run")
 (STARTED,) = STORED.of(ev.DrillStarted)
 DRILL, CLUSTER = STARTED.drill, STORED.of(ev.ClusterDescribed)[-1].cluster
@@ -131,7 +133,7 @@ def first_verdict(text: str) -> str:
     )
 
 
-@settings(max_examples=20, deadline=None)
+@settings(max_examples=8 * SCALE, deadline=None)
 @given(variant=VARIANTS)
 @example(variant=REFUSED)
 @example(variant=ONLY_REFUSED)
@@ -162,7 +164,7 @@ def test_the_outputs_of_a_run_agree(
         assert alerted(folder) is judgement.verdict
 
 
-@settings(max_examples=10, deadline=None)
+@settings(max_examples=3 * SCALE, deadline=None)
 @given(variant=VARIANTS, wanted=st.sampled_from([2, 3]))
 @example(variant=Variant(code=ExitCode.INTERRUPTED, slow=True), wanted=2)
 def test_the_outputs_of_a_series_agree(
@@ -184,7 +186,7 @@ def test_the_outputs_of_a_series_agree(
     } == {Verdict.worst([first.verdict, Verdict.INCONCLUSIVE if wanted > 2 else Verdict.PASS])}
 
 
-@settings(max_examples=12, deadline=None)
+@settings(max_examples=4 * SCALE, deadline=None)
 @given(variant=VARIANTS, reached=st.booleans())
 @example(variant=Variant(slow=True, accepted=True), reached=True)
 @example(
