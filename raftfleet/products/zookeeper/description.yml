@@ -25,6 +25,8 @@ variables:
   zookeeper_user: ""
   # That user's password.
   zookeeper_password: ""
+  # The `HOST:QUORUM_PORT` of each server, separated by spaces. It is used if the command `conf` is not allowed.
+  zookeeper_members: ""
   # The value of `tickTime`, in milliseconds.
   zookeeper_tick_time: 2000
   # The value of `initLimit`, in ticks.
@@ -49,6 +51,7 @@ discovery:
   zookeeper_client_address: none if config.clientPortAddress is match('0[.]0[.]0[.]0$|::$|-') else config.clientPortAddress
   zookeeper_quorum_port: peer_ports[0] | int
   zookeeper_election_port: peer_ports[1] | int
+  zookeeper_members: text | regex_findall('(?m)^ *server[.]\d+ *= *((?:\[.*?\]|[^:\s]+):\d+)') | unique | sort | join(' ')
   zookeeper_data_dir: config.dataDir
   zookeeper_data_log_dir: config.dataLogDir if config.dataLogDir is match('/') else none
   # A malformed number counts as not set, so that the audit can run and report it.
@@ -63,6 +66,7 @@ ways:
   words:
     tcp: client
     denied: {not in the whitelist: "set 4lw.commands.whitelist=srvr,hash in zoo.cfg"}
+  optional_words: {tcp: client}
   files:
     program: [sh]
     become: "true"
@@ -92,9 +96,12 @@ ways:
     mark: echo /{{ mark }}
     denied: {}
 
+# Reading /zookeeper/config would open a session, which is a transaction.
 member_list:
-  ask: {client: get /zookeeper/config}
-  value: answer | regex_findall('server[.]\d+=((?:\[.*?\]|[^:]+):\d+)') | map('regex_replace', '^0[.]0[.]0[.]0:.*', node_id) | list
+  ask: {optional_words: conf}
+  value: >-
+    (answer | regex_findall('server[.]\d+=((?:\[.*?\]|[^:]+):\d+)') or zookeeper_members.split())
+    | map('regex_replace', '^0[.]0[.]0[.]0:.*', node_id) | list
 
 version: {ask: {words: srvr}, value: "answer | regex_search('version: ([\\d.]+)', '\\1') | first"}
 

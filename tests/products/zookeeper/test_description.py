@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.journal.log_rules import LogVerdict
-from raftfleet.journal.values import GroupStatus, Interval, Role
+from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.systems import AccessError, Ack, Unknown, system_named
-from raftfleet.systems.protocol import StoreDigest
+from raftfleet.systems.protocol import RunningProcess, StoreDigest
 from tests.systems.described.examples import node, saying
 
 if TYPE_CHECKING:
@@ -110,8 +110,8 @@ def test_an_unresponsive_leader_is_detected_later_than_a_crashed_leader() -> Non
     assert timing
     promised = timing.elections(node("n1"))
     assert promised
-    assert promised.predict() == Interval(0.2, pytest.approx(20.2))
-    assert promised.predict(silent=True) == Interval(pytest.approx(8.2), pytest.approx(30.2))
+    crashed, silent = promised.predict(), promised.predict(silent=True)
+    assert (crashed.lo, crashed.hi, silent.lo, silent.hi) == pytest.approx((0.2, 20.2, 8.2, 30.2))
     assert timing.exits(node("n1")).status == 143
 
 
@@ -124,3 +124,18 @@ def test_a_digest_mismatch_is_a_problem_except_during_log_replay() -> None:
     assert [text for *_, text in logs.parse(while_reading.encode())] == [""]
     ((*_, text),) = logs.parse((line % "SyncThread:1").encode())
     assert any(re.search(problem, text) for problem in problems)
+
+
+@pytest.mark.parametrize(
+    ("conf", "member"),
+    [
+        ("membership: \nserver.4=192.0.2.5:2888:3888:participant\n", "192.0.2.5"),
+        ("conf is not executed because it is not in the whitelist.\n", "192.0.2.4"),
+    ],
+)
+def test_members_are_read_without_a_session(conf: str, member: str) -> None:
+    system = system_named("zookeeper")
+    files = {"zoo.cfg": "#server.3=192.0.2.3:2888:3888\nserver.4=192.0.2.4:2888:3888\n"}
+    variables = system.discovery.variables(RunningProcess(("java", "zoo.cfg"), {}, files=files))
+    at = saying(node("n1", **variables), lambda query: {"conf": conf}[query.send])
+    assert [name for name, _ in system.member_list(at, timeout=1)] == [f"{member}:2888"]

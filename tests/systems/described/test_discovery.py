@@ -113,6 +113,7 @@ def test_zookeeper_finds_its_own_entry_in_the_dynamic_configuration() -> None:
         "zookeeper_client_port": 2182,
         "zookeeper_quorum_port": 2889,
         "zookeeper_election_port": 3889,
+        "zookeeper_members": "[2001:db8:1:2::2]:2889 a:1",
         "zookeeper_data_dir": "/zk",
         "zookeeper_tick_time": 500,
     }
