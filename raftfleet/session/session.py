@@ -18,7 +18,6 @@ import msgspec
 
 from raftfleet import __version__
 from raftfleet.clock import SystemClock, take_startup_time
-from raftfleet.cluster.membership.unlisted import compare_membership
 from raftfleet.debug_log import internal_error_text, run_log
 from raftfleet.drills import DrillExtension
 from raftfleet.drills.extension import DrillTarget
@@ -410,6 +409,7 @@ class Session:
         drills = list(filter(is_drill, playbooks))
         if not (drills and self.fleet.system.says_when_stuck):
             return None
+        from raftfleet.cluster.membership.unlisted import compare_membership  # noqa: PLC0415
         from raftfleet.faults import injects_faults  # noqa: PLC0415 - only for drills
 
         if not injects_faults(frozenset().union(*(drill.modules for drill in drills))):

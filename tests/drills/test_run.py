@@ -299,6 +299,11 @@ def test_without_a_steady_state_nothing_is_touched() -> None:
     assert "n3 not running" in ended.aborted
 
 
+@pytest.fixture(autouse=True)
+def complete_inventory(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("raftfleet.session.drill_steps.compare_membership", lambda *_: None)
+
+
 def playbook_steps(scene: Scene, down: str = "", up: str = "n1") -> tuple[PlaybookSteps, MagicMock]:
     """Return the steps of a drill, and a mock of its `wait`, its `dry_run` and its `audit`."""
     calls = MagicMock()
