@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ctypes
 import gc
 import importlib
 import multiprocessing
@@ -12,6 +13,7 @@ import sys
 import time
 import traceback
 from concurrent.futures import ProcessPoolExecutor
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
@@ -26,6 +28,8 @@ from raftfleet.session.session import _library_versions
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
+
+_PR_SET_PDEATHSIG = 1
 
 
 def workers(count: int) -> ProcessPoolExecutor:
@@ -84,6 +88,20 @@ def _import_raftfleet() -> None:
     gc.freeze()
 
 
+def _take_own_cpu_share() -> None:
+    """Keep the hosts from starving this controller, which would have a machine of its own.
+
+    Linux divides the CPU equally among sessions (autogroups). Every service and command on a host has
+    its own session, whereas all controllers would share that of pytest.
+    """
+    autogroup = Path("/proc/self/autogroup")
+    if autogroup.exists():
+        os.setsid()
+        ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)  # it has left the process group
+        with suppress(OSError):  # only root can raise the share
+            autogroup.write_text("-4")
+
+
 def _become(
     words: Sequence[str],
     folder: Path,
@@ -93,6 +111,7 @@ def _become(
 ) -> NoReturn:
     code = 250
     try:
+        _take_own_cpu_share()
         signal.signal(signal.SIGINT, signal.default_int_handler)
         with output.open("wb") as file, Path(os.devnull).open("rb") as nothing:
             os.dup2(nothing.fileno(), 0)
