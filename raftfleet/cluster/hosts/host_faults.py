@@ -108,7 +108,7 @@ class HostFaults:
         self._forgetting: set[str] = set()
         self._confirmed: dict[str, ev.FaultConfirmed] = {}
         self._monitored: dict[str, tuple[FaultPlan, FaultMonitor]] = {}
-        self._undoing = threading.Lock()
+        self._undoing: dict[str, threading.Lock] = {}
         self._watchdogs = Watchdogs()
 
     def watchdog(self, node: str) -> Watchdog | None:
@@ -306,7 +306,7 @@ class HostFaults:
         try_all(partial(self._undo, intent) for intent in active)
 
     def _undo(self, intent: ev.FaultIntent) -> None:
-        with self._undoing:
+        with self._undoing.setdefault(intent.fault, threading.Lock()):
             if intent.fault not in self._recorder.cluster_state.faults:
                 return  # its monitor was first
             at, by = self.undo_on(intent.fault, intent.targets)
