@@ -80,7 +80,7 @@ def test_a_probe_that_goes_bad_ends_a_long_partition(etcd: Fleet, seconds: str) 
     assert not any(task.seq > trip.seq for task in journal.of(TaskStarted))
     summary = etcd.summary()
     serious = {f["check"] for f in summary["findings"] if f["severity"] in {"violation", "gap"}}
-    assert serious == {"probes"}
+    assert serious == {"probes", "request"}  # the requested crash did not run
     shop, other = summary["drills"][0]["probes"]
     assert (shop["exceeded_limit"], other["failed"]) == (True, None)
     assert shop["failed"][0] >= 2.99
