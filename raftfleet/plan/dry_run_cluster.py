@@ -179,7 +179,7 @@ class DryRunCluster:
         self._removed: set[str] = set()
         self.undoes_faults = False
         self.cluster = self.host_faults = self.members = self.writes = self
-        self.other_clusters: OtherClusters[DryRunCluster] = OtherClusters(self)
+        self.other_clusters: OtherClusters[DryRunCluster] = OtherClusters(self, is_real=False)
         self.triggers = DryRunTriggers(self)
         self.supervision = DryRunSupervision(self)
         self.waits = DryRunWaits(self)

@@ -49,8 +49,6 @@ class DryRunOtherClusters(OtherClusters[DryRunCluster]):
     ``nodes_of`` returns the product adapter and the nodes of a cluster, given its name.
     """
 
-    is_real = False
-
     def __init__(
         self,
         cluster: DryRunCluster,
@@ -65,7 +63,7 @@ class DryRunOtherClusters(OtherClusters[DryRunCluster]):
                 simulated[other] = _OtherCluster(other, *nodes_of(other), cluster)
             return simulated[other]
 
-        super().__init__(cluster, name, topology, simulate)
+        super().__init__(cluster, name, topology, simulate, is_real=False)
         self._cluster = cluster
 
     def prepare(self, cluster: str, nodes: Collection[str], uses: Collection[str]) -> None:

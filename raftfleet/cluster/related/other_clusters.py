@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from functools import cached_property
 from secrets import token_hex
-from typing import TYPE_CHECKING, ClassVar, Generic, Protocol, TypeVar
+from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
 
 from raftfleet.cluster.inspection.privileges import missing_privileges
 from raftfleet.errors import InterruptedRun, NodeError, TaskError, try_all
@@ -51,10 +51,8 @@ class OtherClusters(Generic[ControlT_co]):
         topology: Returns the location of all nodes in the inventory. By default there are no other
             clusters.
         connect: Returns the `Control` of another cluster, given its name.
+        is_real: Whether the hosts can be contacted. This is false in a dry run.
     """
-
-    is_real: ClassVar[bool] = True
-    """Whether the hosts can be contacted. This is false in a dry run."""
 
     def __init__(
         self,
@@ -62,7 +60,10 @@ class OtherClusters(Generic[ControlT_co]):
         name: str = "",
         topology: Callable[[], Topology] | None = None,
         connect: Callable[[str], ControlT_co] | None = None,
+        *,
+        is_real: bool = True,
     ) -> None:
+        self.is_real = is_real
         self.name = name
         self._control = control
         self._topology = topology
