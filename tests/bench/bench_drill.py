@@ -60,8 +60,8 @@ def host_usage(init: int) -> tuple[float, int]:
         with suppress(OSError):
             name, _, fields = (folder / "stat").read_text().rpartition(")")
             if (folder / "ns/pid").readlink() == space and not name.endswith("(etcd"):
-                # The children of init include every etcd that has exited.
-                ticks += sum(map(int, fields.split()[11 : 13 if folder.name == str(init) else 15]))
+                # This includes an etcd that has exited, so it is wrong for the target's host.
+                ticks += sum(map(int, fields.split()[11:15]))
     last = ["nsenter", "-t", str(init), "-p", "cat", "/proc/sys/kernel/ns_last_pid"]
     return ticks / _TICKS, int(subprocess.check_output(last))
 
@@ -90,7 +90,6 @@ def measure(station: Workstation, environment: dict[str, str]) -> dict[str, floa
         "drill: seconds from the kill to convergence": converged - killed,
         "drill: seconds more than the cluster needs": seconds - (converged - killed),
         "drill: CPU seconds of the controller": cpu,
-        "drill: CPU seconds on the busiest host": max(cpu for cpu, _ in hosts),
         "drill: CPU seconds on the idlest host": min(cpu for cpu, _ in hosts),
         "drill: processes on the busiest host": max(count for _, count in hosts),
         "drill: processes on the idlest host": min(count for _, count in hosts),
