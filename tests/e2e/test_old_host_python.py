@@ -28,7 +28,7 @@ pytestmark = [pytest.mark.hosts, pytest.mark.skipif(not PREFIX, reason="make por
 # Records the first words of each script, to show that the drill did not fall back to Perl or sh.
 PYTHON3 = """#!/bin/sh
 printf '%s\\n' "$*" | head -c 300 >>/run/python3.log
-exec /opt/python36/bin/python3.6 "$@"
+exec /usr/python36/bin/python3.6 "$@"
 """
 
 
@@ -41,7 +41,7 @@ def old_hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
         subprocess.run(["tar", "-cf", archive, "-C", PREFIX, *parts], check=True)
         for host in hosts_of(fleet):
             install = (
-                "mkdir /opt/python36 && tar -xC /opt/python36 && rm /usr/bin/python3 && "
+                "mkdir /usr/python36 && tar -xC /usr/python36 && rm /usr/bin/python3 && "
                 f"printf %s {quote(PYTHON3)} >/usr/bin/python3 && chmod 755 /usr/bin/python3 && "
                 "python3 -V"
             )
