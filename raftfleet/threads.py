@@ -6,6 +6,7 @@ threads each time, and wait for each of them to be scheduled.
 
 from __future__ import annotations
 
+import os
 import queue
 import threading
 from collections import deque
@@ -75,6 +76,17 @@ def end_idle_threads() -> None:
     for inbox, thread in ending:
         inbox.put(None)
         thread.join()
+
+
+def _reset_in_child() -> None:
+    """Forget the parent's threads after a fork. Work that is handed to them would never run."""
+    global _lock  # noqa: PLW0603 - one of those threads may have held it
+    _lock = threading.RLock()
+    _idle.clear()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_reset_in_child)
 
 
 def _new_thread() -> _Inbox:

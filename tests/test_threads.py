@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import multiprocessing
 import threading
 
 import pytest
@@ -51,3 +52,13 @@ def test_an_idle_thread_exits(monkeypatch):
     (thread,) = threads_used(1, 1)
     thread.join(30)
     assert not thread.is_alive()
+
+
+@pytest.mark.filterwarnings("ignore:.*multi-threaded:DeprecationWarning")
+def test_a_forked_child_does_not_wait_for_the_idle_threads_of_its_parent():
+    threads_used(2, 2)
+    child = multiprocessing.get_context("fork").Process(target=threads_used, args=(2, 2))
+    child.start()
+    child.join(30)
+    child.kill()
+    assert child.exitcode == 0
