@@ -70,6 +70,7 @@ if TYPE_CHECKING:
 )
 @click.option(
     "--plan",
+    "--dry-run",
     is_flag=True,
     help="Show what the drills would do, without changing anything. Add -v for every step.",
 )
@@ -104,6 +105,8 @@ def command(
 
     DRILL is the name of a built-in drill (see --list), the path of your own playbook, `full` for
     six drills of graceful restarts, or `build-check` to check a RobustMQ build for regressions.
+
+    Most drills take their target from `-e victim=`, which is `leader`, `follower` or a node's name.
 
     Ctrl-C undoes the faults before raftfleet exits. If raftfleet is killed, each host undoes them
     after 15 s. To undo them immediately, run `raftfleet heal`.
