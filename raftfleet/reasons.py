@@ -45,6 +45,7 @@ class Cause(enum.StrEnum):
     HOST_KEY_REJECTED = "host-key-rejected"
     INHERENT = "inherent"
     """The product or the topology rules the action out, whatever the user configures."""
+    INTERRUPTED = "interrupted"
     LEFT_DAMAGED = "left-damaged"
     LOCK_LOST = "lock-lost"
     NO_NODE_UP = "no-node-up"

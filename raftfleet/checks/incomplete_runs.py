@@ -132,6 +132,7 @@ _ABORT_HINTS = {
     Cause.CONDITION_NOT_SEEN: "find out why the condition did not occur, or raise the task's `within:` timeout",
     Cause.COMMAND_LEFT_RUNNING: "wait for the command to end, and check the cluster with `raftfleet status`",
     Cause.LOCK_LOST: "check the connection to the hosts, then run `raftfleet heal`",
+    Cause.INTERRUPTED: "run the drill again for a complete result",
 }
 """The next action after an aborted drill. Of several causes, the first in this table applies."""
 

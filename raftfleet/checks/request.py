@@ -64,7 +64,8 @@ def request_findings(
 ) -> Iterator[Finding]:
     """Yield a finding if drills did not run, or if an error ended the run after complete drills."""
     hints = (error.hint for error in journal.of(ev.RunError) if error.hint)
-    hint = next(hints, "fix the cause, and repeat the command")
+    is_interrupted = any(e.exit_code == ExitCode.INTERRUPTED for e in journal.of(ev.RunAborted))
+    hint = next(hints, "fix the cause, and " * (not is_interrupted) + "repeat the command")
     if not_run:
         names = ", ".join(dict.fromkeys(each.drill for each in not_run))
         yield Finding(REQUEST, Severity.GAP, f"{names} did not run: {not_run[0].reason}", hint=hint)

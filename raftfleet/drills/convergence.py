@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.cluster.waits import Waits
 from raftfleet.journal.agreement import SETTLES
 from raftfleet.journal.cleanup_events import DisagreementRemained
 
 if TYPE_CHECKING:
     from raftfleet.cluster import Control
 
-__all__ = ["CONVERGES_WITHIN", "record_disagreement"]
+__all__ = ["CONVERGES_WITHIN", "observe_recovery", "record_disagreement"]
 
 CONVERGES_WITHIN: Final = 2 * SETTLES
 """The seconds after which replicas that still differ count as diverged, rather than as lagging."""
@@ -21,8 +22,17 @@ def record_disagreement(control: Control) -> None:
 
     Nothing is expected of a cluster that has no quorum, or in which a fault is still active.
     """
-    cluster_state = control.recorder.cluster_state
-    if cluster_state.faults or not cluster_state.live() or control.writes.without_quorum():
-        return
-    if text := control.waits.settled(CONVERGES_WITHIN):
+    if _can_converge(control) and (text := control.waits.settled(CONVERGES_WITHIN)):
         control.recorder.record(DisagreementRemained(text=text, timeout=CONVERGES_WITHIN))
+
+
+def observe_recovery(control: Control) -> None:
+    """Wait briefly for the nodes to agree after an interrupted drill, so that their health is known."""
+    if _can_converge(control):
+        control.cluster.await_fresh_status()
+        Waits(control.cluster).agreement(CONVERGES_WITHIN)  # `control.waits` is interrupted
+
+
+def _can_converge(control: Control) -> bool:
+    state = control.recorder.cluster_state
+    return not state.faults and bool(state.live()) and not control.writes.without_quorum()

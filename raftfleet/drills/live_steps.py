@@ -11,6 +11,7 @@ from raftfleet.cluster.concurrently import meanwhile
 from raftfleet.cluster.inspection.supervision import logout_warning
 from raftfleet.errors import (
     AuthenticationError,
+    InterruptedRun,
     LockLostError,
     RaftfleetError,
     UnreachableError,
@@ -29,7 +30,7 @@ from raftfleet.journal.events import (
 from raftfleet.reasons import Cause, causes_of, no_steady_state, prefixed
 from raftfleet.workload.participants import Participants
 
-from .convergence import record_disagreement
+from .convergence import observe_recovery, record_disagreement
 from .setup import set_up
 
 if TYPE_CHECKING:
@@ -53,6 +54,7 @@ class LiveSteps:
         self._control = control
         self._join = join
         self._kept_faults: Collection[tuple[str, str]] = ()
+        self._has_healed = False
 
     @contextmanager
     def prepared(self) -> Iterator[str]:
@@ -76,7 +78,13 @@ class LiveSteps:
             control.recorder.record(UndoIncomplete(text=warning))
         with set_up(control, keep=drill.keep_data), control.cluster.observing():
             control.inconclusive_reason = ""
-            yield ""
+            try:
+                yield ""
+            except InterruptedRun:
+                if self._has_healed:
+                    with suppress(RaftfleetError):
+                        observe_recovery(control)
+                raise
 
     def admit(self) -> str:
         """Wait until the cluster is healthy. Return why it is not, or ""."""
@@ -209,6 +217,7 @@ class LiveSteps:
                 if control.stopped:
                     control.cluster.find()
             return prefixed(self._outcome_of_failed_undo(error), error.as_reason())
+        self._has_healed = True
         return ""
 
     def _outcome_of_failed_undo(self, error: RaftfleetError) -> str:
