@@ -10,7 +10,7 @@ __all__ = ["warning_of"]
 
 def warning_of(event: ev.Event) -> str:
     """Return the warning that an event carries, or "" if it carries none."""
-    if isinstance(event, ev.SettingsDiffer | ev.UndoIncomplete):
+    if isinstance(event, ev.SettingsDiffer | ev.UndoIncomplete | ev.StopDelayed):
         return event.text
     if isinstance(event, ev.MembershipCompared) and event.unlisted:
         return str(event.unlisted)

@@ -30,6 +30,7 @@ __all__ = [
     "NodeVersion",
     "NodeWiped",
     "ReturnAwaited",
+    "StopDelayed",
     "SupervisorKilled",
     "UpgradeBegan",
     "UpgradeEnded",
@@ -180,6 +181,24 @@ class NodeNotExited(Event, frozen=True, kw_only=True, tag="node.not_exited"):
     signal: str
     waited: float
     sigign: str = ""
+
+
+class StopDelayed(Event, frozen=True, kw_only=True, tag="node.stop_delayed"):
+    """A node's ``operation``, "stop" or "switchover", is unfinished after ``waited`` seconds.
+
+    Each of ``causes`` describes what the node is waiting for, and how the user can release it.
+    """
+
+    node: str
+    operation: str
+    waited: float
+    causes: tuple[str, ...]
+
+    @property
+    def text(self) -> str:
+        """The warning for the user."""
+        delay = f"the {self.operation} of {self.node} has not finished after {self.waited:.0f} s"
+        return f"{delay}: {'. Also, '.join(self.causes)}"
 
 
 class NodeSupervised(Event, frozen=True, kw_only=True, tag="node.supervised"):
