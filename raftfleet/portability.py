@@ -38,11 +38,13 @@ __all__ = [
     "process_start",
     "raise_open_file_limit",
     "release_memory",
+    "use_one_malloc_arena",
 ]
 
 _OPEN_FILES: Final = 10240  # the most that all macOS versions accept
 _USUAL_OPEN_FILES: Final = 1024
 _TCP_RXT_CONNDROPTIME: Final = 0x80  # from netinet/tcp.h of macOS; Python has no name for it
+_M_ARENA_MAX: Final = -8  # from malloc.h of glibc
 _PS_TIMEOUT: Final = 10.0
 
 LinuxSignal = IntEnum(  # type: ignore[misc]
@@ -207,10 +209,23 @@ def release_memory() -> None:
     """
     gc.unfreeze()
     gc.collect()
-    with suppress(ImportError, AttributeError, OSError):
+    _call_glibc("malloc_trim", 0)
+
+
+def use_one_malloc_arena() -> None:
+    """Make all threads allocate from one heap. Call this before any thread starts.
+
+    By default, glibc creates up to eight heaps per core. Over many drills, each of them grows to
+    the peak usage of any thread, and `release_memory` can shrink only the first.
+    """
+    _call_glibc("mallopt", _M_ARENA_MAX, 1)
+
+
+def _call_glibc(function: str, *arguments: int) -> None:
+    with suppress(ImportError, AttributeError, OSError):  # other C libraries do not have it
         import ctypes  # noqa: PLC0415 - slow to import
 
-        ctypes.CDLL(None).malloc_trim(0)
+        getattr(ctypes.CDLL(None), function)(*arguments)
 
 
 def lower_priority(niceness: int) -> None:

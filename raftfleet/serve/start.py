@@ -29,7 +29,7 @@ from raftfleet.metrics import MetricValues
 from raftfleet.metrics.compact import compacted
 from raftfleet.metrics.state import MetricsState, state_path
 from raftfleet.metrics.zero_counters import zeros
-from raftfleet.portability import release_memory
+from raftfleet.portability import release_memory, use_one_malloc_arena
 from raftfleet.preflight.disk_space import check_free_space
 from raftfleet.project.options import PROJECT
 from raftfleet.project.shipped_drills import steps_of
@@ -83,6 +83,7 @@ class ServeOptions(Record, frozen=True, kw_only=True):
 
 def check_files(options: ServeOptions) -> Iterator[str]:
     """Validate the configuration for `serve --check`, and yield a summary of it line by line."""
+    use_one_malloc_arena()
     address = _address(options)
     files = _read_files(options, _read_web_config(options))
     fleet = files.session.fleet
@@ -102,6 +103,7 @@ def serve(options: ServeOptions) -> ExitCode:
 
     The configuration is validated first.
     """
+    use_one_malloc_arena()
     address = _address(options)
     web = _read_web_config(options)
     log_to(sys.stderr)
