@@ -51,6 +51,7 @@ def runnable(text: str, argv: Sequence[str]) -> str:
             rest = rest.replace(" -i INVENTORY", "") if inventory else rest
             cluster = () if "--cluster" in rest else _options(argv, ["--cluster"])
             words = [*inventory, *cluster, *_options(argv, _LOGIN)]
+            words += {"-b", "--become"}.intersection(_own(argv))
             words += _options(argv, ["-e", "--extra-vars"], ("@", "raft_group="))
         else:
             words = [*_options(argv, ["--runs"])] if name in _ON_RUNS else []
@@ -63,11 +64,16 @@ def _has_hosts(name: str, arguments: str) -> bool:
     return " -i " in arguments or (name == "audit" and bool(arguments))
 
 
+def _own(argv: Sequence[str]) -> Sequence[str]:
+    """Return a command line without the user's command after `--`."""
+    return argv[: argv.index("--")] if "--" in argv else argv
+
+
 def _options(
     argv: Sequence[str], names: Collection[str], prefixes: tuple[str, ...] = ("",)
 ) -> Iterator[str]:
     """Yield the words of a command line that set one of these options to a value with a prefix."""
-    own = argv[: argv.index("--")] if "--" in argv else argv
+    own = _own(argv)
     for word, following in zip(own, [*own[1:], ""], strict=False):
         name, _, value = word.partition("=")
         if name in names and (value := value or following) and value.startswith(prefixes):

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 REPOSITORY = Path(__file__).parents[1]
-SHIPPED = ("playbooks", "roles", "config", "inventory")
+SHIPPED = ("playbooks", "roles", "config", "inventory", "docs")
 """The directories that `raftfleet.shipped` finds under `raftfleet/share` in an installation."""
 PRIVATE = (
     "hosts.yml",

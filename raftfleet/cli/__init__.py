@@ -24,7 +24,7 @@ from raftfleet.redaction import escape_controls
 
 from .caller import Caller
 from .debug import DEBUG, add_debug_option
-from .option_sections import add_option_sections
+from .option_sections import lay_out_help, write_examples
 from .output import error_event, wants_lines
 
 if TYPE_CHECKING:
@@ -41,14 +41,14 @@ _log = logging.getLogger(__name__)
 # here so that --help does not have to import every command. Each has to fit on one line.
 _SECTIONS = {
     "Start here": {
+        "demo": ("demo", "Run sample drills in a sandbox on this machine."),
         "audit": ("audit", "Find risks on the given hosts, without injecting a fault."),
         "init": ("init", "Discover the clusters on the given hosts, and write hosts.yml."),
+        "drill": ("drill", "Run drills by name against a running cluster."),
         "validate": ("validate", "Run a suite of drills on every cluster of an inventory."),
-        "observe": ("observe", "Judge a procedure of your own, such as a restart or a restore."),
     },
     "Other ways to run drills": {
-        "demo": ("demo", "Run sample drills in a sandbox on this machine."),
-        "drill": ("drill", "Run drills by name against a running cluster."),
+        "observe": ("observe", "Judge a procedure of your own, such as a restart or a restore."),
         "explore": ("explore", "Inject random sequences of faults until a check fails."),
         "serve": ("serve", "Run drills on a schedule, and serve Prometheus metrics."),
     },
@@ -96,9 +96,10 @@ _WITH_EVENTS = frozenset(
 _MANY_IMPORTS = 100
 _STORAGE_ERRORS = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EROFS})
 
-_EXIT_CODES = """
+_FOOTER = """
 Exit codes: 0 passed, 2 a task failed, 3 a drill or audit failed, 4 unreachable,
 5 invalid usage or file, 6 inconclusive, 130 interrupted, 250 internal error.
+Manual: docs/index.md, in the directory that `raftfleet --share-dir` prints.
 """
 
 
@@ -118,7 +119,7 @@ class CommandTable(click.Group):
         module = importlib.import_module(f"raftfleet.cli.{entry[0]}")
         command: click.Command = module.command
         add_debug_option(command)
-        add_option_sections(command)
+        lay_out_help(command, cmd_name)
         return command
 
     def resolve_command(
@@ -142,13 +143,14 @@ class CommandTable(click.Group):
         return fitting or click.Command.shell_complete(self, ctx, incomplete)
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the commands by purpose for `--help`, without importing any of them."""
+        """Write examples and the commands by purpose for `--help`, without importing any command."""
         del ctx
+        write_examples("", formatter)
         width = max(map(len, COMMANDS))
         for heading, commands in _SECTIONS.items():
             with formatter.section(heading):
                 formatter.write_dl([(n.ljust(width), line) for n, (_, line) in commands.items()])
-        formatter.write(_EXIT_CODES)
+        formatter.write(_FOOTER)
 
 
 def _print_share_dir(context: click.Context, _: click.Parameter, wanted: object) -> None:
@@ -171,7 +173,7 @@ def _print_share_dir(context: click.Context, _: click.Parameter, wanted: object)
     is_flag=True,
     expose_value=False,
     callback=_print_share_dir,
-    help="Print the directory of the bundled playbooks, roles and dashboards.",
+    help="Print the directory of the bundled playbooks, roles, dashboards and manual.",
 )
 def root() -> None:
     """Run failover drills on replicated systems over SSH, and check the results."""

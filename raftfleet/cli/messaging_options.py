@@ -32,7 +32,7 @@ class DrillCommand(click.Command):
 def _is_drill(word: str) -> bool:
     from raftfleet.project.shipped_drills import accepted_names
 
-    return word in accepted_names() or word.endswith((".yml", ".yaml"))
+    return word in accepted_names() or word.lower().endswith((".yml", ".yaml"))
 
 
 def messaging_options(function: Callable[..., int]) -> Callable[..., int]:

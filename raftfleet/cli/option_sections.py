@@ -1,18 +1,24 @@
-"""The headings under which `--help` and the reference list a command's options."""
+"""The layout of `--help`: the examples, the description, and the options under headings."""
 
 from __future__ import annotations
 
+import re
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import click
 
+from .examples import EXAMPLES, example_lines
+
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = ["add_option_sections", "by_section"]
+__all__ = ["by_section", "lay_out_help", "write_examples"]
 
 _OWN: Final = "Options"
+_COMMON: Final = ("--inventory", "--cluster", "--json")
+"""The options that a long help lists first, together with those in the command's examples."""
+_FEW_OPTIONS: Final = 10
 _SECTIONS: Final = {
     "Inventory": "--inventory --cluster --extra-vars --limit",
     "Limits (exceeding one fails the drill)": "--max-failover --max-outage --max-data-loss"
@@ -22,7 +28,7 @@ _SECTIONS: Final = {
     "Metrics": "--textfile-dir --metrics-port --push-gateway --grafana-url"
     " --compact-metrics --stale-after --report-url",
     "Connection and passwords (as in Ansible)": "--user --connection --private-key --timeout --forks"
-    " --ssh-common-args --ssh-extra-args --ask-pass --connection-password-file --ask-become-pass"
+    " --ssh-common-args --ssh-extra-args --ask-pass --connection-password-file --become --ask-become-pass"
     " --become-password-file --ask-vault-pass --vault-password-file --vault-id",
 }
 _HEADING_OF: Final = {
@@ -40,14 +46,42 @@ def by_section(parameters: Iterable[click.Parameter]) -> dict[str, list[click.Op
     return {heading: options for heading, options in sections.items() if options}
 
 
-def add_option_sections(command: click.Command) -> None:
-    """Make a command's `--help` list its options under headings, unless it has subcommands."""
-    if not isinstance(command, click.Group):
-        command.format_options = partial(_format, command)  # type: ignore[method-assign]
+def lay_out_help(command: click.Command, name: str) -> None:
+    """Give the help of a command and of its subcommands examples and headings."""
+    command.format_help = partial(_format, command, name)  # type: ignore[method-assign]
+    for word, subcommand in command.commands.items() if isinstance(command, click.Group) else ():
+        lay_out_help(subcommand, f"{name} {word}")
 
 
-def _format(command: click.Command, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-    for heading, options in by_section(command.get_params(ctx)).items():
+def write_examples(name: str, formatter: click.HelpFormatter) -> None:
+    """Write a command's examples. They are not wrapped, so that they can be pasted."""
+    if lines := example_lines(name):
+        with formatter.section("Examples"):
+            formatter.write("".join(f"  {line}\n" for line in lines))
+
+
+def _format(
+    command: click.Command, name: str, ctx: click.Context, formatter: click.HelpFormatter
+) -> None:
+    command.format_usage(ctx, formatter)
+    write_examples(name, formatter)
+    command.format_help_text(ctx, formatter)
+    if isinstance(command, click.Group):
+        command.format_commands(ctx, formatter)
+    visible = [p for p in command.get_params(ctx) if isinstance(p, click.Option) and not p.hidden]
+    sections = {_OWN: visible}
+    if len(visible) > _FEW_OPTIONS:
+        words = {*_COMMON, *" ".join(EXAMPLES.get(name, ())).split()}
+        common = [option for option in visible if words.intersection(option.opts)]
+        sections = {"Common options": common, **by_section(o for o in visible if o not in common)}
+    for heading, options in sections.items():
         with formatter.section(heading):
             records = filter(None, (option.get_help_record(ctx) for option in options))
-            formatter.write_dl(records, col_max=22)
+            formatter.write_dl([_plain(*record) for record in records], col_max=22)
+    command.format_epilog(ctx, formatter)
+
+
+def _plain(syntax: str, text: str) -> tuple[str, str]:
+    """Remove Click's notation for ranges and computed defaults. An error message states the range."""
+    text = re.sub(r"(; )?([\d.]+<=?)?\bx[<>]=?[\d.]+(?=[];])", "", text).removesuffix("  []")
+    return syntax.removesuffix(" RANGE"), re.sub(r"default: \((.*?)\)", r"default: \1", text)

@@ -123,18 +123,22 @@ _SHARED = (
     ),
     click.option("--ssh-common-args", help="Default value of ansible_ssh_common_args."),
     click.option("--ssh-extra-args", help="Default value of ansible_ssh_extra_args."),
+    click.option(
+        "-b", "--become", is_flag=True, help="Use sudo, unless the inventory disables it."
+    ),
     password_options,
     VERBOSE,
     RUNS,
 )
 
 
-def need_inventory(inventories: Sequence[Path]) -> None:
-    """Raise `UsageError` if no inventory was given."""
-    if not inventories:
-        raise UsageError(
-            "no inventory was given", hint="pass -i FILE, or a host list: -i HOST,HOST,"
-        )
+def need_inventory(inventories: Sequence[Path]) -> tuple[Path, ...]:
+    """Return the inventories, or else the hosts.yml from `init`. Raise `UsageError` without any."""
+    from raftfleet.project.raftfleet_toml import discovered_inventory
+
+    if paths := tuple(inventories) or discovered_inventory():
+        return paths
+    raise UsageError("no inventory was given", hint="pass -i FILE, or a host list: -i HOST,HOST,")
 
 
 class SharedOptions(Record, frozen=True, kw_only=True):
@@ -151,6 +155,7 @@ class SharedOptions(Record, frozen=True, kw_only=True):
     timeout: int | None
     ssh_common_args: str | None
     ssh_extra_args: str | None
+    become: bool
     verbose: int
     runs: Path
 
@@ -167,8 +172,9 @@ class SharedOptions(Record, frozen=True, kw_only=True):
         from raftfleet.session import RunOptions
 
         ansible = ansible_settings()
+        inventories = self.inventories
         if not localhost:
-            need_inventory(self.inventories or default_inventories(ansible))
+            inventories = need_inventory(inventories or default_inventories(ansible))
         source = click.get_current_context().get_parameter_source("runs")
         if source is not ParameterSource.DEFAULT:
             more.setdefault("keep", True)
@@ -177,7 +183,7 @@ class SharedOptions(Record, frozen=True, kw_only=True):
         passwords = given_passwords(ansible)  # before `-e @FILE` is read
         return RunOptions(
             name=name,
-            inventories=self.inventories,
+            inventories=inventories,
             cluster=self.cluster,
             runs=self.runs,
             extra_vars=extra_variables(self.extra_vars, merge=ansible.merge),
@@ -200,6 +206,7 @@ class SharedOptions(Record, frozen=True, kw_only=True):
             "ansible_timeout": self.timeout,
             "ansible_ssh_common_args": self.ssh_common_args,
             "ansible_ssh_extra_args": self.ssh_extra_args,
+            "ansible_become": self.become or None,
         }
         return {name: value for name, value in variables.items() if value is not None}
 

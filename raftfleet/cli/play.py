@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
+import msgspec
 
 from raftfleet.errors import ExitCode
 
@@ -44,7 +45,6 @@ _MAX_PROBLEMS = 15
     help="Report what would change, without changing it.",
 )
 @click.option("-D", "--diff", is_flag=True, help="Show the differences in changed files.")
-@click.option("-b", "--become", is_flag=True, help="Run tasks as another user with sudo.")
 @click.option("--become-user", help="The user that --become runs tasks as. [default: root]")
 @click.option("--become-method", type=click.Choice(["sudo"]), hidden=True, expose_value=False)
 @click.option(
@@ -73,7 +73,6 @@ def command(
     become_user: str | None,
     output: OutputOptions,
     *,
-    become: bool,
     check: bool,
     diff: bool,
     force_handlers: bool,
@@ -101,7 +100,9 @@ def command(
         return _explain(playbooks)
     from raftfleet.playbook import Options
 
-    keywords = {"become": become or None, "become_user": become_user}
+    # As in Ansible, a task's `become: false` overrides -b. It would not override the variable.
+    keywords = {"become": shared.become or None, "become_user": become_user}
+    shared = msgspec.structs.replace(shared, become=False)
     play = Options(
         tags=_split(tags),
         skip_tags=_split(skip_tags),

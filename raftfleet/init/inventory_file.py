@@ -27,6 +27,7 @@ _HEADING = """\
 #   raftfleet drill crash --plan {options}
 #
 # Omit --plan to run it. docs/guides/attach.md lists what raftfleet needs on the hosts.
+# The manual is in the directory that `raftfleet --share-dir` prints.
 all:
   children:
 """

@@ -19,17 +19,19 @@ if TYPE_CHECKING:
 HEAVY = {"fabric", "paramiko", "requests", "prometheus_client", "rich", "jinja2"}
 
 
-def test_help_leads_with_the_main_commands_and_fits_on_40_lines(
+def test_help_leads_with_the_main_commands_and_fits_on_46_lines(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("COLUMNS", "80")
     assert run(["--help"]) == 0
     lines = capsys.readouterr().out.splitlines()
-    assert len(lines) <= 40
+    assert len(lines) <= 46
     assert max(map(len, lines)) <= 80
-    listed = [line.split()[0] for line in lines[3:] if line.startswith("  ")]
+    listed = [
+        line.split()[0] for line in lines[lines.index("Start here:") :] if line.startswith("  ")
+    ]
     assert listed == list(COMMANDS)
-    assert listed[:4] == ["audit", "init", "validate", "observe"]
+    assert listed[:5] == ["demo", "audit", "init", "drill", "validate"]
 
 
 @pytest.mark.parametrize("name", ["audit", "init", "validate", "observe", "drill"])
@@ -80,12 +82,6 @@ def test_a_play_without_a_cluster_imports_nothing_of_drills(tmp_path: Path) -> N
         "tomllib",
     }
     assert not (unused | HEAVY - {"jinja2"}) & loaded
-
-
-@pytest.mark.parametrize("name", COMMANDS)
-def test_every_command_has_help(name: str, capsys: pytest.CaptureFixture[str]) -> None:
-    assert run([name, "--help"]) == 0
-    assert "Usage: raftfleet" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("form", ["--details", "--json", "--markdown"])

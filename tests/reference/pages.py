@@ -20,6 +20,7 @@ from raftfleet.checks.finding import Counter
 from raftfleet.checks.selection import SAFETY, STANDARD
 from raftfleet.cli import ALIASES as COMMAND_ALIASES
 from raftfleet.cli import root
+from raftfleet.cli.examples import example_lines
 from raftfleet.cli.option_sections import by_section
 from raftfleet.drill_names import listed_name
 from raftfleet.drills import known_variables
@@ -145,7 +146,7 @@ def commands() -> Iterator[str]:
     counts = collections.Counter(itertools.chain(*options.values()))
     shared = [option for option, count in counts.items() if count >= _SHARED_BY]
     yield "# Commands"
-    yield "`raftfleet COMMAND --help` prints the same text, and `raftfleet --version` the version. `raftfleet --share-dir` prints the directory of the bundled playbooks, roles and dashboards. See also [exit codes](exit-codes.md)."
+    yield "`raftfleet COMMAND --help` prints the same text, and `raftfleet --version` the version. `raftfleet --share-dir` prints the directory of the bundled playbooks, roles, dashboards and manual. See also [exit codes](exit-codes.md)."
     yield _index("command", {path: _summary(text) for path, text in texts.items()})
     yield "## Shared options"
     yield "Each command lists which of these options it accepts."
@@ -157,6 +158,7 @@ def commands() -> Iterator[str]:
     for path, command in by_path.items():
         yield f"## {path}"
         yield f"```text\n{_usage(path, command)}\n```"
+        yield "\n".join(["```sh", *example_lines(path), "```"])
         yield from prose(texts[path])
         yield from prose(inspect.cleandoc(command.epilog or ""))
         if specific := [option for option in options[path] if option not in shared]:
