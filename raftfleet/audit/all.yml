@@ -503,6 +503,8 @@ rules:
   binary-replaced:
     about: The node's binary was replaced or deleted after the node started.
     kind: restart
+    triggered_by: restart
+    triggered_action: check in the release notes that the versions that now run can work together, before another node restarts
     applies: not deployed and running
     when: replaced_binary
     evidence: "{{ replaced_binary }} is no longer the file that the node runs"
@@ -566,6 +568,8 @@ rules:
   pending-changes:
     about: The configuration differs from the settings of the running process.
     kind: restart
+    triggered_by: restart
+    triggered_action: check that the change is intended before another node restarts. If it is not, undo it on every node
     applies: running_settings is not none
     for_each: running_settings | list | union(next_settings | list) | sort
     when: running_settings.get(item) != next_settings.get(item)

@@ -152,6 +152,8 @@ RULE: Final = {
     "transient": "`true` if a healthy cluster can have the finding while it recovers from a fault. It then refuses a drill only if it persists for 30 s.",
     "out_now": "`true`, or a condition under which the affected nodes do not count towards the quorum now.",
     "out_after_restart": "`true`, or a condition under which the affected nodes would not return with their data after a restart or a reboot.",
+    "triggered_by": "The event after which the finding has taken effect: `restart` of an affected node, `promotion` of an affected node, or any `failover`. A drill with that event [reports the finding](../concepts/cluster-state.md#triggered-findings). The default is `restart` or `failover`, if the finding refuses it.",
+    "triggered_action": "A template that describes what to do after that event.",
     "after_drill": "`true` if the result depends on the nodes' roles. A drill then fails if the finding is new after it.",
 }
 

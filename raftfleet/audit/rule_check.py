@@ -10,7 +10,7 @@ from msgspec.structs import asdict
 from raftfleet import claims
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.marked import MarkedStr
-from raftfleet.journal.audit import AuditFinding, Evidence, Facts, Gap, Unchecked, Unknown
+from raftfleet.journal.audit import AuditFinding, Evidence, Facts, Gap, Trigger, Unchecked, Unknown
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.record import Record
 from raftfleet.systems.facts.unknown import UnknownFactError
@@ -224,6 +224,7 @@ class RuleCheck:
             for event, condition in rule.refuses.items()
             if not condition or self._is_possible(matches, condition, general)
         )
+        triggers = (Trigger(name) for name in (rule.triggered_by, *refuses) if name in {*Trigger})
         return AuditFinding(
             rule=rule.name,
             kind=rule.kind,
@@ -234,6 +235,8 @@ class RuleCheck:
             consequence=consequence,
             fix=_text(self._optional(worst, rule.fix, general) or "see the rule's reference"),
             refuses=refuses,
+            triggered_by=next(triggers, None),
+            triggered_action=_text(self._optional(worst, rule.triggered_action, general) or ""),
             fix_restarts=self._is_possible(matches, rule.fix_restarts, general),
             blocks_restarts=self._is_possible(matches, rule.blocks_restarts, general)
             if rule.blocks_restarts

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from raftfleet.errors import nearest_hint
 from raftfleet.inventory import load_yaml, mark_of
-from raftfleet.journal.audit import Gap, Hazard, Unknown
+from raftfleet.journal.audit import Gap, Hazard, Trigger, Unknown
 from raftfleet.playbook.templating.check_syntax import cached_on_disk, names_in
 from raftfleet.products import product_file
 from raftfleet.record import Record
@@ -86,6 +86,8 @@ class Rule(Record, frozen=True, kw_only=True):
     blocks_restarts: str = ""
     out_now: str = ""
     out_after_restart: str = ""
+    triggered_by: str = ""
+    triggered_action: str = ""
     transient: bool = False
     acceptable: bool = False
     out_of_scope: OutOfScope = OutOfScope()
@@ -109,7 +111,7 @@ class Rule(Record, frozen=True, kw_only=True):
     def texts(self) -> tuple[str, ...]:
         """All expressions and templates of the rule."""
         parts = (self.applies, *self.conditions, self.item, self.nodes, self.critical)
-        advice = (self.fix, self.fix_restarts, self.blocks_restarts)
+        advice = (self.fix, self.fix_restarts, self.blocks_restarts, self.triggered_action)
         harms = (*self.refuses.values(), self.out_now, self.out_after_restart)
         return (*parts, self.out_of_scope.when, self.evidence, self.consequence, *advice, *harms)
 
@@ -312,6 +314,8 @@ def _rule(rules: Section, name: str, names: Collection[str], earlier: Rule | Non
         out_now=rule.expression("out_now", of_finding),
         out_after_restart=rule.expression("out_after_restart", of_finding),
         acceptable=rule.switch("acceptable"),
+        triggered_by=rule.word("triggered_by", [*map(str, Trigger)], ""),
+        triggered_action=rule.template("triggered_action", of_finding),
         transient=rule.switch("transient"),
         after_drill=rule.switch("after_drill"),
         fix_restarts=rule.expression("fix_restarts", of_finding),

@@ -29,6 +29,7 @@ __all__ = [
     "Gap",
     "Hazard",
     "NodeSettings",
+    "Trigger",
     "Unchecked",
     "Unknown",
 ]
@@ -223,6 +224,25 @@ _ACTIONS: Final = {
 }
 
 
+class Trigger(enum.StrEnum):
+    """The events of a drill after which a finding has taken effect.
+
+    Attributes:
+        RESTART: An affected node has started again.
+        FAILOVER: Another node than before is the leader.
+        PROMOTION: An affected node has become the leader.
+    """
+
+    RESTART = "restart"
+    FAILOVER = "failover"
+    PROMOTION = "promotion"
+
+    @property
+    def hazard(self) -> Hazard:
+        """The event that a drill needs in order to cause this event."""
+        return Hazard.RESTART if self is Trigger.RESTART else Hazard.FAILOVER
+
+
 class Evidence(msgspec.Struct, frozen=True):
     """An observation that supports a finding, and the nodes on which it was made."""
 
@@ -247,6 +267,8 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
         restart_advice: The end of ``fix`` that explains how to restart nodes safely, or "". It is
             the same for all findings of a cluster.
         blocks_restarts: Whether a restart is unsafe until this finding is resolved.
+        triggered_by: The event after which a drill's verdict reports the finding.
+        triggered_action: What the user has to do after that event.
         accepted: The valid entry of `accepted_findings` that covers this finding, if any.
         note: A remark about an entry of `accepted_findings` that does not cover it.
         entry: The entry of `accepted_findings` for it, if a team can reasonably accept it.
@@ -264,6 +286,8 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
     fix_restarts: bool = False
     restart_advice: str = ""
     blocks_restarts: bool = False
+    triggered_by: Trigger | None = None
+    triggered_action: str = ""
     accepted: AcceptedFinding | None = None
     note: str = ""
     entry: str = ""

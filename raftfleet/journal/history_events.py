@@ -19,6 +19,7 @@ __all__ = [
     "HistoryUnavailable",
     "Moment",
     "RegressionOpen",
+    "RisksFound",
     "StateRecorded",
     "TimingsCompared",
 ]
@@ -44,6 +45,8 @@ class StateRecorded(Event, frozen=True, kw_only=True, tag="history.state"):
         state: The nodes' configuration and the drill's variables, as a `analysis.settings_state.State`.
         activity: The objects that shrank or disappeared while this state was read repeatedly.
         down: The nodes that ran before the drill, and have no process now.
+        rejecting: The last error of each node that served writes before the drill, and still
+            rejected them when the wait for it ended.
         absent: The nodes of the inventory that are not expected to run.
         unchecked: The reason for each audit rule that could not be evaluated on every node.
         failing_rules: The rules of which a new finding is a violation.
@@ -60,6 +63,7 @@ class StateRecorded(Event, frozen=True, kw_only=True, tag="history.state"):
     data: DataState = DataState()
     activity: tuple[Activity, ...] = ()
     down: tuple[str, ...] = ()
+    rejecting: dict[str, str] = field(default_factory=dict)
     absent: tuple[str, ...] = ()
     findings: tuple[AuditFinding, ...] = ()
     unchecked: dict[str, str] = field(default_factory=dict)
@@ -81,6 +85,12 @@ class EvictionsRead(Event, frozen=True, kw_only=True, tag="history.evictions"):
     missing: tuple[str, ...]
     before: dict[str, EvictionCounters]
     after: dict[str, EvictionCounters]
+
+
+class RisksFound(Event, frozen=True, kw_only=True, tag="audit.risks"):
+    """The audit before a drill reported findings whose effect the drill can trigger."""
+
+    findings: tuple[AuditFinding, ...]
 
 
 class FaultsPermitted(Event, frozen=True, kw_only=True, tag="audit.permitted"):

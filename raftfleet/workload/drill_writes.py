@@ -17,7 +17,7 @@ from .traffic import Rates, Traffic
 
 if TYPE_CHECKING:
     import threading
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Collection, Mapping, Sequence
 
     from raftfleet.clock import Clock
     from raftfleet.journal import ClusterState, Recorder
@@ -124,7 +124,9 @@ class DrillWrites:
         # A check that a drill lists can need the time before the fault for its evidence.
         is_plain = state.drill is not None and not (state.drill.expects or state.drill.forbids)
         ahead = is_plain and state.run_kind.controls_faults and not self.traffic.needs_baseline
-        return self.traffic.await_acknowledged(_BEFORE, _FIRST_WRITES, ahead=ahead)
+        problem = self.traffic.await_acknowledged(_BEFORE, _FIRST_WRITES, ahead=ahead)
+        self.traffic.nodes.begin(cluster.recorder.cluster_state)
+        return problem
 
     @property
     def remaining_budget(self) -> int | None:
@@ -191,6 +193,32 @@ class DrillWrites:
             return None if resumed else "no write was acknowledged"
 
         self._waits.until(unmet, "the next acknowledged write", None)
+
+    def await_serving(
+        self, since: float, timeout: float, absent: Collection[str] = ()
+    ) -> dict[str, str]:
+        """Wait until each node that served writes at first acknowledges a write sent after ``since``.
+
+        Returns the last error of each node that still rejects writes after ``timeout`` seconds.
+        """
+        traffic, recorder = self.traffic, self._cluster.recorder
+        state = recorder.cluster_state
+        if not (traffic and traffic.is_writing) or state.faults or traffic.nodes.is_outage(state):
+            return {}
+        if not (pending := {*traffic.nodes.unproven(state, since, absent)}):
+            return {}
+        traffic.write_ahead(pending)
+
+        def unmet(state: ClusterState) -> str | None:
+            # A node can miss a status poll, so only an acknowledged write ends the wait for it.
+            unproven = traffic.nodes.unproven(state, since, absent)
+            pending.difference_update({*state.live()} - {*unproven})
+            names = ", ".join(sorted(pending - {*self._down()})) if traffic.is_writing else ""
+            return f"no write through {names} was acknowledged" if names else None
+
+        if self._waits.until(unmet, "every node to serve writes again", timeout):
+            return {}
+        return traffic.nodes.rejecting(recorder.cluster_state, pending)
 
     def writing_without(self, victim: str) -> list[str]:
         """Return the available nodes other than ``victim`` through which the workload is writing."""

@@ -32,6 +32,7 @@ from .node_writer import NodeWriter
 from .rates import Rates
 from .read_back import ReadBack
 from .reader import Reader
+from .serving_nodes import ServingNodes
 from .verification import Verification
 
 if TYPE_CHECKING:
@@ -94,6 +95,7 @@ class Traffic:
     ) -> None:
         self.prefix = prefix
         self.written = WrittenKeys()
+        self.nodes = ServingNodes()
         self.companions: list[Companion] = []
         """Further clients that run and pause together with the writers."""
         self.on_pause: list[Callable[[bool], None]] = []
@@ -217,6 +219,11 @@ class Traffic:
         """Whether writers are running."""
         return self._running.is_set()
 
+    @property
+    def is_writing(self) -> bool:
+        """Whether the writers are neither paused nor stopped by `write_budget`."""
+        return self._pace not in {None, Pace.STOP}
+
     def _writer(self, name: str, kind: str, via: str, keys: Keys | None = None) -> NodeWriter:
         prefix, count = self._key_prefix(kind, via), self._rates.key_count or Registers.COUNT
         return NodeWriter(
@@ -235,6 +242,7 @@ class Traffic:
 
     def _ended(self, kind: str, write: ev.WriteEnded) -> None:
         self.written.note(kind, write)
+        self.nodes.note(write)
         if write.outcome != "ok":
             self._failed[write.via] = write.reason
         else:
@@ -328,12 +336,12 @@ class Traffic:
                     wait.met = False
                     return wait.last_seen
                 if ahead and not self._failed:
-                    self._write_ahead(short)
+                    self.write_ahead(short)
                 self._clock.wait(wakeup, min(_COUNT_INTERVAL, deadline.left))
             wait.last_seen = ""
         return None
 
-    def _write_ahead(self, vias: Collection[str]) -> None:
+    def write_ahead(self, vias: Collection[str]) -> None:
         """Send an extra write of the most frequent kind, and the first write of any other kind."""
         frequent = min(self._kinds, key=self._period)
         for writer in self._writers:
@@ -403,12 +411,12 @@ class Traffic:
         generated = self._load.remove()
         for companion in self.companions:
             self.written.add(companion.keys, "register")
-        for _ in range(_REMOVE_ATTEMPTS):
+        for turn in range(_REMOVE_ATTEMPTS):
             left = self.written.left
             live = self._live_vias()
             if not left or not live:
                 break
-            deleted = self.client.remove_all(left, live)
+            deleted = self.client.remove_all(left, live, turn=turn)
             self.written.forget(deleted)
             if self._stop.is_set() and not deleted:
                 break

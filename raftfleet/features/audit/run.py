@@ -9,8 +9,8 @@ from msgspec.structs import replace
 from raftfleet.audit import Target, collect, evaluate
 from raftfleet.drills.declaration import Declaration, with_limits
 from raftfleet.errors import UsageError, nearest_hint
-from raftfleet.journal.audit import Hazard
-from raftfleet.journal.history_events import FaultsPermitted
+from raftfleet.journal.audit import Hazard, Trigger
+from raftfleet.journal.history_events import FaultsPermitted, RisksFound
 from raftfleet.playbook.engine.interrupt import pause
 from raftfleet.project.audit_settings import accepted_findings, is_audit_enabled
 from raftfleet.project.cluster_variables import cluster_names
@@ -74,6 +74,7 @@ class AuditRun(FeatureRun):
         events = possible_events(playbook, killable=killable)
         defects, refusing = self._possible_defects(control, playbook), self._refusing(events)
         also = ["known-defects"] if defects else []
+        also += self._triggerable(self.run.audit_rules(control.system), events)
         findings = []
         if also or any(map(refusing, self.run.audit_rules(control.system).rules.values())):
             audit = self._audit(control, "", lambda rule: rule.name in also or refusing(rule))
@@ -84,6 +85,8 @@ class AuditRun(FeatureRun):
                 for f in audit.findings
                 if f.refuses and f.is_permitted
             )
+            if risks := [f for f in audit.findings if f.triggered_by and not f.is_permitted]:
+                self._events.append(RisksFound(findings=(*risks,)))
         # The usual case needs no dry run.
         if findings or (len(self.run.fleet.clusters) > 1 and can_stop_other_clusters(playbook)):
             self._refuse(findings, predicted_hazards(playbook, predict, control.cluster.names))
@@ -130,6 +133,15 @@ class AuditRun(FeatureRun):
         harmful = {event for event in Hazard if any(cause in events for cause in event.causes)}
         return lambda rule: rule.name not in ignored and not harmful.isdisjoint(rule.refuses)
 
+    def _triggerable(self, rules: RuleSet, events: Collection[Hazard]) -> list[str]:
+        """Return the rules whose findings can take effect in a drill without refusing it."""
+        triggers, ignored = {str(t) for t in Trigger if t.hazard in events}, self._ignored
+        return [
+            name
+            for name, rule in rules.rules.items()
+            if rule.triggered_by in triggers or (name in ignored and triggers & rule.refuses.keys())
+        ]
+
     def _not_ignored(self, audit: Audit) -> list[AuditFinding]:
         return [
             f
@@ -164,7 +176,8 @@ class AuditRun(FeatureRun):
             rules = rules.only(lambda rule: not (rule.out_now or rule.transient))
         with control.cluster.polling_slowly():
             audit = self._after_recovery(target, rules)
-        if risks := {e.rule: e.cause for e in audit.unchecked if rules.rules[e.rule].refuses}:
+        refusing = {rule.name for rule in rules.rules.values() if rule.refuses} - self._ignored
+        if risks := {e.rule: e.cause for e in audit.unchecked if e.rule in refusing}:
             self._events.append(RisksUnchecked(cluster=name, rules=risks))
         return audit
 

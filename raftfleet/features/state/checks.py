@@ -13,6 +13,7 @@ from raftfleet.checks.selection import enforced_checks
 
 from .comparison import new_findings
 from .result import WHOLE_STATE, StateChanges, first_and_last, in_one_line
+from .triggered import triggered_findings
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -79,6 +80,7 @@ def _survives(drill: DrillFacts) -> Iterator[Finding]:
 
 
 def _no_new_findings(drill: DrillFacts) -> Iterator[Finding]:
+    yield from triggered_findings(drill, NO_NEW_FINDINGS.name)
     if not (states := first_and_last(drill)):
         return
     (before, after), name, run = states, NO_NEW_FINDINGS.name, drill.drill.run_kind.name
@@ -126,6 +128,8 @@ CLUSTER_RESTORED = Check(
 )
 """`cluster-restored`: every node must be as healthy as before, and the user's objects as redundant.
 
+A node that served writes before the faults must serve them again.
+
 It is checked after each step of a drill, which otherwise touches no further node, and at the end of
 a drill or procedure. See [the cluster state](../concepts/cluster-state.md).
 """
@@ -159,5 +163,6 @@ NO_NEW_FINDINGS = Check(
 """`no-new-findings`: a drill causes no new finding of the audit rules that depend on roles.
 
 An example is WAL archiving that stopped with a promotion. An observed procedure also fails for any
-new critical finding. A finding that existed before does not count.
+new critical finding. A finding that existed before is a warning if the drill has
+[triggered its effect](../concepts/cluster-state.md#triggered-findings).
 """

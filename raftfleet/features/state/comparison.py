@@ -75,13 +75,16 @@ def compare_states(
         for key, name in names.items()
     ]
     # Counts change all the time, so a summary shows the changed definitions first.
-    changes = sorted(
-        renames + further[0] + changes, key=lambda change: [*Effect].index(change.effect)
-    )
+    changes = renames + further[0] + changes
     claims += further[1]
     down = [DataChange(Effect.DEGRADED, f"{node} is not running", node) for node in after.down]
-    if down:
-        claims = [Violated(HEALTH, down[0].text), *(c for c in claims if c.subject != HEALTH)]
+    rejecting = [
+        DataChange(Effect.DEGRADED, f"{node} no longer accepts writes: {error}", node)
+        for node, error in after.rejecting.items()
+    ]
+    changes = sorted(changes + rejecting, key=lambda change: [*Effect].index(change.effect))
+    if broken := down or rejecting:
+        claims = [Violated(HEALTH, broken[0].text), *(c for c in claims if c.subject != HEALTH)]
     return [*down, *(change for change in changes if change.node not in after.down)], claims
 
 

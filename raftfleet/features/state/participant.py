@@ -90,6 +90,8 @@ class StateGate(Participant):
             and reader.defines("state_log")
         )
         self._read_until = math.inf
+        self._tasks_ended = -math.inf
+        self._rejecting: dict[str, str] = {}
         self._restored_cluster = ""
         self._restored_keys: ev.RestoreRead | None = None
 
@@ -177,7 +179,11 @@ class StateGate(Participant):
         has_faults = injected(control) - self._kept_faults or control.other_clusters.has_faults
         overlaps = self._overlaps or has_faults or control.triggers.armed
         if self._touched and not (overlaps or self.obstacle):
+            since = control.now
             state = self._await_restored(Moment.GATE, self._timeout)
+            if not self._damage(state):
+                self._await_writes(since)
+                state = replace(state, rejecting=self._rejecting)
             control.waits.raise_if_interrupted()
             if damage := self._damage(state):
                 control.recorder.record(state)
@@ -194,9 +200,19 @@ class StateGate(Participant):
 
     def after_tasks(self) -> str:
         """Return why the gate has stopped the drill, or ""."""
+        self._tasks_ended = self._control.now
         return self.obstacle and Reason(
             f"it was stopped, because {self.obstacle}", Cause.GATE_CLOSED
         )
+
+    def await_recovery(self, without: str = "") -> str:
+        """Wait until every node serves writes again, once all faults have ended."""
+        if not (without or self._restored_cluster or self._drill.leaves == "down"):
+            self._await_writes(self._tasks_ended)
+        return ""
+
+    def _await_writes(self, since: float) -> None:
+        self._rejecting = self._control.writes.await_serving(since, self._timeout, self._absent)
 
     def conclude(self, *, verify: bool) -> None:
         """Record the state in which the drill leaves the cluster."""
@@ -214,6 +230,7 @@ class StateGate(Participant):
             self._timeout if verify and not self._has_timed_out else min(self._timeout, _WATCH)
         )
         state = self._await_restored(Moment.AFTER, 0 if self.obstacle else timeout)
+        state = replace(state, rejecting=self._rejecting)
         if verify:
             state = self._with_configuration(state)
         if self._stop.is_set():

@@ -128,7 +128,7 @@ def _way_back(result: StateChanges) -> str:
     if result.down:
         return f"fix the error in the log of {nodes}, and start it. Stop no other node until then"
     if nodes:
-        return f"fix this error on {nodes}, and stop no other node until its health check passes"
+        return f"fix this error on {nodes}, and stop no other node until it is healthy and accepts writes"
     return (
         "restore these replicas with the product's tools, and stop no node until they are in sync"
     )

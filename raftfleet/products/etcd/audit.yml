@@ -243,6 +243,8 @@ rules:
   config-file-changed:
     about: The file of `--config-file` was modified after the member started. etcd reads it only when it starts.
     kind: restart
+    triggered_by: restart
+    triggered_action: check that the change is intended before another node restarts. If it is not, undo it on every node
     applies: config_file_status
     when: config_file_status.changed
     evidence: "{{ config_file }} is newer than the running process"

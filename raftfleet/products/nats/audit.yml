@@ -262,6 +262,8 @@ rules:
   configuration-not-loaded:
     about: A configuration file was modified after the server last loaded it.
     kind: restart
+    triggered_by: restart
+    triggered_action: check that the change is intended before another node restarts. If it is not, undo it on every node
     applies: changed_files is not none
     out_of_scope:
       when: changed_files is none

@@ -508,6 +508,8 @@ rules:
   archive-command-unusable:
     about: A program or directory of `archive_command` is missing on a node, or PostgreSQL's user cannot use it.
     kind: role
+    triggered_by: promotion
+    triggered_action: make `archive_command` work on the new primary now, or switch back with `patronictl switchover`
     for_each: unusable | selectattr(0, 'equalto', 'archive_command') | map('last')
     evidence: "archive_command: {{ item }}"
     consequence: >-

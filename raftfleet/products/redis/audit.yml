@@ -496,6 +496,10 @@ rules:
   configuration-not-rewritable:
     about: A server cannot rewrite its configuration file, in which the Sentinels record its role.
     kind: role
+    triggered_by: failover
+    triggered_action: >-
+      restart no server yet. First remove `replicaof` from the new master's configuration or command line, and point it to that master on
+      the other servers. `raftfleet audit` prints the lasting fix
     applies: rewritten_paths is not none
     for_each: rewritten_paths or [dict(path='', writable=false)]
     item: item.path

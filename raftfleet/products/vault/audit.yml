@@ -227,6 +227,8 @@ rules:
   configuration-changed:
     about: A configuration file is newer than the node's process. Vault reloads only a few settings on SIGHUP.
     kind: restart
+    triggered_by: restart
+    triggered_action: check that the change is intended before another node restarts. If it is not, undo it on every node
     out_of_scope: *no_files
     for_each: config_paths
     item: item.path
@@ -240,6 +242,9 @@ rules:
   api-address-loopback:
     about: A node advertises a loopback address as `api_addr`.
     kind: role
+    triggered_by: promotion
+    triggered_action: >-
+      run `vault operator step-down` on the active node if another node has a correct `api_addr`, and then correct the setting
     out_of_scope: *no_files
     when: next_api_address is search('//(127[.]|localhost|\[::1\])') and address is not match('127[.]|::1$|localhost$')
     evidence: "`api_addr` is {{ next_api_address }}"

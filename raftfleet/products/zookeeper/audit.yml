@@ -280,6 +280,8 @@ rules:
   config-file-changed:
     about: zoo.cfg was modified after the server started. ZooKeeper reads it only when it starts.
     kind: restart
+    triggered_by: restart
+    triggered_action: check that the change is intended before another node restarts. If it is not, undo it on every node
     applies: config_file_status
     out_of_scope:
       when: config_file_status is none and running_settings is none

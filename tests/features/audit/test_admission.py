@@ -71,13 +71,29 @@ def test_a_node_that_the_run_has_stopped_is_left_to_the_quorum_guard(monkeypatch
 
 
 @pytest.mark.parametrize("system", system_names(()))
-def test_every_refusing_rule_is_evaluated_unless_it_is_ignored(monkeypatch, system: str) -> None:
+def test_only_rules_that_refuse_or_can_be_triggered_are_evaluated(monkeypatch, system: str) -> None:
     refusing = [name for name, rule in rules_of(system).rules.items() if rule.refuses]
     for ignored in (refusing[::2], refusing[1::2]):
         admission = Admission(monkeypatch, "Synced", system=system)
         admission.ignored = ignored
         admission.admit("raft_reboot", "raft_partition")
-        assert admission.evaluated == {*refusing} - {*ignored}
+        triggerable = {
+            name
+            for name, rule in rules_of(system).rules.items()
+            if rule.triggered_by or rule.refuses.keys() & {Hazard.RESTART, Hazard.FAILOVER}
+        }
+        assert admission.evaluated == {*refusing} - {*ignored} | triggerable
+
+
+def test_an_ignored_finding_is_recorded_for_the_verdict(monkeypatch) -> None:
+    admission, tables = Admission(monkeypatch, "Synced"), [["shop.cache", "MEMORY", 1]]
+    facts = cluster_facts("galera", *[{"engine_tables": tables}] * 3, engine_tables=tables)
+    monkeypatch.setattr(run, "collect", lambda *_: facts)
+    admission.ignored = ["memory-tables"]
+    admission.admit()
+    admission.feature.join(admission.control, MagicMock())
+    (finding,) = admission.feature.run.recorder.record.call_args.args[0].findings
+    assert (finding.rule, finding.triggered_by) == ("memory-tables", "restart")
 
 
 def test_an_accepted_finding_refuses_the_drill_unless_it_permits_faults(monkeypatch) -> None:

@@ -35,7 +35,8 @@ class Drill:
         self.story = Story().running().drill("terms-monotonic")
         self.readings, self.faults, self.record = [HEALTHY], frozenset(), self.story.record
         self.replica_data = [entry(9)] * 3
-        self.recorder = self.waits = self
+        self.recorder = self.waits = self.writes = self
+        self.rejecting = {}
         self.cluster, self.view = SimpleNamespace(names=NODES), SimpleNamespace(up=NODES)
         self.other_clusters = self.triggers = SimpleNamespace(has_faults=False, armed=())
         self.unsubscribe = self.raise_if_interrupted = self.is_set = lambda *_: None
@@ -45,6 +46,9 @@ class Drill:
 
     now = property(lambda self: self.story.now)
     cluster_state = property(lambda self: fold(self.story.journal(ended=False).events))
+
+    def await_serving(self, *_):
+        return self.rejecting
 
     def defines(self, _):
         return False
@@ -72,6 +76,8 @@ class Drill:
 
     def end(self):
         aborted = self.gate.after_tasks()
+        if not aborted:
+            self.gate.await_recovery()
         self.gate.conclude(verify=not aborted)
         journal = self.story.let(1).end(aborted=aborted).journal()
         self.judgement = judge(journal)
@@ -246,3 +252,14 @@ def test_replicas_without_a_common_position_are_reported_as_not_compared(drill) 
     drill.gate.before_fault(["n2"])
     assert drill.end() is Verdict.PASS
     assert "not compared: replicas (no two nodes were seen at one position" in drill.rows["unknown"]
+
+
+@pytest.mark.parametrize("has_further_step", [False, True])
+def test_a_healthy_node_that_rejects_writes_fails_the_drill(drill, has_further_step) -> None:
+    drill.rejecting = {"n1": "request is too large"}
+    if has_further_step:
+        with pytest.raises(TaskError, match="n1 no longer accepts writes"):
+            drill.gate.before_fault(["n2"])
+    assert (drill.end(), drill.violated) == (Verdict.FAIL, {"cluster-restored"})
+    assert "request is too large" in drill.judgement.features.halted
+    assert drill.gate.obstacle
