@@ -145,6 +145,7 @@ def command(
         options = shared.for_session(name, keep=False, read_only=True, limits=limits)
     else:
         options = shared.for_session(name, junit=output.junit, exports=exports, limits=limits)
+    options.percentiles = percentiles
     steps = steps_of(names, rounds, clean=clean, given=options.extra_vars)
     if plan:
         return _show_plan(options, steps, rehearse=live)

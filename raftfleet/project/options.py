@@ -17,6 +17,7 @@ from .raftfleet_toml import default_inventories
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from raftfleet.checks.series import PercentileLimit
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.transport import Transport
 
@@ -74,6 +75,8 @@ class RunOptions:
     exports: ExportOptions = field(default_factory=ExportOptions)
     limits: Mapping[str, TimeLimit] = field(default_factory=dict)
     """Time limits for drills, keyed by variable name, such as `max_failover` or `max_latency`."""
+    percentiles: Sequence[PercentileLimit] = ()
+    """The limits of the series to which the run belongs."""
     all_messaging: bool = False
     """Whether drills also try the messaging clients that are off by default, as `validate` does."""
     junit: Path | None = None

@@ -10,6 +10,7 @@ from raftfleet.errors import ExitCode, UsageError
 from raftfleet.messages import say
 from raftfleet.products import product_sections
 from raftfleet.project.cluster_variables import cluster_variable, has_standard_client
+from raftfleet.project.unused_settings import warn_once
 from raftfleet.session.feature_run import FeatureRun
 from raftfleet.workload.participants import Participants
 
@@ -94,7 +95,8 @@ class EndpointsRun(FeatureRun):
         from .standard_participant import StandardParticipant  # noqa: PLC0415
 
         stop = self.run.signals.stop
-        standard = StandardParticipant(client, control, drill, stop) if client else None
+        warn = partial(self._warn_of_unchecked_limit, drill)
+        standard = StandardParticipant(client, control, drill, stop, warn) if client else None
         if not endpoints:
             return standard
         return Participants(
@@ -104,11 +106,24 @@ class EndpointsRun(FeatureRun):
     def plan(self, cluster: DryRunCluster, drill: Declaration) -> Participant | None:
         """Return the planned steps of the endpoints, if the drill would write through any."""
         names = [endpoint.name for endpoint in self._endpoints]
-        if (client := self.standard_client(drill)) and not client.obstacle(self.run.fleet.nodes):
-            names.insert(0, client.name)
+        if client := self.standard_client(drill):
+            if not (obstacle := client.obstacle(self.run.fleet.nodes)):
+                names.insert(0, client.name)
+            elif drill.writes and client.is_configured(self.run.fleet.nodes):
+                self._warn_of_unchecked_limit(drill, obstacle)
         if not (names and drill.writes and cluster.system.writes):
             return None
         return PlannedEndpoints(cluster, names, keep_data=drill.keep_data)
+
+    def _warn_of_unchecked_limit(self, drill: Declaration, reason: str) -> None:
+        """Warn that the configured standard client cannot run, if a limit applies to its outage."""
+        from .result import HINT_NOT_RUN  # noqa: PLC0415 - only for endpoints
+
+        if "outage" in {*drill.stated, *(limit.what for limit in self.run.options.percentiles)}:
+            warn_once(
+                "`max_outage` cannot be checked, so the verdict cannot be PASS. "
+                f"The standard client does not run: {reason}. Next: {HINT_NOT_RUN}"
+            )
 
     def remove_residue(self, control: Control, report: Callable[[str], None]) -> Iterator[ExitCode]:
         """Delete the test keys that earlier runs wrote through client endpoints, such as a proxy.

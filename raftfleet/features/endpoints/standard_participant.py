@@ -6,16 +6,15 @@ import os
 from typing import TYPE_CHECKING
 
 from raftfleet.journal.cluster_state import ProcessState
-from raftfleet.messages import warn
 from raftfleet.systems.drivers.library import in_background
 from raftfleet.workload.participants import Participant
 
 from .events import EndpointSkipped
-from .result import HINT_NOT_RUN
 from .workload.standard_traffic import StandardTraffic
 
 if TYPE_CHECKING:
     import threading
+    from collections.abc import Callable
     from concurrent.futures import Future
 
     from raftfleet.cluster import Control
@@ -29,11 +28,20 @@ __all__ = ["StandardParticipant"]
 
 
 class StandardParticipant(Participant):
-    """Writes with the standard client for as long as the drill writes directly to the nodes."""
+    """Writes with the standard client for as long as the drill writes directly to the nodes.
+
+    ``warn`` receives the reason if the client is configured, but cannot run.
+    """
 
     def __init__(
-        self, client: StandardClient, control: Control, drill: Declaration, stop: threading.Event
+        self,
+        client: StandardClient,
+        control: Control,
+        drill: Declaration,
+        stop: threading.Event,
+        warn: Callable[[str], None],
     ) -> None:
+        self._warn = warn
         self._client, self._control, self._drill, self._stop = client, control, drill, stop
         self._is_configured = False
         self._starting: Future[str | None] | None = None
@@ -82,10 +90,8 @@ class StandardParticipant(Participant):
                     endpoint=self._client.name, reason=reason, configured=self._is_configured
                 )
             )
-            if self._is_configured and "outage" in self._drill.stated:
-                warn(
-                    f"`max_outage` cannot be checked, so this run cannot pass. The standard client does not run: {reason}. Next: {HINT_NOT_RUN}"
-                )
+            if self._is_configured:
+                self._warn(reason)
             self.close()
         elif self._through and control.writes.traffic:
             control.writes.traffic.on_pause.append(self._through.set_paused)

@@ -7,9 +7,13 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet import redaction
+from raftfleet.checks.series import PercentileLimit
 from raftfleet.errors import UsageError
 from raftfleet.features.endpoints.run import EndpointsRun
+from raftfleet.features.endpoints.standard_client import StandardClient
+from raftfleet.plan.dry_run import dry_run
 from raftfleet.project.shipped_drills import Step
+from raftfleet.project.unused_settings import warn_once
 from raftfleet.session import RunOptions, Session
 from raftfleet.shipped import shipped
 
@@ -64,3 +68,25 @@ def test_a_drill_with_an_invalid_endpoint_is_rejected_when_it_is_loaded(
     with session_with(tmp_path, settings, of_n2) as session, pytest.raises(UsageError) as raised:
         session.prepare([Step(shipped("playbooks", "crash.yml"))])
     assert expected in str(raised.value)
+
+
+@pytest.mark.parametrize(
+    ("limits", "warnings"),
+    [
+        ({"extra_vars": {"max_outage": "5s"}}, 1),
+        ({"percentiles": [PercentileLimit("outage", 50, 5, "p50 5s")]}, 1),
+        ({"percentiles": [PercentileLimit("failover", 50, 5, "p50 5s")]}, 0),
+        ({"extra_vars": {"max_outage": "5s", "raft_standard_client": False}}, 0),
+    ],
+)
+def test_the_plan_warns_of_an_outage_limit_without_its_client(
+    tmp_path, monkeypatch, capsys, limits, warnings
+) -> None:
+    warn_once.cache_clear()
+    monkeypatch.setattr(StandardClient, "_missing_library", lambda _: "its library is missing")
+    (inventory := tmp_path / "hosts.yml").write_text(
+        "raft: {hosts: {n1: {ansible_connection: local}}, vars: {raft_system: etcd, raft_standard_client: {via: n1}}}"
+    )
+    with Session(RunOptions(inventories=[inventory], keep=False, **limits)) as session:
+        list(dry_run(session, [Step(shipped("playbooks", "crash.yml"))] * 2))
+    assert capsys.readouterr().err.count("`raft_standard_client: false`") == warnings
