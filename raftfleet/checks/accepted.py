@@ -11,11 +11,15 @@ from raftfleet.journal.events import FailuresAccepted
 from .finding import Severity
 
 if TYPE_CHECKING:
-    from raftfleet.journal import Journal
+    from collections.abc import Iterable
 
+    from raftfleet.journal import Journal
+    from raftfleet.journal.events.drills import Acceptance
+
+    from .finding import Finding
     from .verdict import DrillJudgement
 
-__all__ = ["accepted_until", "suggested_entry"]
+__all__ = ["accepted_until", "covered_until", "recorded_entries", "suggested_entry"]
 
 _MOST_ITEMS: Final = 10
 _VALIDITY: Final = dt.timedelta(days=90)
@@ -32,24 +36,31 @@ def suggested_entry(now: float, **keys: str | bool | tuple[str, ...]) -> str:
     return f"{{{pairs}, reason: WHY, expires: {expires}}}"
 
 
+def recorded_entries(journal: Journal) -> tuple[Acceptance, ...]:
+    """Return the entries of `accepted_failures` at the time of a run."""
+    return tuple(entry for event in journal.of(FailuresAccepted) for entry in event.entries)
+
+
 def accepted_until(drill: DrillJudgement, journal: Journal) -> float | None:
     """Return the Unix time until which all violations of a drill are accepted.
 
     Returns None if the drill has no violation, or has one that was not accepted when it ran.
     """
-    entries = [
-        entry
-        for event in journal.of(FailuresAccepted)
-        for entry in event.entries
-        if entry.drill == drill.drill
-    ]
+    return covered_until(recorded_entries(journal), drill.drill, drill.findings, drill.ended_at)
+
+
+def covered_until(
+    entries: Iterable[Acceptance], drill: str, findings: Iterable[Finding], now: float
+) -> float | None:
+    """Return the Unix time until which entries cover all these violations, if it is after ``now``."""
+    entries = [entry for entry in entries if entry.drill == drill]
     expiries = [
         max((_end_of(e.expires) for e in entries if e.check in {"", finding.check}), default=0.0)
-        for finding in drill.findings
+        for finding in findings
         if finding.severity is Severity.VIOLATION
     ]
     until = min(expiries, default=0.0)
-    return until if until > drill.ended_at else None
+    return until if until > now else None
 
 
 def _end_of(day: dt.date) -> float:

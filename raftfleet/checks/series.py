@@ -15,6 +15,7 @@ from raftfleet.analysis.percentiles import CERTAINTY, Percentile, percentile, va
 from raftfleet.analysis.spans import longest_of
 from raftfleet.record import Record
 
+from .accepted import covered_until
 from .drill_outcomes import worst_by_drill
 from .exits_graceful import EXITS_GRACEFUL
 from .failover_in_interval import FAILOVER_IN_INTERVAL
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from raftfleet.journal.events import ClusterDescribed
+    from raftfleet.journal.events.drills import Acceptance
     from raftfleet.journal.values import Interval
 
     from .verdict import DrillJudgement
@@ -89,7 +91,8 @@ class Series(Record, frozen=True):
 
     ``stopped`` is the reason why the repetition ended early, if it did. ``brief`` is true if
     details of the runs were dropped to save memory. ``violations`` were found in runs that do not
-    count, such as an interrupted run. ``ended`` is the Unix time at which the latest run ended.
+    count, such as an interrupted run. ``ended`` is the Unix time at which the latest run ended,
+    and ``acceptances`` are the latest recorded entries of `accepted_failures`.
     """
 
     name: str
@@ -100,6 +103,7 @@ class Series(Record, frozen=True):
     brief: bool = False
     violations: tuple[Finding, ...] = ()
     ended: float = 0.0
+    acceptances: tuple[Acceptance, ...] = ()
 
     @property
     def measures(self) -> tuple[str, ...]:
@@ -154,10 +158,24 @@ class Series(Record, frozen=True):
         return tuple(self._series_findings())
 
     @property
+    def accepted(self) -> dict[str, float]:
+        """For each drill whose violations are all accepted, the Unix time at which that expires."""
+        common, findings = self.findings, dict[str, list[Finding]]()
+        for drill in (drill for run in self.runs for drill in run.judgement.drills):
+            findings.setdefault(drill.drill, [*common]).extend(drill.findings)
+        return {
+            drill: until
+            for drill in findings
+            if (until := covered_until(self.acceptances, drill, findings[drill], self.ended))
+        }
+
+    @property
     def not_passed(self) -> dict[str, Verdict]:
-        """The verdict of each drill that did not pass in every run, or in all runs together."""
-        together = Verdict.of(self.findings)
-        verdicts = [(d.drill, together) for run in self.runs for d in run.judgement.drills]
+        """The verdict of each drill that neither passed nor is completely accepted, over all runs."""
+        findings, accepted = self.findings, self.accepted
+        gaps = [finding for finding in findings if finding.severity is Severity.GAP]
+        drills = {drill.drill for run in self.runs for drill in run.judgement.drills}
+        verdicts = [(d, Verdict.of(gaps if d in accepted else findings)) for d in sorted(drills)]
         return worst_by_drill(
             [*verdicts, *(v for run in self.runs for v in run.not_passed.items())]
         )

@@ -226,9 +226,10 @@ def _explore(
     from raftfleet.explore.exploration import Exploration
     from raftfleet.explore.trials import OutOfTime, Runs, Trials, read_plan
     from raftfleet.messages import warn
+    from raftfleet.project.options import PROJECT
     from raftfleet.project.shipped_drills import Step
     from raftfleet.report.scope_text import scope_text
-    from raftfleet.results.exports import write_series_junit
+    from raftfleet.results.exports import Exports, write_series_junit
     from raftfleet.session.ctrl_c import signals_as_ctrl_c
 
     from .run_and_show import run_live, show_notices
@@ -265,6 +266,8 @@ def _explore(
             f"{error.message}\nhint: {error.hint}"
         )  # The failures found so far are still the result.
     finally:
+        if exploration.failures:  # the last run of the shrinking can have passed
+            Exports(options.exports, PROJECT).deliver_series(runs.series)
         if output.junit is not None:
             write_series_junit(runs.series, output.junit)
         _show_result(

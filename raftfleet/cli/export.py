@@ -108,7 +108,9 @@ def _export_verdicts(folder: Path, exporter: Exports) -> None:
         from raftfleet.validate.reports import export_verdicts
         from raftfleet.validate.result import Attempts, result_of
 
-        export_verdicts(result_of(folder.name, read_validation(folder), Attempts(folder)), exporter)
+        validation = read_validation(folder)
+        result = result_of(folder.name, validation, Attempts(folder))
+        export_verdicts(result, validation.drill_ids, exporter)
 
 
 def _journals(folders: Sequence[Path]) -> Iterator[Journal]:

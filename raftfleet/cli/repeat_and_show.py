@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+from functools import partial
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -55,8 +56,7 @@ def repeat_and_show(
     if resume:
         folder = continue_series(options.runs, request)
     else:
-        with Session(dataclasses.replace(options, keep=False, junit=None)) as session:
-            session.prepare(steps)  # report invalid input before the series directory is created
+        _check_input(options, steps)
         folder = begin_series(options.runs, request, clock)
     run_options = dataclasses.replace(options, runs=folder, keep=True, junit=None)
     shown = output if options.verbose else replace(output, quiet=True)
@@ -74,10 +74,11 @@ def repeat_and_show(
 
     before, began = read_series(folder), clock.monotonic()
     _warn_before(before)
-    series = before
+    series, exports = before, Exports(replace(options.exports, metrics_port=None), PROJECT)
+    export = partial(exports.deliver_series, running=True)
     try:
         with signals_as_ctrl_c():
-            for series in make_runs(folder, before, run):
+            for series in make_runs(folder, before, run, export):
                 if output.lines is None and not output.quiet:
                     each = (clock.monotonic() - began) / len(codes)
                     show_run_of_series(series, each, terminal)
@@ -91,9 +92,19 @@ def repeat_and_show(
             write_series_junit(series, output.junit)
         raise
     finally:
-        Exports(replace(options.exports, metrics_port=None), PROJECT).deliver_series(series)
+        exports.deliver_series(series)
     show_result(series, folder, output)
     return series.judgement().exit_code_after(codes)
+
+
+def _check_input(options: RunOptions, steps: Sequence[Step]) -> None:
+    """Report invalid input before the directory of the series is created."""
+    with Session(dataclasses.replace(options, keep=False, junit=None)) as session:
+        try:
+            session.prepare(steps)
+        except RaftfleetError:
+            if not session.contacted_hosts:  # otherwise the first run records and exports it
+                raise
 
 
 def _warn_before(series: Series) -> None:

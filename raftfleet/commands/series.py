@@ -14,6 +14,7 @@ import msgspec
 from msgspec.structs import replace
 
 from raftfleet.checks import Severity, Verdict, judge
+from raftfleet.checks.accepted import recorded_entries
 from raftfleet.checks.drill_outcomes import not_passed
 from raftfleet.checks.parallel import can_fork, in_parallel
 from raftfleet.checks.series import PercentileLimit, Series, SeriesRun
@@ -46,6 +47,7 @@ if TYPE_CHECKING:
     from raftfleet.checks import Finding, Judgement
     from raftfleet.clock import Clock
     from raftfleet.journal import Journal
+    from raftfleet.journal.events.drills import Acceptance
     from raftfleet.session.session import RunResult
 
 __all__ = [
@@ -133,12 +135,18 @@ def read_series(folder: Path, *, brief: bool = False) -> Series:
     return series
 
 
-def make_runs(folder: Path, series: Series, run: Callable[[Series], RunResult]) -> Iterator[Series]:
+def make_runs(
+    folder: Path,
+    series: Series,
+    run: Callable[[Series], RunResult],
+    export: Callable[[Series], None] = lambda _: None,
+) -> Iterator[Series]:
     """Call ``run`` until the series has the requested number of runs.
 
     The updated series is yielded after each run. The loop ends early if a run is interrupted. It
     also ends if a run fails before injecting any fault, because the next run would fail too, and
-    if a health probe exceeds its limit or a drill leaves damage.
+    if a health probe exceeds its limit or a drill leaves damage. ``export`` receives the series as
+    soon as a run has ended, because that run has exported only its own verdict.
     """
     _write(series, folder)
     while len(series.runs) < series.wanted:
@@ -146,6 +154,7 @@ def make_runs(folder: Path, series: Series, run: Callable[[Series], RunResult]) 
         assert result.judgement is not None  # noqa: S101 - a stored run is always evaluated
         series = _with(series, _attempt(result.journal, result.judgement))
         series = replace(series, stopped=series.stopped or result.judgement.features.halted)
+        export(series)
         _write(series, folder)
         set_latest(folder)
         _pack_previous_run(series, folder)
@@ -191,6 +200,7 @@ class _Attempt(NamedTuple):
     run: SeriesRun | str
     ended: float = 0.0
     violations: tuple[Finding, ...] = ()
+    acceptances: tuple[Acceptance, ...] = ()
 
 
 def _attempt(journal: Journal, judgement: Judgement) -> _Attempt:
@@ -200,7 +210,8 @@ def _attempt(journal: Journal, judgement: Judgement) -> _Attempt:
         for drill in (judgement.drills if isinstance(run, str) else ())
         for finding in drill.of(Severity.VIOLATION)[:1]
     )
-    return _Attempt(run, journal.events[-1].wall if journal.events else 0.0, violations)
+    ended = journal.events[-1].wall if journal.events else 0.0
+    return _Attempt(run, ended, violations, recorded_entries(journal))
 
 
 def _with(series: Series, attempt: _Attempt) -> Series:
@@ -213,7 +224,7 @@ def _with(series: Series, attempt: _Attempt) -> Series:
             run, cluster=before
         )  # share the description, which is a large part of each run's memory
     kept = run.in_brief() if series.brief else run
-    return replace(series, runs=(*series.runs, kept), stopped="")
+    return replace(series, runs=(*series.runs, kept), stopped="", acceptances=attempt.acceptances)
 
 
 def _unstamped(event: ClusterDescribed) -> ClusterDescribed:

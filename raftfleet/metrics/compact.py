@@ -29,7 +29,7 @@ REQUIRED = _names("""
     outage_counted_min_seconds outage_budget_seconds history_runs timing_regression_ratio
     raft_has_leader node_standing observer_silence_seconds run_position_seconds
     drill_position_seconds failover_counted_min_seconds failover_budget_seconds history_timings
-    drill_unverified
+    drill_unverified drill_pending_until_timestamp_seconds
 """)
 """The metrics that alerts need, or that the next push to a Pushgateway reads back."""
 _REQUIRED_TOPICS = ("Audits", "Pushgateway", "Serve")

@@ -144,6 +144,9 @@ _TABLE = {
         Metric("raftfleet_drill_accepted_until_timestamp_seconds", G, _DRILL,
                help="Unix time until which accepted_failures covers the failure of the drill's "
                     "latest run."),
+        Metric("raftfleet_drill_pending_until_timestamp_seconds", G, _DRILL,
+               help="Unix time by which the next result of a running series is due. Until then, "
+                    "its inconclusive verdict raises no alert."),
         Metric("raftfleet_drill_findings", G, (*_DRILL, "check", "severity"),
                help="Number of findings in the drill's latest run: violations, missing evidence "
                     "(gap) and warnings."),

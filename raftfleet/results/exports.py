@@ -132,18 +132,16 @@ class Exports:
 
     def deliver_verdicts(self, verdicts: RequestVerdicts) -> None:
         """Export the verdicts of a whole request, such as a series. A failure only causes a warning."""
-        if (cluster := verdicts.cluster) and verdicts.verdicts:
+        if (cluster := verdicts.cluster) and (verdicts.verdicts or verdicts.accepted):
             totals = _attempt(lambda: self.state(cluster).record_verdicts(verdicts))
             for push in self._pushes(totals, cluster, verdicts=verdicts) if totals else ():
                 _attempt(push)
 
-    def deliver_series(self, series: Series) -> None:
+    def deliver_series(self, series: Series, *, running: bool = False) -> None:
         """Export the verdict of a series, which its last run alone does not show."""
         from raftfleet.metrics.request_verdicts import RequestVerdicts  # noqa: PLC0415 - slow
-        from raftfleet.metrics.run_samples import cluster_name  # noqa: PLC0415 - slow
 
-        cluster = cluster_name(next((run.cluster for run in series.runs if run.cluster), None))
-        self.deliver_verdicts(RequestVerdicts(cluster, series.not_passed, series.ended))
+        self.deliver_verdicts(RequestVerdicts.of_series(series, running=running))
 
     def deliver_audit(self, audit: Audit) -> None:
         """Send an audit's metrics to every configured destination. A failure only causes a warning."""

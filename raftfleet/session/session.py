@@ -32,7 +32,15 @@ from raftfleet.errors import (
 )
 from raftfleet.journal import Recorder, make_run_folder, set_latest
 from raftfleet.journal.error_events import all_errors, as_event
-from raftfleet.journal.events import DrillsRequested, DrillStarted, RunAborted, RunEnded, RunStarted
+from raftfleet.journal.events import (
+    DrillsRequested,
+    DrillStarted,
+    HostConnected,
+    HostLost,
+    RunAborted,
+    RunEnded,
+    RunStarted,
+)
 from raftfleet.journal.old_formats import FORMAT
 from raftfleet.journal.run_folder import recorded_position
 from raftfleet.messages import say, warn
@@ -136,6 +144,7 @@ class Session:
         self._playing: tuple[Step, Playbook] | None = None
         self._upgrades = False
         self._owes_results = False
+        self._loaded_drills: tuple[str, ...] = ()
         self._cleanup = ExitStack()
         self.watchdogs: Mapping[str, Watchdog] = {}
         self._unsupported: Mapping[tuple[str, str], str] = {}
@@ -183,6 +192,9 @@ class Session:
 
     def _close(self, error: BaseException | None) -> None:
         if isinstance(error, RaftfleetError):
+            # The discovery of the nodes can fail before `run` has recorded the request.
+            if self.folder and self.contacted_hosts and not self.options.play.check:
+                self._record_request(self._loaded_drills)
             for problem in all_errors(error):
                 self.recorder.record(as_event(problem))
             self.recorder.record(RunEnded(exit_code=error.exit_code, reason=error.message))
@@ -206,6 +218,12 @@ class Session:
             )
         if self.options.junit is not None:
             write_junit(self.recorder.journal(), self.options.junit)
+
+    @property
+    def contacted_hosts(self) -> bool:
+        """Whether the run has tried to connect to a host."""
+        journal = self.recorder.journal()
+        return bool(journal.of(HostLost) or journal.of(HostConnected))
 
     def _deliver_unfulfilled(self) -> None:
         """Write the results of a request that an error ended, so that no earlier pass stands for it."""
@@ -289,6 +307,7 @@ class Session:
 
     def _record_request(self, drills: tuple[str, ...]) -> None:
         """Record the ids of the drills without which the run cannot pass."""
+        self._loaded_drills = ()
         if drills:
             cluster = self.fleet.cluster.name if self.fleet.cluster else ""
             self.recorder.record(DrillsRequested(drills=drills, cluster=cluster))
@@ -610,6 +629,7 @@ class Session:
     def check_variables(self, given: Mapping[str, Any], playbooks: Sequence[Playbook]) -> None:
         """Reject or warn about misspelt and misplaced variables, if the playbooks act on the cluster."""
         self._playbook_folders.update(playbook.directory for playbook in playbooks)
+        self._loaded_drills = drill_ids(playbooks)
         check_variables(self.fleet, self.options, lambda: self.features, given, playbooks)
 
     @cached_property

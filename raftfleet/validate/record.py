@@ -113,6 +113,7 @@ class Validation(msgspec.Struct, kw_only=True):
         needs_opt_in: For each drill that was left out as risky, the `--allow` values that it needs.
         failed_fast: Why `--fail-fast` started no further drill, or "".
         baseline: The earlier result that `--baseline` selected for comparison.
+        drill_ids: The ID of each drill whose playbook has another name.
     """
 
     level: str
@@ -123,6 +124,7 @@ class Validation(msgspec.Struct, kw_only=True):
     interrupted: bool = False
     failed_fast: str = ""
     baseline: Result | None = None
+    drill_ids: dict[str, str] = {}
 
 
 def blocker(plan: ClusterPlan, plans: Sequence[ClusterPlan]) -> str:

@@ -74,7 +74,7 @@ def write_reports(result: Result, folder: Path, copies: Mapping[str, Path | None
             ) from None
 
 
-def export_verdicts(result: Result, exports: Exports) -> None:
+def export_verdicts(result: Result, drill_ids: Mapping[str, str], exports: Exports) -> None:
     """Export the drills that a validation could not complete, of which many have no run to export.
 
     A cluster's problem after its last drill counts against that drill.
@@ -84,7 +84,7 @@ def export_verdicts(result: Result, exports: Exports) -> None:
         missing = [d for d in drills if d.outcome in {Outcome.NOT_RUN, Outcome.INCONCLUSIVE}]
         if cluster.problem and not missing:
             missing = drills[-1:]
-        verdicts = {drill.drill: Verdict.INCONCLUSIVE for drill in missing}
+        verdicts = {drill_ids.get(d.drill, d.drill): Verdict.INCONCLUSIVE for d in missing}
         ended = max([result.started, *(run.ended for drill in drills for run in drill.attempts)])
         exports.deliver_verdicts(RequestVerdicts(cluster.name, verdicts, ended, only_known=True))
 

@@ -26,13 +26,15 @@ __all__ = ["Selection", "SuiteDrill", "select_drills", "suite_drill"]
 class SuiteDrill(Record, frozen=True):
     """A drill that a validation can run: its name, its playbook and its `suite:` settings.
 
-    ``named`` is true if the user selected it with `--drill`.
+    ``named`` is true if the user selected it with `--drill`. ``id`` is the drill's ID, under which
+    its runs are exported. It can differ from the name of a user's playbook.
     """
 
     name: str
     path: Path
     suite: Suite
     named: bool = False
+    id: str = ""
 
     def step(self, extra_vars: Collection[str]) -> Step:
         """Return this drill's playbook with the variables from its `suite: {vars: ...}`, ready to run.
@@ -68,9 +70,8 @@ def suite_drill(name: str) -> SuiteDrill:
             f"{name} has {len(declared)} plays with the keyword `drill:`, but a validation needs exactly one",
             hint="put each drill into a playbook of its own, and pass each with `--drill`",
         )
-    return SuiteDrill(
-        path.stem, path, parse_declaration(declared[0]["drill"], mark_of(declared[0])).suite
-    )
+    drill = parse_declaration(declared[0]["drill"], mark_of(declared[0]))
+    return SuiteDrill(path.stem, path, drill.suite, id=str(drill.id))
 
 
 def select_drills(

@@ -147,7 +147,7 @@ class Validator:
                 folder, validation, evaluate, self._drill_command, fail_fast=self._request.fail_fast
             )
         result = result_of(folder.name, validation, evaluate)
-        export_verdicts(result, self._exports())
+        export_verdicts(result, validation.drill_ids, self._exports())
         return folder, msgspec.structs.replace(result, already_complete=not has_work)
 
     def _exports(self) -> Exports:
@@ -160,6 +160,7 @@ class Validator:
             clusters=self._runner.survey(self._clusters),
             options=self._fixed_options(),
             needs_opt_in=dict(self._selection.needs_opt_in),
+            drill_ids={d.name: d.id for d in self._selection.drills if d.id != d.name},
         )
         return make_run_folder(self._options.runs, "validate", self._clock), validation
 

@@ -315,6 +315,7 @@ def test_every_defined_metric_is_exported() -> None:
         "raftfleet_drill_accepted_until_timestamp_seconds",
         "raftfleet_drill_censored_failovers",
         "raftfleet_drill_due_timestamp_seconds",
+        "raftfleet_drill_pending_until_timestamp_seconds",
         "raftfleet_drill_run",
         "raftfleet_drill_run_start_timestamp_seconds",
         "raftfleet_drill_run_timing_seconds",

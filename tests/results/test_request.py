@@ -6,10 +6,13 @@ import datetime as dt
 import io
 import os
 import re
+import socket
 import xml.etree.ElementTree as ET
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
+from unittest.mock import Mock
 
+import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from msgspec.structs import replace
@@ -18,7 +21,7 @@ from raftfleet.checks import Verdict, judge
 from raftfleet.checks.series import PercentileLimit
 from raftfleet.clock import SystemClock
 from raftfleet.commands.series import Request, begin_series, read_series
-from raftfleet.errors import ExitCode
+from raftfleet.errors import ExitCode, TaskError
 from raftfleet.journal import Journal, read_journal
 from raftfleet.journal import events as ev
 from raftfleet.journal.codec import encode
@@ -35,14 +38,13 @@ from raftfleet.report.summary_json import judgement_json, series_json
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.results.exports import Exports
 from raftfleet.results.outcome import write_results
+from raftfleet.session import RunOptions, Session
 from raftfleet.validate import reports
 from raftfleet.validate.record import Attempt, ClusterPlan, PlannedDrill, Validation
 from raftfleet.validate.result import Attempts, result_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-
-    import pytest
 
 SCALE = 20 if os.environ.get("RAFTFLEET_SOAK") else 1
 STORED = read_journal(Path(__file__).parents[1] / "compatibility/run")
@@ -188,6 +190,7 @@ def test_the_outputs_of_a_series_agree(
 
 @settings(max_examples=4 * SCALE, deadline=None)
 @given(variant=VARIANTS, reached=st.booleans())
+@example(variant=Variant(), reached=False)
 @example(variant=Variant(slow=True, accepted=True), reached=True)
 @example(
     variant=Variant(cut=-30, code=ExitCode.TASK_FAILED, slow=True, accepted=True), reached=True
@@ -198,18 +201,21 @@ def test_the_outputs_of_a_validation_agree(
     folder, exports = after_a_pass(tmp_path_factory)
     attempts = [Attempt(variant.store(folder, 1, exports).run)] if reached else []
     drills = [
-        PlannedDrill(name=DRILL, attempts=attempts),
+        PlannedDrill(name="mine", attempts=attempts),
         PlannedDrill(name="reboot", inapplicable="no root"),
     ]
     plan = ClusterPlan(
-        name=CLUSTER, product="etcd", drills=drills, accepted=(ACCEPTED,) * variant.accepted
+        name=CLUSTER,
+        product="etcd",
+        drills=drills,
+        accepted=(replace(ACCEPTED, drill="mine"),) * variant.accepted,
     )
     result = result_of(
         "validation",
         Validation(level="quick", started=STARTED.wall, clusters=[plan]),
         Attempts(folder),
     )
-    reports.export_verdicts(result, exports)
+    reports.export_verdicts(result, {"mine": DRILL}, exports)
     assert {
         first_verdict(reports.as_markdown(result)),
         first_verdict(reports.as_html(result)),
@@ -246,6 +252,58 @@ def test_an_exceeded_percentile_is_exported_until_the_drill_passes(
     Variant().store(folder, 7, exports)
     exports.deliver_series(series)
     assert alerted(folder) is Verdict.PASS
+
+
+def test_an_acceptance_covers_the_percentile_of_its_check_but_no_missing_run(
+    tmp_path_factory: pytest.TempPathFactory,
+) -> None:
+    folder, exports = after_a_pass(tmp_path_factory)
+    runs = begin_series(folder / "runs", Request(drills=DRILL, times=5, words={}), SystemClock())
+    Variant(accepted=True).store(runs, 1, exports)
+    series = read_series(runs)
+    for what, wanted, verdict in [
+        ("failover", 5, Verdict.PASS),
+        ("failover", 6, Verdict.INCONCLUSIVE),
+        ("outage", 5, Verdict.FAIL),
+    ]:
+        limits = (PercentileLimit(what, 50, 0.01, "p50 10ms"),)
+        exports.deliver_series(replace(series, runs=series.runs * 5, wanted=wanted, limits=limits))
+        assert alerted(folder) is verdict
+
+
+def test_a_series_is_inconclusive_until_its_last_run(
+    tmp_path_factory: pytest.TempPathFactory,
+) -> None:
+    folder, exports = after_a_pass(tmp_path_factory)
+    runs = begin_series(folder / "runs", Request(drills=DRILL, times=2, words={}), SystemClock())
+
+    def exported(*, running: bool) -> tuple[Verdict, bool]:
+        exports.deliver_series(read_series(runs), running=running)
+        text = (folder / f"raftfleet-{CLUSTER}.prom").read_text()
+        return alerted(folder), "\nraftfleet_drill_pending_until" in text
+
+    Variant().store(runs, 1, exports)
+    for running in (True, False, True):
+        assert exported(running=running) == (Verdict.INCONCLUSIVE, running)
+    Variant().store(runs, 2, exports)
+    assert exported(running=True) == (Verdict.PASS, False)
+
+
+def test_a_drill_whose_nodes_cannot_be_discovered_is_exported(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("raftfleet.cluster.find_setup", Mock(side_effect=TaskError("no unit")))
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        host = {"ansible_host": "127.0.0.1", "ansible_port": closed.getsockname()[1]}
+        variables = {"raft_system": "etcd", "raft_cluster": CLUSTER, "raft_service": "etcd"}
+        Path("hosts.yml").write_text(str({"raft": {"hosts": {"n1": host}, "vars": variables}}))
+        exports = ExportOptions(textfile_dir=tmp_path)
+        options = RunOptions(inventories=[Path("hosts.yml")], exports=exports, retry=False)
+        with pytest.raises(TaskError), Session(options) as session:
+            session.drill("crash")
+    assert alerted(tmp_path) is Verdict.INCONCLUSIVE
 
 
 def test_a_pass_without_verified_writes_is_marked() -> None:

@@ -43,6 +43,7 @@ groups:
         expr: |
           max without (instance, job) (raftfleet_drill_verdict{verdict="inconclusive"}) == 1
           unless ignoring (verdict) cluster_drill:raftfleet_drill_muted:group
+          unless on (cluster, drill) raftfleet_drill_pending_until_timestamp_seconds > time()
         labels:
           severity: warning
         annotations:

@@ -197,6 +197,15 @@ tests:
       - {expr: ALERTS, eval_time: 0m}
       - {expr: count(ALERTS), eval_time: 2m, exp_samples: [{value: 3}]}
 
+  - name: an incomplete series fires only once its next result is overdue
+    interval: 1m
+    input_series:
+      - {series: 'raftfleet_drill_verdict{cluster="raft",drill="crash",verdict="inconclusive"}', values: 1x3}
+      - {series: 'raftfleet_drill_pending_until_timestamp_seconds{cluster="raft",drill="crash"}', values: 90x3}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 1m}
+      - {expr: count(ALERTS), eval_time: 2m, exp_samples: [{value: 1}]}
+
   - name: a failed observation fires for four days, and is never stale
     interval: 1m
     input_series:
