@@ -8,17 +8,11 @@ from __future__ import annotations
 
 import json
 import lzma
-import tempfile
-import xml.etree.ElementTree as ET
 from pathlib import Path
 from typing import Any
 
 from raftfleet.checks import judge
-from raftfleet.journal import read_journal
-from raftfleet.metrics import run_metrics
-from raftfleet.metrics.textfile import write_textfile
-from raftfleet.report import junit_xml
-from raftfleet.report.summary_json import judgement_json
+from tests.stored_runs.results import exported, load
 
 BASELINE = Path(__file__).parent / "baseline"
 NAMES = sorted(path.name.removesuffix(".jsonl.xz") for path in BASELINE.glob("*.jsonl.xz"))
@@ -26,23 +20,8 @@ NAMES = sorted(path.name.removesuffix(".jsonl.xz") for path in BASELINE.glob("*.
 
 def derive(name: str) -> dict[str, Any]:
     """Return the JSON summary, the JUnit outcomes and the metrics of a stored journal."""
-    with tempfile.TemporaryDirectory() as folder:
-        file = Path(folder, "journal.jsonl")
-        file.write_bytes(lzma.decompress((BASELINE / f"{name}.jsonl.xz").read_bytes()))
-        journal = read_journal(file)
-        judgement = judge(journal)
-        metrics = write_textfile(
-            run_metrics(judgement, journal), Path(folder, "m.prom")
-        ).read_text()
-    samples = (line.rpartition(" ") for line in metrics.splitlines() if line[0] != "#")
-    return {
-        "summary": json.loads(json.dumps(judgement_json(judgement))),
-        "junit": {
-            f"{case.get('classname')} {case.get('name')}": [child.tag for child in case]
-            for case in ET.fromstring(junit_xml(journal)).iter("testcase")
-        },
-        "metrics": {series: value for series, _, value in samples if "_build_info" not in series},
-    }
+    journal = load(BASELINE / f"{name}.jsonl.xz")
+    return exported(judge(journal), journal)
 
 
 def recorded(name: str) -> Any:

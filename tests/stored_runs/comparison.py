@@ -1,0 +1,62 @@
+"""Finds the stored journals, judges them with a revision of raftfleet, and compares results."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+import tempfile
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+REPOSITORY = Path(__file__).parents[2]
+_SHIPPED = ("raftfleet", "config", "inventory", "playbooks", "roles", "pyproject.toml")
+_ABSENT = "(absent)"
+
+
+def journals_in(path: Path) -> list[Path]:
+    """Return the journals in a directory and below it. Other JSON Lines files are left out."""
+    return sorted(
+        file.resolve()
+        for file in ([path] if path.is_file() else path.rglob("*.jsonl*"))
+        if file.name.startswith("journal.") or file.parent.name.endswith(("journals", "baseline"))
+    )
+
+
+@contextmanager
+def source_of(revision: str | None) -> Iterator[Path]:
+    """Provide a directory with the source of a git revision, or the work tree for None."""
+    if revision is None:
+        yield REPOSITORY
+        return
+    archive = subprocess.check_output(["git", "archive", revision, *_SHIPPED], cwd=REPOSITORY)
+    with tempfile.TemporaryDirectory(prefix="raftfleet-revision-") as folder:
+        subprocess.run(["tar", "-xC", folder], input=archive, check=True)
+        yield Path(folder)
+
+
+def judged_by(source: Path, journals: list[Path]) -> list[dict[str, Any]]:
+    """Return each journal's results according to the package `raftfleet` in ``source``."""
+    output = subprocess.check_output(
+        [sys.executable, "-P", Path(__file__).with_name("results.py")],
+        input="".join(f"{journal}\n" for journal in journals),
+        env=os.environ | {"PYTHONPATH": str(source), "PYTHONHASHSEED": "0", "COLUMNS": "80"},
+        text=True,
+    )
+    return [json.loads(line) for line in output.splitlines()]
+
+
+def differences(old: Any, new: Any, path: str = "") -> Iterator[str]:
+    """Yield a line for each value that differs between two JSON documents."""
+    if isinstance(old, list) and isinstance(new, list):
+        old, new = dict(enumerate(old)), dict(enumerate(new))
+    if isinstance(old, dict) and isinstance(new, dict):
+        for key in old | new:
+            yield from differences(old.get(key, _ABSENT), new.get(key, _ABSENT), f"{path}/{key}")
+    elif old != new:
+        yield f"{path[1:]}: {old} -> {new}"
