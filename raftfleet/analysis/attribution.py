@@ -2,7 +2,8 @@
 
 A fault loses data by rolling back or diverging from the replicated log, whereas a client deletes
 through that log. A marker that follows the data in the log rules out a rollback. A replica that no
-fault has affected rules out a defective restart or snapshot.
+fault has affected rules out a defective restart or snapshot, and so does a client's request in a
+server log.
 """
 
 from __future__ import annotations
@@ -50,7 +51,13 @@ class Attribution:
 
     def _doubts_about(self, key: Key) -> Iterator[str]:
         (kind, name), old, replicas = key, self._old.get(key), self._evidence.replicas
+        if self._is_logged(key):
+            return
         for log in (replica.log for replica in replicas.values()):
+            if kind not in log.kinds and log.deletion_lines:
+                yield "no server log has a client's request that explains it"
+            if log.is_metadata and key in self._new:
+                yield "the metadata log does not protect its contents"
             if kind not in log.kinds or name in log.unlogged:
                 yield "the replicated log does not protect it"
             if log.drops_empty and old and old.count != 0 and not old.durable:
@@ -67,6 +74,20 @@ class Attribution:
         for node, replica in () if self._is_recorded(key) else replicas.items():
             if key not in self._lost[node] and key not in replica.consistent:
                 yield f"{node} does not confirm the deletion"
+
+    def _is_logged(self, key: Key) -> bool:
+        """Return whether a client's request in a server log accounts for the whole loss."""
+        old, new = self._old.get(key), self._new.get(key)
+        positions = [
+            entry.position for entry in self._evidence.logged if old and entry.concerns(old)
+        ]
+        if not (old and positions):
+            return False
+        if not new or new.identity != old.identity:
+            return 0 in positions
+        if old.position is None or new.position is None or new.count is None:
+            return False
+        return new.position >= old.position and new.position - new.count <= max(positions)
 
     def _holders(self, key: Key) -> set[str]:
         """Return the nodes that had an object, or no node if it was listed for the whole cluster."""

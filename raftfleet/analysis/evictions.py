@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
+from raftfleet.journal.deletions import EvictionCounters
 from raftfleet.journal.history_events import EvictionsRead
 
 if TYPE_CHECKING:
     from .window import Window
 
 __all__ = ["evicted_keys", "eviction_policy"]
+
+_AT_START: Final = EvictionCounters(policy="", process="", evicted=0)
 
 
 def eviction_policy(window: Window) -> str:
@@ -25,15 +28,18 @@ def evicted_keys(window: Window) -> dict[int, frozenset[str]]:
 
 def _policy(reading: EvictionsRead) -> str:
     """Return the policy if the counters show enough evictions, and no other cause of a loss."""
-    evicted, is_partial, policy = 0, False, ""
-    for node, old in reading.before.items():
-        new = reading.after.get(node)
-        is_same = new is not None and new.process == old.process
-        is_partial |= old.evicted > 0 and not is_same  # its last evictions were not counted
-        if new is None:
-            continue
-        if new.flushes != (old.flushes if is_same else 0) or (new.replaced_data and not is_same):
+    first = {old.process: old for old in reading.before.values()}
+    evicted, expired, policy = reading.uncounted, 0, ""
+    for new in (*reading.ended, *reading.after.values()):
+        old = first.get(new.process, _AT_START)
+        if new.flushes != old.flushes or (new.replaced_data and old is _AT_START):
             return ""
-        if (count := new.evicted - (old.evicted if is_same else 0)) > 0:
-            evicted, policy = evicted + count, new.policy
-    return policy if is_partial or evicted >= len(reading.missing) else ""
+        expired += new.expired - old.expired
+        if new.evicted > old.evicted:
+            evicted, policy = evicted + new.evicted - old.evicted, new.policy
+    had, has = (
+        max((c.keys for c in nodes.values()), default=0) for nodes in (first, reading.after)
+    )
+    # A busy cache evicts more keys than a drill writes, so its other keys have to be accounted for too.
+    has_shrunk = 2 * (had - has - evicted - expired) > had
+    return policy if evicted >= len(reading.missing) and not has_shrunk else ""

@@ -110,11 +110,31 @@ facts:
   state_log:
     about: The data that shares a replicated log with the test writes. If it is none, no deletion is attributed to a client.
     value: none
-  state_hooks:
-    about: The settings of the node's unit that run commands of the user. A drill reads them after an apparent loss.
+  state_launchers:
+    about: >-
+      The names of the vendor's start and stop `scripts`. Such a script counts as the user's if it matches `clients`, an extended regular
+      expression for the commands that can delete data.
+    value: "{'scripts': [], 'clients': ''}"
+  state_unit:
+    secret: true
     applies: supervisor == 'systemd'
-    command: unit=$(systemctl cat -- {{ service | quote }}) && printf '%s\n' "$unit"
-    value: Hooks.in_unit(answer, deployed) if status == 0 else undef('cannot read the unit')
+    command: {file: start_files.sh, with: {unit: service}}
+    value: Hooks.unit_commands(answer, is_provided=deployed or answer is search('(?m)^packaged$')) if status == 0 else undef('cannot read the unit')
+  state_unit_files:
+    applies: state_unit
+    command: {file: start_files.sh, with: {words: "Hooks.candidates(state_unit | map('last') | list)", clients: state_launchers.clients}}
+  state_image_files:
+    applies: not deployed and container_command
+    in_container: true
+    command:
+      file: start_files.sh
+      with: {words: "Hooks.candidates([container_command | join(' ')])", clients: state_launchers.clients, in_image: "'yes'"}
+  state_entrypoint:
+    applies: state_image_files is not none
+    value: Hooks.wrappers("the container's command", container_command | join(' '), state_image_files, state_launchers.scripts)
+  state_hooks:
+    about: The user's hooks and wrapper scripts that start or stop the node. A drill reads them after an apparent loss.
+    value: Hooks.in_unit(state_unit or [], state_unit_files, state_launchers.scripts) + (state_entrypoint or [])
   state_eviction:
     about: The node's eviction counters. It is none unless the node is configured to evict keys that have no TTL.
     value: none

@@ -49,11 +49,23 @@ STATE: Final = ("health", "objects", "replica_data")
 DEFINITIONS: Final = ("state_accounts", "state_schema", "state_lists", "state_omissions")
 """The further facts of a cluster state, which an audit does not read."""
 
-EVIDENCE: Final = ("state_log", "state_hooks", "state_eviction")
+EVIDENCE: Final = (
+    "state_log",
+    "state_launchers",
+    "state_unit",
+    "state_unit_files",
+    "state_image_files",
+    "state_entrypoint",
+    "state_hooks",
+    "state_eviction",
+)
 """The facts with which a drill determines why data is missing. An audit does not read them."""
 
 LOG: Final = {
     "kinds": "The kinds of objects and accounts that share one ordered log with the test writes, including `sequence`. Each node must list them, and serve the test keys, from its local data.",
+    "is_metadata": "`true` if that log records only which objects exist, and not their contents.",
+    "markers": "The names of the drills' objects in the node's copy of that log, such as their topics. They replace the test keys as evidence.",
+    "deletion_lines": "For further kinds, a regular expression for the line in the server log that only a client's deletion causes. Its group `name` has the names, separated by a comma and a space. If only the oldest items were deleted, its group `position` has the first remaining position.",
     "unlogged": "The names of the objects whose items are not in that log.",
     "drops_empty": "`true` if the product can remove an object together with its last expiring item.",
     "has_seeded": "`true` if running nodes can have replaced their data with a copy from the node's current process.",
@@ -63,8 +75,10 @@ LOG: Final = {
 
 EVICTION: Final = {
     "policy": "The setting that allows the node to evict any key. Required.",
-    "process": "A text that changes when a restart resets the counters. Required.",
+    "process": "A text that is unique to the process, whose counters start at 0. Required.",
     "evicted": "The number of keys that the node has evicted. Required.",
+    "expired": "The number of keys that have expired.",
+    "keys": "The number of keys that the node has.",
     "flushes": "The number of commands that have emptied a database.",
     "replaced_data": "`true` if the process can have started without its latest data, and the other nodes have followed it since.",
 }
@@ -252,6 +266,7 @@ PROCESS_FACTS: Final = {
     "next_arguments": "The command line of the next start.",
     "next_options": "Its options by name.",
     "next_environment": "The environment variables that the supervisor sets at the next start.",
+    "container_command": "The command line of the node's container. It is empty without a container, and if it runs the server directly.",
     "folder": "The working directory of the process.",
     "files": "The content of each configuration file that the next start reads, by path.",
     "missing_files": "The configuration files that are named but do not exist.",

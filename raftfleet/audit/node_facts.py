@@ -24,6 +24,7 @@ from raftfleet.systems.described.client import NodeClient, response_variables
 from raftfleet.systems.described.config_formats import options_in, parse_config
 from raftfleet.systems.described.responses import ResponseVariables
 from raftfleet.systems.described.settings import settings_of
+from raftfleet.systems.facts.hooks import is_script_host
 from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
 from raftfleet.systems.protocol import AccessError
 from raftfleet.systems.queries import ProgramQuery, Response
@@ -283,6 +284,8 @@ class NodeFacts:
         arguments = list(running.arguments) if running else []
         if len([word for word in arguments if word.strip()]) == 1:  # it has replaced its title
             arguments = arguments[0].split()
+        is_direct = arguments[:1] == [*planned.started_with[:1]] and not is_script_host(arguments)
+        is_wrapped = host.is_in_container(self._shell) and not is_direct
         facts: dict[str, Any] = {
             "arguments": arguments,
             "options": options_in(arguments),
@@ -290,6 +293,7 @@ class NodeFacts:
             "next_arguments": list(planned.arguments),
             "next_options": options_in(planned.arguments),
             "next_environment": dict(planned.environment),
+            "container_command": [*planned.started_with] if is_wrapped else [],
             "folder": planned.folder,
             "files": dict(planned.files),
             "missing_files": [],

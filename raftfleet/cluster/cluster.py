@@ -635,6 +635,10 @@ class Cluster:
         on_each(names or self.names, remember)
         return sorted(full)
 
+    def uncollected_log(self, name: str) -> str:
+        """Return the readable part of a node's new log lines, without recording them."""
+        return self._logs[name].uncollected().decode(errors="replace")
+
     def logged_problems(self) -> list[LogTally]:
         """Return the lines that indicate a defect and were logged since the previous call.
 

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import os
 import time
 from contextlib import contextmanager, suppress
+from functools import partial
 from typing import TYPE_CHECKING, Final, Protocol, runtime_checkable
 
 from raftfleet.cluster import is_setup_missing
 from raftfleet.errors import TaskError
 from raftfleet.journal import lag
 from raftfleet.journal.cleanup_events import SetupReplaced
+from raftfleet.journal.events import UndoIncomplete
 from raftfleet.systems.protocol import AccessError
 
 from .convergence import CONVERGES_WITHIN
@@ -20,7 +23,7 @@ if TYPE_CHECKING:
     from raftfleet.cluster import Control
     from raftfleet.systems.protocol import Access
 
-__all__ = ["set_up"]
+__all__ = ["marker_object", "set_up"]
 
 _TIMEOUT: Final = 5.0
 _PATIENCE: Final = 20.0
@@ -42,6 +45,46 @@ class _Replaceable(Protocol):
 
     def remove(self, at: Access, *, timeout: float) -> None:
         """Delete the resource."""
+
+
+@runtime_checkable
+class _Marking(Protocol):
+    """A `Setup` that can also write to the product's metadata log."""
+
+    has_marker: bool
+
+    def create_marker(self, at: Access, nodes: int, key: str, *, timeout: float) -> None:
+        """Create an empty object that contains the unique text ``key``."""
+
+    def remove_marker(self, at: Access, *, timeout: float) -> None:
+        """Delete that object, if it exists."""
+
+
+@contextmanager
+def marker_object(control: Control) -> Iterator[str]:
+    """Keep a new object in the metadata log during a `with` block. Yield its key, or "" without one."""
+    setup, key = control.system.setup, f"raftfleet-marker-{os.urandom(3).hex()}"
+    if not (isinstance(setup, _Marking) and setup.has_marker and control.view.up):
+        yield ""
+        return
+    access = control.cluster.access(min(control.view.up))
+    remove = partial(setup.remove_marker, timeout=_TIMEOUT)
+    try:
+        remove(access)  # the residue of an interrupted run
+    except AccessError:  # a new object could not be removed either
+        yield ""
+        return
+    try:
+        try:
+            setup.create_marker(access, len(control.nodes), key, timeout=_TIMEOUT)
+        except AccessError:
+            key = ""
+        yield key
+    finally:
+        try:
+            _until_done(control, "remove the marker object, which the next drill replaces", remove)
+        except TaskError as error:
+            control.recorder.record(UndoIncomplete(text=error.message))
 
 
 @contextmanager

@@ -2,11 +2,21 @@
 
 from __future__ import annotations
 
-from typing import TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
 
 import msgspec
 
-__all__ = ["DeletionEvidence", "EvictionCounters", "Key", "ReplicaEvidence", "ReplicatedLog"]
+if TYPE_CHECKING:
+    from .user_data import DataObject
+
+__all__ = [
+    "DeletionEvidence",
+    "EvictionCounters",
+    "Key",
+    "LoggedDeletion",
+    "ReplicaEvidence",
+    "ReplicatedLog",
+]
 
 Key: TypeAlias = tuple[str, str]
 """The kind and the name of an object, an account or a sequence."""
@@ -20,6 +30,21 @@ class ReplicatedLog(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tru
     drops_empty: bool = False
     has_seeded: bool = False
     callbacks: tuple[str, ...] = ()
+    is_metadata: bool = False
+    markers: tuple[str, ...] | None = None
+    deletion_lines: dict[str, str] = {}
+
+
+class LoggedDeletion(msgspec.Struct, frozen=True, array_like=True, order=True):
+    """A client's request in a server log. It deleted the items before ``position``, or with 0 the object."""
+
+    kind: str
+    name: str
+    position: int = 0
+
+    def concerns(self, entry: DataObject) -> bool:
+        """Return whether it names an object, which can be the part `NAME/PARENT` of a larger object."""
+        return entry.kind == self.kind and entry.name in {self.name, f"{self.name}/{entry.parent}"}
 
 
 class ReplicaEvidence(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -51,14 +76,16 @@ class DeletionEvidence(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=
     """The readings that follow an apparent loss.
 
     Attributes:
-        marker: A key that was written once, after the first state and before the first fault.
-        commands: The user's own tasks that the drill has run.
+        marker: The name of a test key or test object that was created once, after the first state and before the first fault.
+        commands: The user's own tasks that the drill has run, and the hooks of nodes without data.
         replicas: An entry for each node that is expected to have current data.
+        logged: The clients' requests in the server logs that concern the apparent losses.
     """
 
     marker: str = ""
     commands: tuple[str, ...] = ()
     replicas: dict[str, ReplicaEvidence] = {}
+    logged: tuple[LoggedDeletion, ...] = ()
 
 
 class EvictionCounters(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -69,3 +96,5 @@ class EvictionCounters(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=
     evicted: int
     flushes: int = 0
     replaced_data: bool = False
+    keys: int = 0
+    expired: int = 0

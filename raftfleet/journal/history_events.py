@@ -78,13 +78,17 @@ class StateRecorded(Event, frozen=True, kw_only=True, tag="history.state"):
 class EvictionsRead(Event, frozen=True, kw_only=True, tag="history.evictions"):
     """The counters of the nodes that can evict any key, before the first write and after a read-back.
 
-    ``missing`` has the test keys that no node had at the end of that ``round``.
+    ``missing`` has the test keys that no node had at the end of that ``round``. ``ended`` has the
+    last sample of each process that no longer responds. ``uncounted`` estimates the most keys that
+    these processes can have evicted after their last samples.
     """
 
     round: int
     missing: tuple[str, ...]
     before: dict[str, EvictionCounters]
     after: dict[str, EvictionCounters]
+    ended: tuple[EvictionCounters, ...] = ()
+    uncounted: int = 0
 
 
 class RisksFound(Event, frozen=True, kw_only=True, tag="audit.risks"):

@@ -244,6 +244,23 @@ class NodeLogs:
             parts.append(download_file(self._shell, path, start, file.size, _LATEST, deadline).text)
         return self._system.redact(b"\n".join(parts))
 
+    def uncollected(self) -> bytes:
+        """Return the readable part of the lines that `collect` would fetch now."""
+        if self._scanned is None:  # older lines cannot be told apart
+            return b""
+        shell, limit, deadline, parts = self._shell, self._max_size, self._deadline(), []
+        with suppress(RaftfleetError):
+            if self._output_supervisor and self._since:
+                printed = download_output(shell, self._since, limit, deadline)
+                parts.append(_text_of(_output_lines(self._output_supervisor, printed.text)))
+            listing = self._list()
+            rotated = (file for file in listing.beside.values() if file.inode in self._read)
+            for file in dict.fromkeys((*listing.files, *rotated)):
+                old, path = self._read.get(file.inode), self.node.home / file.path
+                start = old.size if old and old.size <= file.size and file.begins_as(old) else 0
+                parts.append(download_file(shell, path, start, file.size, limit, deadline).text)
+        return b"\n".join(parts)
+
     def new_problems(self) -> list[ev.LogTally]:
         """Return the new lines of the log files that indicate a defect, without recording them.
 

@@ -2,27 +2,64 @@
 
 from __future__ import annotations
 
+import threading
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal.events import StoreRead
 from raftfleet.journal.history_events import EvictionsRead
+from raftfleet.threads import ThreadPool
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from raftfleet.journal import Recorder
+    from raftfleet.journal.deletions import EvictionCounters
 
     from .reader import StateReader
 
 __all__ = ["EvictionRecorder"]
 
 _BATCH: Final = 25
+_PERIOD: Final = 1.0
 
 
 class EvictionRecorder:
-    """Reads the eviction counters before the first write, and after each read-back."""
+    """Reads the eviction counters from the first write to the last read-back."""
 
     def __init__(self, reader: StateReader, recorder: Recorder) -> None:
         self._reader, self._recorder = reader, recorder
         self._before = reader.evictions()
+        self._latest = {counters.process: counters for counters in self._before.values()}
+        self._largest_step = dict.fromkeys(self._latest, 0)
+        self._lock = threading.Lock()
+
+    @contextmanager
+    def sampling(self) -> Iterator[None]:
+        """Sample the counters in the background, because a restart resets them."""
+        done = threading.Event()
+
+        def repeat() -> None:
+            while self._before and not done.wait(_PERIOD):
+                self.sample()
+
+        with ThreadPool(1, "evictions") as pool:
+            pool.submit(repeat)
+            try:
+                yield
+            finally:
+                done.set()
+
+    def sample(self) -> dict[str, EvictionCounters]:
+        """Return each node's counters, and keep them as the latest of its process."""
+        with self._lock:
+            sample = self._reader.evictions()
+            for new in sample.values():
+                old = self._latest.get(new.process)
+                step = new.evicted - (old.evicted if old else 0)
+                self._largest_step[new.process] = max(step, self._largest_step.get(new.process, 0))
+                self._latest[new.process] = new
+            return sample
 
     def after_read_back(self, since: float) -> None:
         """Record the counters, and the keys that no node has any longer."""
@@ -42,11 +79,15 @@ class EvictionRecorder:
                     self._reader.missing_keys(node, present[start : start + _BATCH]) or ()
                 )
             keys &= absent
+        after = self.sample()
+        ended = sorted({*self._latest} - {counters.process for counters in after.values()})
         self._recorder.record(
             EvictionsRead(
                 round=reads[0].round,
                 missing=tuple(sorted(keys)),
                 before=self._before,
-                after=self._reader.evictions(),
+                after=after,
+                ended=tuple(self._latest[process] for process in ended),
+                uncounted=2 * sum(self._largest_step[process] for process in ended),
             )
         )

@@ -2,26 +2,28 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from raftfleet.features.messaging.events import DeliveryChecked, MessagingDescribed
 from raftfleet.journal import events as ev
-from raftfleet.journal.deletions import DeletionEvidence
+from raftfleet.journal.deletions import DeletionEvidence, LoggedDeletion
 from raftfleet.plan.dry_run_cluster import is_predictable
 
 from .comparison import apparent_losses
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Collection, Iterator, Mapping
 
-    from raftfleet.journal.deletions import Key
+    from raftfleet.journal.deletions import Key, ReplicaEvidence, ReplicatedLog
     from raftfleet.journal.user_data import DataState
 
     from .reader import StateReader
 
-__all__ = ["EvidenceCollector"]
+__all__ = ["EvidenceCollector", "logged_deletions"]
 
 _STRUCTURAL: Final = {"import_role", "import_tasks", "include_role", "include_tasks", "meta"}
 
@@ -33,8 +35,11 @@ class EvidenceCollector:
 
     def __init__(self, reader: StateReader) -> None:
         self._reader = reader
-        self._creates: list[ev.WriteEnded] = []
-        self._marker, self._has_begun = "", False
+        self._creates: list[tuple[float, str, str]] = []
+        self._prefixes: dict[str, str] = {}
+        self._markers: list[str] = []
+        self._logged: set[LoggedDeletion] = set()
+        self._has_begun = False
         self._user_tasks: dict[int, str] = {}
         self._commands: dict[str, None] = {}
         self._disturbed, self._restarted, self._ever_restarted = (set[str]() for _ in range(3))
@@ -43,8 +48,12 @@ class EvidenceCollector:
     def note(self, event: ev.Event) -> None:
         """Process an event of the drill."""
         match event:
-            case ev.WriteEnded(outcome="ok") if not self._has_begun and event.key == event.value:
-                self._creates.append(event)
+            case ev.WriteEnded(outcome="ok") if event.key == event.value:
+                self.note_creation("key", event.key, event.sent)
+            case MessagingDescribed():
+                self._prefixes[event.workload] = event.prefix
+            case DeliveryChecked(problem=""):
+                self.note_creation(event.workload, self._prefixes[event.workload], event.since)
             case ev.NodeStopIntent() | ev.NodeExited() | ev.NodeStarted() | ev.NodeWiped():
                 for nodes in (self._disturbed, self._restarted, self._ever_restarted):
                     nodes.add(event.node)
@@ -54,6 +63,11 @@ class EvidenceCollector:
                 self._disturbed.add(event.node)
             case _:
                 self._note_command(event)
+
+    def note_creation(self, source: str, name: str, sent: float) -> None:
+        """Keep the name of an acknowledged test key or test object, which can serve as a marker."""
+        if name and not self._has_begun:
+            self._creates.append((sent, source, name))
 
     def _note_command(self, event: ev.Event) -> None:
         match event:
@@ -66,17 +80,18 @@ class EvidenceCollector:
                 self._commands[self._user_tasks[event.task]] = None
             case ev.UpgradeBegan():
                 self._commands["the upgrade"] = None
-            case ev.AfterStartEnded():
+            case ev.AfterStartEnded() if event.step != "unseal":
                 self._commands[f"the step `{event.step}`"] = None
 
     def begin(self, before: DataState, read_until: float) -> None:
-        """Choose the marker among the writes that followed the reading of ``before``."""
+        """Choose a marker of each source among the writes that followed the reading of ``before``."""
         self._before, self._has_begun = before, True
-        self._marker = next((write.key for write in self._creates if write.sent >= read_until), "")
+        first = {source: name for sent, source, name in self._creates[::-1] if sent >= read_until}
+        self._markers = [first[source] for source in sorted(first, key="key".__ne__)]
 
     def verify_disturbed(self, state: DataState) -> None:
         """Compare the nodes of a finished step with ``state``, so that they can confirm later deletions."""
-        if not self._marker or self._commands:
+        if not self._markers or self._commands:
             return
         shared = apparent_losses(self._before, state)
         for node, data in self._reader.local_data({*self._disturbed}).items():
@@ -87,14 +102,15 @@ class EvidenceCollector:
 
     def collect(self, state: DataState, nodes: Collection[str]) -> DeletionEvidence:
         """Return the evidence of these replicas about the apparent losses in ``state``."""
-        evidence = DeletionEvidence(marker=self._marker, commands=(*self._commands,))
-        if not self._marker or self._commands:
-            return evidence
+        marker = next(iter(self._markers), "")
+        if not marker or self._commands:
+            return DeletionEvidence(marker=marker, commands=(*self._commands,))
+        logs, commands = self._reader.logs(nodes, self._markers, self._ever_restarted)
         losses, replicas = apparent_losses(self._before, state), {}
         earlier = {entry.key: entry.durable or 0 for entry in self._before.objects}
         remaining = {entry.key for entry in state.objects}
-        local_data = self._reader.local_data(nodes)
-        for node, replica in self._reader.logs(nodes, self._marker, self._ever_restarted).items():
+        local_data = self._reader.local_data(logs)
+        for node, replica in logs.items():
             counts = {entry.key: entry.count for entry in local_data[node].objects}
             alike = {key for key in losses if (key in counts) == (key in remaining)}
             lost = alike & apparent_losses(self._before, local_data[node])
@@ -111,4 +127,22 @@ class EvidenceCollector:
                 restarted=node in self._restarted,
                 lost_earlier=tuple(sorted(self._lost_earlier[node] & losses)),
             )
-        return replace(evidence, replicas=replicas)
+        self._read_server_logs(replicas, losses)
+        logged = tuple(sorted(self._logged))
+        return DeletionEvidence(marker=marker, commands=commands, replicas=replicas, logged=logged)
+
+    def _read_server_logs(self, replicas: Mapping[str, ReplicaEvidence], losses: set[Key]) -> None:
+        """Keep the logged requests for these losses, because a rotation can remove their lines."""
+        lost = [entry for entry in self._before.objects if entry.key in losses]
+        for node, replica in replicas.items():
+            if any(entry.kind in replica.log.deletion_lines for entry in lost):
+                requests = logged_deletions(self._reader.server_log(node), replica.log)
+                self._logged.update(r for r in requests if any(map(r.concerns, lost)))
+
+
+def logged_deletions(text: str, log: ReplicatedLog) -> Iterator[LoggedDeletion]:
+    """Yield the clients' deletions that a server log reports."""
+    for kind, pattern in log.deletion_lines.items():
+        for match in re.finditer(pattern, text):
+            position = int(match.groupdict().get("position") or 0)
+            yield from (LoggedDeletion(kind, name, position) for name in match["name"].split(", "))

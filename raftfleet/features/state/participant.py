@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
@@ -89,6 +89,7 @@ class StateGate(Participant):
             and drill.run_kind.records_changes
             and reader.defines("state_log")
         )
+        self._resources = ExitStack()
         self._read_until = math.inf
         self._tasks_ended = -math.inf
         self._rejecting: dict[str, str] = {}
@@ -106,8 +107,11 @@ class StateGate(Participant):
         self._read_until = self._control.now
         self._control.recorder.subscribe(self._note)
         try:
-            with ThreadPool(1, "state") as pool:
+            with ThreadPool(1, "state") as pool, self._resources:
                 self._configuration = pool.submit(self._reader.configuration, after=False)
+                if self._attributes and self._first[0][1].objects and self._drill.leaves != "down":
+                    marker = self._resources.enter_context(self._reader.marker())
+                    self._evidence.note_creation("object", marker, self._read_until)
                 yield ""
         finally:
             self._control.recorder.unsubscribe(self._note)
@@ -131,6 +135,7 @@ class StateGate(Participant):
         traffic.needs_baseline |= bool(_has_objects(data) or data.unlisted or data.unchecked)
         if self._reader.defines("state_eviction"):
             evictions = EvictionRecorder(self._reader, self._control.recorder)
+            self._resources.enter_context(evictions.sampling())
             traffic.on_read_back.append(evictions.after_read_back)
 
     def begin(self) -> str:

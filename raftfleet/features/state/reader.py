@@ -10,6 +10,7 @@ from raftfleet.audit import Target, collect, evaluate
 from raftfleet.audit.client_probes import ClientHosts
 from raftfleet.audit.collect import local_states, read_facts
 from raftfleet.audit.user_data import parsed_fact
+from raftfleet.drills.setup import marker_object
 from raftfleet.errors import RaftfleetError
 from raftfleet.history.audit_state import state_of
 from raftfleet.journal.audit import Gap
@@ -24,6 +25,7 @@ from .read_state import read_state
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
+    from contextlib import AbstractContextManager
 
     from raftfleet.cluster import Control
     from raftfleet.drills.declaration import Declaration
@@ -71,6 +73,7 @@ class StateReader:
             accepted=accepted_findings(run.fleet, rules) if audits and self._is_procedure else (),
         )
         self._sampled: tuple[Target, ReplicaReadings | None] = (self._target, None)
+        self._known_hooks: dict[str, tuple[str, ...]] = {}
 
     def data(self, *, with_replicas: bool = False) -> DataState:
         """Return the nodes' health and the user's objects. ``with_replicas`` prepares `replicas`."""
@@ -91,28 +94,50 @@ class StateReader:
         """Return the user's objects in the local data of each of these nodes."""
         return local_states(self._with_own_keys(), self._only_data, nodes)
 
+    def marker(self) -> AbstractContextManager[str]:
+        """Return a context with the name of a new object in the metadata log, if the product needs one."""
+        return marker_object(self._control)
+
     def logs(
-        self, nodes: Collection[str], marker: str, restarted: Collection[str]
-    ) -> dict[str, ReplicaEvidence]:
-        """Return each node's `state_log`, whether it has the marker, and the hooks of its restart."""
+        self, nodes: Collection[str], markers: Sequence[str], restarted: Collection[str]
+    ) -> tuple[dict[str, ReplicaEvidence], tuple[str, ...]]:
+        """Return each replica's `state_log`, marker and hooks, and the hooks of the other nodes."""
         facts = read_facts(self._target, self._only_data, nodes, "state_log")
-        units = read_facts(self._target, self._only_data, restarted, "supervisor", "state_hooks")
-        replicas = {}
+        hooks, replicas = self._hooks(restarted), {}
         for node, (outcome,) in facts.items():
-            supervisor, in_unit = units.get(node, ("", None))
-            log = parsed_fact(outcome, ReplicatedLog, "state_log") or ReplicatedLog()
-            hooks = parsed_fact(in_unit, tuple[str, ...], "state_hooks") or ()
-            if supervisor in _OPAQUE_SUPERVISORS:
-                hooks = (_OPAQUE_SUPERVISORS[supervisor],)
-            if isinstance(log, str):
+            if isinstance(log := parsed_fact(outcome, ReplicatedLog, "state_log"), str):
                 replicas[node] = ReplicaEvidence(error=log)
+            elif log:
+                replicas[node] = replace(
+                    self._replica(node, log, markers), hooks=hooks.pop(node, ())
+                )
+        return replicas, tuple(f"{hook} on {node}" for node in hooks for hook in hooks[node])
+
+    def _replica(self, node: str, log: ReplicatedLog, markers: Sequence[str]) -> ReplicaEvidence:
+        if log.markers is not None:
+            has_marker = any(name.startswith((*markers,)) for name in log.markers)
+            return ReplicaEvidence(log=replace(log, markers=None), has_marker=has_marker)
+        if (missing := self.missing_keys(node, markers[:1])) is None:
+            return ReplicaEvidence(error="cannot read its test keys")
+        return ReplicaEvidence(log=log, has_marker=not missing)
+
+    def _hooks(self, nodes: Collection[str]) -> dict[str, tuple[str, ...]]:
+        """Return the user's commands that run when each of these nodes stops or starts."""
+        unread, failures = {*nodes} - self._known_hooks.keys(), dict[str, tuple[str, ...]]()
+        facts = read_facts(self._target, self._only_data, unread, "supervisor", "state_hooks")
+        for node, (supervisor, outcome) in facts.items():
+            hooks = parsed_fact(outcome, tuple[str, ...], "state_hooks") or ()
+            if supervisor in _OPAQUE_SUPERVISORS:
+                self._known_hooks[node] = (_OPAQUE_SUPERVISORS[supervisor],)
             elif isinstance(hooks, str):
-                replicas[node] = ReplicaEvidence(error=hooks)
-            elif (missing := self.missing_keys(node, [marker])) is None:
-                replicas[node] = ReplicaEvidence(error="cannot read its test keys")
+                failures[node] = (f"an unexamined start command ({hooks})",)
             else:
-                replicas[node] = ReplicaEvidence(log=log, hooks=hooks, has_marker=not missing)
-        return replicas
+                self._known_hooks[node] = hooks
+        return self._known_hooks | failures
+
+    def server_log(self, node: str) -> str:
+        """Return the lines that a node has logged during the drill, or "" if they cannot be read."""
+        return self._control.cluster.uncollected_log(node)
 
     def evictions(self) -> dict[str, EvictionCounters]:
         """Return the counters of the running nodes that are configured to evict any key."""

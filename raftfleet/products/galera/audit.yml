@@ -204,6 +204,7 @@ facts:
     needs: *tables
     ask: {sql: {file: scripts/objects.sql}}
     value: Galera.objects(answer, readiness, saved_counts)
+  state_launchers: "{'scripts': ['docker-entrypoint.sh', 'mariadbd-safe', 'mysqld_safe'], 'clients': '(mariadb|mysql) (.* )?(-e|--execute)'}"
   state_accounts:
     about: The users and roles, with checksums of their grants. Only drills and `observe` read them.
     needs: *tables

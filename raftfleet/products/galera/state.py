@@ -119,7 +119,16 @@ def schema(output: str) -> dict[str, Any]:
         | {"increment": step or default_increment, "cache": cache or 1, "repeats": bool(cycles)}
         for database, name, value, start, step, cache, cycles, _ in rows["sequence"]
     ]
-    return {"tables": dict(tables), "sequences": sequences}
+    return {"tables": dict(tables), "sequences": sequences, "ids": {"table": _ids(rows)}}
+
+
+def _ids(rows: Mapping[str, list[list[Any]]]) -> dict[str, str]:
+    """Return InnoDB's ID of each table. A partitioned table has that of its last partition."""
+    ids = {}
+    for path, identifier in sorted(rows["id"]):
+        name = path.partition("#")[0].replace("/", ".")
+        ids[re.sub("@([0-9a-f]{4})", lambda code: chr(int(code[1], 16)), name)] = identifier
+    return {name: ids[name] for name in map(".".join, rows["table"]) if name in ids}
 
 
 def _rows(output: str, subject: str) -> defaultdict[str, list[list[Any]]]:

@@ -23,7 +23,7 @@ from .logs import Logs, redact
 from .partitions import PartitionView
 from .quorum import GROUP, QuorumView
 from .requests import BROKER, describe_configs, metadata, quorum_leader
-from .state import read_accounts, read_health, read_objects
+from .state import read_accounts, read_health, read_log, read_objects
 from .timing import EXIT_TIMES, timing_of
 from .variables import DEFAULTS_FOR_TOPICS, TIMEOUTS, read_variables, variables_in
 
@@ -100,6 +100,7 @@ class Kafka(System):
             "health": self._health,
             "objects": self._objects,
             "accounts": self._accounts,
+            "log": self._log,
             "address": self._address,
         }
         self.messaging = {
@@ -285,6 +286,10 @@ class Kafka(System):
     def _accounts(self, at: Access, timeout: float) -> object:
         """Send ApiVersions, DescribeUserScramCredentials (which returns no secrets) and DescribeAcls to each broker."""
         return read_accounts(self._view(at).client.until(time.monotonic() + timeout))
+
+    def _log(self, at: Access, timeout: float) -> object:
+        """Send Metadata (without topic creation) to each broker."""
+        return read_log(self._view(at).client.until(time.monotonic() + timeout))
 
     def _address(self, at: Access, timeout: float) -> object:
         """Send Metadata (without topic creation) to each broker."""

@@ -119,6 +119,8 @@ facts:
     about: The topics, the broker's partitions, and the committed offsets of the consumer groups that it coordinates.
     applies: broker
     adapter: objects
+  state_launchers: {function: kafka.launchers}
+  state_log: {applies: broker, adapter: log}
   state_accounts:
     about: The SCRAM users, and the principals that have ACLs. Only drills and `observe` read them.
     applies: broker

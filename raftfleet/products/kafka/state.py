@@ -1,4 +1,4 @@
-"""Reads the facts `health`, `objects` and `state_accounts` from a Kafka broker."""
+"""Reads the facts `health`, `objects`, `state_accounts` and `state_log` from a Kafka broker."""
 
 from __future__ import annotations
 
@@ -18,12 +18,16 @@ if TYPE_CHECKING:
 
     from .requests import ConfigEntry, Partition
 
-__all__ = ["read_accounts", "read_health", "read_objects"]
+__all__ = ["launchers", "read_accounts", "read_health", "read_log", "read_objects"]
 
 _OF_DRILLS: Final = "raftfleet"
 _INTERNAL: Final = ("__consumer_offsets", "__transaction_state", "__share_group_state")
 _RETENTION: Final = ("cleanup.policy", "retention.ms", "retention.bytes", "remote.storage.enable")
 _GENERATED_GROUP: Final = re.compile(r"^(console|perf)-consumer-|[0-9a-f]{8}-[0-9a-f]{4}-|\d{5}")
+_DELETION_LINES: Final = {
+    "partition": r"Log partition=(?P<name>[\w.-]+), .*Incremented log start offset to (?P<position>\d+) due to client delete records request",
+    "consumer group": r"The following groups were deleted: (?P<name>.+?)[.] A total of",
+}
 _DAY: Final = 86_400
 _CLOCK_ERROR: Final = 3600
 
@@ -52,6 +56,24 @@ def read_accounts(exchange: Exchange) -> list[dict[str, Any]]:
         *entries,
         *({"kind": "ACL principal", "name": n, "privileges": sorted(acls[n])} for n in acls),
     ]
+
+
+def launchers() -> dict[str, Any]:
+    """Return the fact `state_launchers` for the archives and images of Apache and Confluent."""
+    scripts = [f"kafka-server-{verb}{end}" for verb in ("start", "stop") for end in ("", ".sh")]
+    scripts += ["__cacert_entrypoint.sh", "kafka/docker/run", "confluent/docker/run"]
+    return {"scripts": scripts, "clients": "--delete|delete-records|--remove"}
+
+
+def read_log(exchange: Exchange) -> dict[str, Any]:
+    """Return the fact `state_log`. A broker lists the topics from its own copy of the metadata log."""
+    topics = {partition.topic for partition in requests.metadata(exchange).partitions}
+    return {
+        "kinds": ["topic", "user", "ACL principal"],
+        "is_metadata": True,
+        "markers": sorted(topic for topic in topics if topic.startswith(_OF_DRILLS)),
+        "deletion_lines": _DELETION_LINES,
+    }
 
 
 def read_objects(exchange: Exchange, node: str, now: float) -> list[dict[str, Any]]:

@@ -91,6 +91,10 @@ facts:
     about: The server's own entry in `connect_urls`, or all entries if its own is not recognised.
     function: nats.client_addresses
     if_unknown: {config: {}}
+  state_launchers: "{'scripts': ['docker-entrypoint.sh'], 'clients': 'nats .*(rm|del|purge) '}"
+  state_log:
+    http: {monitoring: "/jsz?accounts=1&streams=1&config=1&limit=1000000"}
+    value: Nats.replicated_log(json, server_name)
   state_accounts:
     about: The accounts and users in the configuration files. A drill does not change these files, so only `observe` reads them.
     applies: in_procedure

@@ -108,6 +108,18 @@ setup:
       client: "{% set inbox = '_INBOX.' ~ 999999999999 | random -%}
         {{ nats_hello }}UNSUB 1\r\nSUB {{ inbox }} 1\r\nPUB $JS.API.STREAM.DELETE.raftfleet {{ inbox }} 0\r\n\r\n"
     acknowledged: answer is search('"success":true|stream not found')
+  create_marker:
+    ask:
+      client: "{% set inbox = '_INBOX.' ~ 999999999999 | random -%}
+        {% set stream = {'name': 'raftfleet-marker', 'subjects': [key], 'num_replicas': [nodes, 5] | min} | to_json -%}
+        {{ nats_hello }}UNSUB 1\r\nSUB {{ inbox }} 1\r\n\
+        PUB $JS.API.STREAM.CREATE.raftfleet-marker {{ inbox }} {{ stream | length }}\r\n{{ stream }}\r\n"
+    acknowledged: answer is search('"created"')
+  remove_marker:
+    ask:
+      client: "{% set inbox = '_INBOX.' ~ 999999999999 | random -%}
+        {{ nats_hello }}UNSUB 1\r\nSUB {{ inbox }} 1\r\nPUB $JS.API.STREAM.DELETE.raftfleet-marker {{ inbox }} 0\r\n\r\n"
+    acknowledged: answer is search('"success":true|stream not found')
   # After a crash, a server of version 2.9.10 stores one message twice for each write that the stream had rejected. Its
   # `last_seq` then stays ahead of the leader's until the stream is recreated.
   definition:

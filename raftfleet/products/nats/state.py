@@ -100,6 +100,18 @@ def _is_in_sync(peer: Json) -> bool:
     return not peer.get("offline") and bool(peer["current"] or keeps_up)
 
 
+def replicated_log(jsz: Json, server_name: str) -> Json:
+    """Return the fact `state_log`. The servers delete the streams that a metadata snapshot omits."""
+    streams = (s for a in jsz.get("account_details") or () for s in a.get("stream_detail") or ())
+    of_drills = (config_of(stream) for stream in streams if stream["name"].startswith("raftfleet-"))
+    return {
+        "kinds": ["stream", "consumer"],
+        "is_metadata": True,
+        "markers": [subject for config in of_drills for subject in config.get("subjects") or ()],
+        "has_seeded": block(jsz, "meta_cluster").get("leader") == server_name,
+    }
+
+
 def accounts(config: Json) -> list[Json]:
     """Return the accounts and the users that a configuration defines."""
     if "operator" in config:

@@ -322,6 +322,7 @@ facts:
       shell:
         file: scripts/definitions.sh
         with: *session
+  state_launchers: "{'scripts': ['patroni', 'patroni.py'], 'clients': 'psql|dropdb|dropuser'}"
   state_accounts: {once: true, function: patroni.accounts}
   state_schema: {function: patroni.schema}
   state_log: {function: patroni.replicated_log}

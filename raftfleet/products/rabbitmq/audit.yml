@@ -148,6 +148,11 @@ facts:
     needs: *system_user
     ask: {erlang: {file: scripts/replica_data.erl}}
     value: Rabbitmq.replica_data(json)
+  state_launchers: "{'scripts': ['docker-entrypoint.sh', 'rabbitmq-server'], 'clients': 'rabbitmqadmin|rabbitmqctl .*(delete|eval)'}"
+  state_log:
+    needs: *system_user
+    ask: {erlang: {file: scripts/test_queues.erl}}
+    value: Rabbitmq.replicated_log(json)
   state_accounts:
     about: The internal users, with their tags and permissions. Only drills and `observe` read them.
     once: true

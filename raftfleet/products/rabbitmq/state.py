@@ -116,6 +116,12 @@ def _content(count: Mapping[str, int] | None, removals: str) -> dict[str, Any]:
     return content | {"durable": count["ready"], "epoch": f"{epoch:x}", "exact": True}
 
 
+def replicated_log(test_queues: Sequence[str]) -> Json:
+    """Return the fact `state_log`, given the drills' queues in the node's copy of Khepri."""
+    kinds = ["virtual host", "exchange", *_TYPES, "stream", "user"]
+    return {"kinds": kinds, "is_metadata": True, "markers": test_queues}
+
+
 def replica_data(queues: Sequence[Json]) -> list[Json]:
     """Return the messages of each quorum queue at its applied index, from `replica_data.erl`."""
     return [

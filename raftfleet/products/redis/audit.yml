@@ -250,6 +250,7 @@ facts:
     value: Redis.databases(answer, info)
     needs: the ACL permission +info
   replica_data: {function: redis.replica_data}
+  state_launchers: "{'scripts': ['docker-entrypoint.sh'], 'clients': '(redis|valkey)-cli'}"
   state_accounts:
     about: The ACL users. Only drills and `observe` read them.
     ask: {redis_long: "ACL LIST\r\nPING"}

@@ -101,13 +101,16 @@ def eviction_counters(
     flushes = re.findall(r"cmdstat_(?:flushall|flushdb|swapdb):calls=(\d+)", command_statistics)
     # A promoted replica has its data from the former master.
     is_promoted = bool(re.search(r"cmdstat_(slaveof|replicaof):calls=[1-9]", command_statistics))
-    is_source = info["role"] == "master" or int(info["sync_full"]) > 0
+    has_replicas = info["role"] == "master" and info.get("connected_slaves") != "0"
+    is_source = has_replicas or int(info["sync_full"]) > 0
     # A procedure can have replaced the append-only file with an older copy.
     has_loaded_aof = not in_procedure and int(info.get("aof_base_size", 0)) > _EMPTY_AOF_BYTES
     return {
         "policy": f"maxmemory-policy {info['maxmemory_policy']}",
         "process": info["run_id"][:8],
         "evicted": int(info["evicted_keys"]),
+        "expired": int(info["expired_keys"]),
+        "keys": sum(int(m[1]) for text in info.values() if (m := re.match(r"keys=(\d+),", text))),
         "flushes": sum(map(int, flushes)),
         "replaced_data": is_source and not (is_promoted or has_loaded_aof),
     }

@@ -26,7 +26,7 @@ from .messaging import LISTENERS
 from .program_version import SIMULATOR_NAME, program_name, program_version
 from .recommendations import tunable_settings
 from .settings import settings_of
-from .state import read_objects, user_tenants
+from .state import read_log, read_objects, user_tenants
 from .status import Leadership, read_health, read_status
 from .store import delete_register, read_registers, set_register, stored_tenants
 from .timing import ERAS, UNKNOWN, VOTE_ORDER, era_name, era_of_version, exit_times_of, timing_of
@@ -96,6 +96,7 @@ class RobustMQ(System):
             "accounts": read_accounts,
             "config": self._read_config,
             "health": read_health,
+            "log": read_log,
             "objects": read_objects,
             "simulated": self._read_simulated,
             "tenant_count": self._read_tenant_count,

@@ -72,6 +72,8 @@ facts:
   # `/health/ready` always fails in 0.4.11, and the other health endpoints always succeed.
   health: {adapter: health}
   objects: {adapter: objects}
+  state_launchers: "{'scripts': ['robust-server', 'broker-server'], 'clients': 'robust-ctl'}"
+  state_log: {adapter: log}
   state_accounts:
     about: The users and ACLs, which only the leader lists. Only drills and `observe` read them.
     once: true

@@ -17,7 +17,7 @@ from .store import stored_tenants
 if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access
 
-__all__ = ["read_objects", "user_tenants"]
+__all__ = ["read_log", "read_objects", "user_tenants"]
 
 _LIST_TOPIC: Final = "/meta.service.mqtt.MqttService/ListTopic"
 _DRILL_PREFIX: Final = "raftfleet-"
@@ -29,6 +29,11 @@ def user_tenants(at: Access, timeout: float) -> list[str]:
     """Return the tenants in the node's local data, except the default tenant and those of drills."""
     names = stored_tenants(at, "", timeout=timeout)
     return [name for name in names if name != "default" and not name.startswith(_DRILL_PREFIX)]
+
+
+def read_log(at: Access, timeout: float) -> dict[str, Any]:
+    """List the drills' tenants in the node's local data with the call `ListTenant` on the gRPC port."""
+    return {"kinds": ["tenant"], "markers": stored_tenants(at, _DRILL_PREFIX, timeout=timeout)}
 
 
 def read_objects(at: Access, timeout: float) -> list[dict[str, Any]]:

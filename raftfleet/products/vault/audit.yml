@@ -123,6 +123,8 @@ facts:
     ask: {api: {path: "/v1/auth/approle/role?list=true", headers: *token}}
     value: Vault.accounts(status, json, 'role', 'auth/approle/')
     needs: "`vault_token` with `list` on auth/approle/role"
+  state_launchers: "{'scripts': ['docker-entrypoint.sh'], 'clients': 'vault (secrets|auth|delete) '}"
+  state_log: {function: vault.replicated_log}
   state_accounts:
     about: The names in the auth methods userpass and approle at their default paths. Only `observe` reads them.
     once: true

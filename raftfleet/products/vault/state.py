@@ -49,6 +49,17 @@ def mounts(table: Mapping[str, Json], kind: str, prefix: str) -> list[Json]:
     ]
 
 
+def replicated_log() -> Json:
+    """Return the fact `state_log`. Standbys forward their reads, so only the server logs are evidence."""
+    # This matches the text format and the JSON format, but only for the root namespace.
+    fields = r'(?!.*namespace(?:="?|":")\w).*?\bpath(?:="?|":")(?P<name>[^"\n]+?)/(?![^\s"])'
+    messages = {
+        "secrets engine": "successfully unmounted",
+        "auth method": "disabled credential backend",
+    }
+    return {"deletion_lines": {kind: message + fields for kind, message in messages.items()}}
+
+
 def policies(names: Sequence[str]) -> list[Json]:
     """Return the user's ACL policies, for the cluster state."""
     return [{"kind": "policy", "name": name} for name in names if name not in _NOT_USER_POLICIES]

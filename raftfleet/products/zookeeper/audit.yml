@@ -138,6 +138,7 @@ facts:
     value: Zookeeper.subtrees(answer)
     needs: a quorum, and a `zookeeper_user` with the permission READ on /
   objects: data_tree or subtrees
+  state_launchers: "{'scripts': ['docker-entrypoint.sh', 'zkServer.sh', 'zookeeper-server-start.sh', 'zookeeper-server-stop.sh'], 'clients': 'zkCli|ZooKeeperMain'}"
   state_accounts:
     about: The identities in the ACLs of / and its children, without their digests. Only `observe` reads them.
     once: true

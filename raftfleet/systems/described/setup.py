@@ -30,6 +30,7 @@ class DescribedSetup:
 
     def __init__(self, part: SetupSection, client_for: Callable[[Access], NodeClient]) -> None:
         self.name = part.name
+        self.has_marker = bool(part.create_marker and part.remove_marker)
         self._part = part
         self._client_for = client_for
 
@@ -65,6 +66,16 @@ class DescribedSetup:
         Raises `AccessError` on failure.
         """
         self._change(at, self._part.remove, {}, timeout)
+
+    def create_marker(self, at: Access, nodes: int, key: str, *, timeout: float) -> None:
+        """Create the marker in the metadata log. Raises `AccessError` on failure."""
+        if part := self._part.create_marker:
+            self._change(at, part, {"nodes": nodes, "key": key}, timeout)
+
+    def remove_marker(self, at: Access, *, timeout: float) -> None:
+        """Delete the marker, if it exists. Raises `AccessError` on failure."""
+        if part := self._part.remove_marker:
+            self._change(at, part, {}, timeout)
 
     def _change(
         self, at: Access, part: WriteSection, values: dict[str, int | str], timeout: float

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from collections import Counter
+from contextlib import nullcontext
 
 import pytest
 import yaml
@@ -15,14 +16,23 @@ from raftfleet.checks import Severity, Verdict
 from raftfleet.errors import TaskError
 from raftfleet.features.state import participant
 from raftfleet.features.state.comparison import changes_between
+from raftfleet.features.state.evidence import logged_deletions
 from raftfleet.features.state.exceptions import unmatched
+from raftfleet.features.state.reader import StateReader
 from raftfleet.journal import events as ev
 from raftfleet.journal.definitions import Account, Definitions, SqlSequence
-from raftfleet.journal.deletions import DeletionEvidence, ReplicaEvidence, ReplicatedLog
+from raftfleet.journal.deletions import (
+    DeletionEvidence,
+    LoggedDeletion,
+    ReplicaEvidence,
+    ReplicatedLog,
+)
 from raftfleet.journal.history_events import Moment, StateRecorded
 from raftfleet.journal.run_kinds import DRILL, OBSERVATION
+from raftfleet.products.galera import state as galera
+from raftfleet.products.kafka.state import _DELETION_LINES
+from raftfleet.products.vault import state as vault
 from raftfleet.project.accepted_failures import parse_acceptances
-from raftfleet.systems.facts.hooks import in_unit
 from tests.analysis.test_data_changes import DENIED, NODES, damage, state, table
 from tests.features.state.test_gate import Drill
 
@@ -54,7 +64,10 @@ class LoggedDrill(Drill):
         return {node: merged({node: ("", self.tables[node])}, once=True) for node in nodes}
 
     def logs(self, nodes, *_):
-        return {node: self.replica[node] for node in nodes}
+        return {node: self.replica[node] for node in nodes}, ()
+
+    def marker(self):
+        return nullcontext("")
 
     def fault(self, *nodes, dropping=()):
         self.gate.before_fault(nodes)
@@ -148,6 +161,8 @@ def confirming(*keys, log=LOG, nodes=NODES):
 
 
 def weakened(evidence, choice):
+    if evidence.logged and choice.random() < 0.3:
+        return replace(evidence, logged=evidence.logged[1:])
     node = choice.choice(NODES)
     old = evidence.replicas[node]
     removals = (
@@ -157,6 +172,7 @@ def weakened(evidence, choice):
         {"error": "timeout"},
         {"hooks": ("`ExecStartPost=`",)},
         {"log": replace(old.log, kinds=())},
+        {"log": replace(old.log, is_metadata=True)},
         {"log": replace(old.log, callbacks=("on_start",))},
         {"log": replace(old.log, has_seeded=True), "restarted": True},
     )
@@ -175,6 +191,8 @@ def test_removing_evidence_never_excuses_a_further_loss() -> None:
         )
         strict = losses(before, after)
         evidence, lost = confirming(*sorted(strict)), set()
+        logged = (LoggedDeletion(*key) for key in sorted(strict) if choice.random() < 0.5)
+        evidence = replace(evidence, logged=(*logged,))
         assert losses(before, after, evidence) == lost
         assert losses(before, after, evidence, OBSERVATION) >= strict
         for removal in ({"marker": ""}, {"replicas": {}}, {"commands": ("a task",)}):
@@ -260,16 +278,77 @@ def test_a_declared_name_that_matches_nothing_is_found() -> None:
     assert unmatched(["orders", "ci", "/app/jobs/", "Orders"], data) == ["Orders"]
 
 
+def test_a_metadata_log_explains_a_missing_object_but_not_missing_items() -> None:
+    evidence = confirming(ORDERS, log=replace(LOG, is_metadata=True))
+    assert losses(state(table()), state(), evidence) == set()
+    assert losses(state(table()), state(table(0)), evidence) == {ORDERS}
+
+
 @pytest.mark.parametrize(
-    ("path", "lines", "hooks"),
+    ("topics", "survived"), [((), False), (("old-m1-a",), False), (("new-m1-a",), True)]
+)
+def test_only_an_object_of_this_drill_is_a_marker(topics, survived) -> None:
+    replica = StateReader._replica(None, "n1", replace(LOG, markers=topics), ["k", "new-m1-"])
+    assert replica.has_marker is survived
+
+
+def recorded_in(text, log):
+    return replace(confirming(log=log), logged=(*logged_deletions(text, log),))
+
+
+@pytest.mark.parametrize(
+    ("reason", "end", "is_lost"),
     [
-        ("/lib/systemd/system/db.service", "ExecStartPost=/etc/db/start", 0),
-        ("/etc/systemd/system/db.service", "ExecStartPost=/etc/db/start", 1),
-        ("/lib/systemd/system/db.service.d/a.conf", "ExecStartPre=-+find /data -delete", 1),
-        ("/etc/systemd/system/db.service", "ExecStart=\nExecStart=/bin/sh -c 'purge; db'", 1),
-        ("/etc/systemd/system/db.service", "ExecStart=/opt/db up\nExecStop=/opt/db down", 0),
-        ("/etc/systemd/system/db.service", "ExecStartPre=-/bin/mkdir /run/db\n#ExecStop=x", 0),
+        ("100 due to client delete records request", 100, False),
+        ("5 due to client delete records request", 100, True),
+        ("100 due to client delete records request", 0, True),
+        ("100 due to segment deletion", 100, True),
     ],
 )
-def test_the_hooks_of_a_unit(path, lines, hooks) -> None:
-    assert len(in_unit(f"# {path}\n[Service]\n{lines}\n", deployed=False)) == hooks
+def test_a_logged_request_excuses_only_the_records_that_it_deleted(reason, end, is_lost) -> None:
+    line = f"[UnifiedLog partition=a-0, dir=/data] Incremented log start offset to {reason}"
+    before, after = (
+        state({"kind": "partition", "name": "a-0", "count": n, "durable": n, "position": position})
+        for n, position in ((100, 100), (0, end))
+    )
+    evidence = recorded_in(line, ReplicatedLog(deletion_lines=_DELETION_LINES))
+    assert bool(losses(before, after, evidence)) is is_lost
+
+
+def test_a_logged_request_excuses_only_the_consumer_groups_that_it_names() -> None:
+    line = "The following groups were deleted: a, b. A total of 2 offsets were removed."
+    before = state(*({"kind": "consumer group", "name": f"{n}/t", "parent": "t"} for n in "abc"))
+    evidence = recorded_in(line, ReplicatedLog(deletion_lines=_DELETION_LINES))
+    assert losses(before, state(), evidence) == {("consumer group", "c/t")}
+
+
+def mounted(**accessors):
+    mounts = {f"ci/{path}/": {"type": "kv", "accessor": accessors[path]} for path in accessors}
+    return state(*vault.mounts(mounts, "secrets engine", ""))
+
+
+@pytest.mark.parametrize(
+    ("fields", "is_lost"),
+    [
+        (': path=ci/kv/ namespace=""', False),
+        ('","@module":"core","namespace":"","path":"ci/kv/"}', False),
+        (": path=ci/kv/ namespace=team/", True),
+        (': path=ci/kv/other/ namespace=""', True),
+    ],
+)
+def test_only_its_server_log_shows_that_a_client_disabled_a_mount(fields, is_lost) -> None:
+    evidence = recorded_in(
+        f"successfully unmounted{fields}", ReplicatedLog(**vault.replicated_log())
+    )
+    for after in (mounted(), mounted(kv="2")):
+        assert bool(losses(mounted(kv="1"), after, evidence)) is is_lost
+
+
+def test_a_procedure_can_move_a_mount_but_not_replace_it() -> None:
+    assert not losses(mounted(old="1"), mounted(new="1"), kind=OBSERVATION)
+    assert losses(mounted(old="1"), mounted(new="2"), kind=OBSERVATION)
+
+
+def test_innodb_identifies_a_table_by_its_file_name() -> None:
+    rows = '["table","a-b","t"]\n["id","a@002db/t#P#p0","A-7"]\n["id","SYS_VIRTUAL","A-1"]\n["end",1,1]'
+    assert galera.schema(rows)["ids"] == {"table": {"a-b.t": "A-7"}}

@@ -181,7 +181,7 @@ class ClientSection(_AllowedLosses, heading="`writes` with a Python client"):
 class SetupSection(Keys, heading="`setup`"):
     """The queries that create and remove a temporary object for test writes, such as a stream.
 
-    All keys but `definition` are required. If the object is missing, a drill creates it before it
+    The first four keys are required. If the object is missing, a drill creates it before it
     starts. The drill removes it afterwards, unless `keep_data` is set or raftfleet is killed.
     """
 
@@ -195,6 +195,10 @@ class SetupSection(Keys, heading="`setup`"):
     """The request that removes the object."""
     definition = key(optional(nested(ReadSection)))
     """A query, and an expression for the object's configuration as text. It must be empty if the object holds any data. If the replicas of an existing object report different positions, a drill removes the object and passes this text to `create`."""
+    create_marker = key(optional(_write("key", may_use=["nodes"])))
+    """A request that stores `key` in a further object, if the test writes do not reach the metadata log. The fact `state_log` lists it under `markers`. It is sent only if `remove_marker` is defined too."""
+    remove_marker = key(optional(_write()))
+    """The request that removes that object. It must also be acknowledged if the object does not exist."""
 
 
 class MessagingSection(Keys, heading="`messaging.NAME`"):
