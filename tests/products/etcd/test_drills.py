@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import http.client
 import json
+import re
 import shlex
 from base64 import b64encode
 from typing import TYPE_CHECKING
@@ -13,8 +14,8 @@ import requests
 
 from raftfleet import sandbox
 from raftfleet.journal import read_journal
-from raftfleet.journal.events import OperationSkipped, StoreDigested
-from tests.e2e.conftest import FAULT_DRILLS, only_in_soak
+from raftfleet.journal.events import OperationSkipped, StoreDigested, TaskResult
+from tests.e2e.conftest import FAULT_DRILLS, REPOSITORY, only_in_soak
 from tests.e2e.operations import maintain, switch_over
 from tests.products.audited_hosts import assert_fit_for_production
 from tests.products.etcd.cluster import role_fleet
@@ -152,6 +153,21 @@ def test_hashing_is_planned_and_can_be_limited_or_switched_off(
     assert output.code == 0, output.text
     assert reason in " ".join(output.text.partition("verdict: PASS")[2].split())
     assert not read_journal(etcd.runs / "latest").of(StoreDigested)
+
+
+@pytest.mark.parametrize("etcd", ["3.4"], indirect=True, scope="module")
+def test_the_drill_of_the_manual_calls_its_fabfile(etcd: Fleet) -> None:
+    guide = (REPOSITORY / "docs/guides/write-a-drill.md").read_text()
+    blocks = re.findall(r"```\w+\n(.*?)```", guide.partition("### Fabric tasks")[2], re.DOTALL)
+    etcd.write("fabfile.py", blocks[0])
+    drill = ("drill", etcd.write("application-survives.yml", blocks[1]), "-i", etcd.inventory)
+    output = etcd.run(*drill, "-e", "health_url=http://{{ansible_host}}:2379/health")
+    assert output.code == 0, output.text
+    results = read_journal(etcd.runs / "latest").of(TaskResult)
+    responses = [json.loads(task.result["result"]) for task in results if "result" in task.result]
+    assert responses == [{"health": "true"}] * 2
+    output = etcd.run(*drill, "-e", "health_url=http://{{ansible_host}}:2379/missing")
+    assert etcd.summary()["verdict"] == "inconclusive", output.text
 
 
 def replace_in_database(etcd: Fleet, old: str, new: str) -> None:
