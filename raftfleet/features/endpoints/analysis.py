@@ -111,6 +111,7 @@ class EndpointResult(Record, frozen=True):
         standard: Whether it is the product's standard client.
         usual_error: The most frequent error of the standard client's longest outage.
         advice: What the standard client was waiting for in that outage, and how to shorten it.
+        assumes: What an application has to do to get the standard client's outage.
         stalled_on: The partitioned or paused nodes that the standard client did not leave in time.
         write_only: Whether the client cannot read its writes back. Loss limits do not apply to it.
     """
@@ -138,6 +139,7 @@ class EndpointResult(Record, frozen=True):
     standard: bool = False
     usual_error: str = ""
     advice: str = ""
+    assumes: str = ""
     stalled_on: tuple[str, ...] = ()
     write_only: bool = False
 
@@ -304,6 +306,7 @@ class _Endpoint:
             standard=described.standard,
             usual_error=error,
             advice=next(advice, ""),
+            assumes=described.assumes,
             stalled_on=stalled_on,
             write_only=described.write_only,
         )

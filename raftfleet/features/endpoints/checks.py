@@ -17,7 +17,7 @@ from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.checks.selection import enforced_checks, required_checks
 
 from .analysis import lags_behind
-from .events import EndpointKeysRemoved
+from .events import EndpointDescribed, EndpointKeysRemoved, EndpointWrite
 from .result import Endpoints
 
 if TYPE_CHECKING:
@@ -62,6 +62,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             )
             continue
         yield from _recovery(window, endpoint)
+        yield from _caveats(window, endpoint)
         yield from _outage(window, endpoint)
         yield from _losses(window, endpoint)
         yield from _residue(window, endpoint)
@@ -106,6 +107,16 @@ def _recovery(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]
         text = "was not tested after the faults, because the cluster did not accept writes"
         hint = "run `raftfleet status` to check the cluster"
         yield _finding(endpoint, Severity.NOTE if endpoint.standard else Severity.GAP, text, hint)
+
+
+def _caveats(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
+    """Warn if the standard client needed more than its library's own failover."""
+    name, writes = endpoint.name, window.of(EndpointWrite)
+    for described in window.of(EndpointDescribed):
+        for error, advice in described.caveats if described.endpoint == name else ():
+            if any((write.endpoint, write.reason) == (name, error) for write in writes):
+                text = f"did not rely on its library's failover, because {error}"
+                yield _finding(endpoint, Severity.WARNING, text, advice)
 
 
 def _advice(endpoint: EndpointResult, for_proxy: str = "") -> str:

@@ -38,6 +38,8 @@ class EndpointDescribed(Event, frozen=True, kw_only=True, tag="endpoint.describe
         standard: Whether it is the product's standard client. That has only a ``pooled`` writer,
             which sends one write at a time and does not read.
         advice: Pairs of an error pattern and the explanation of a long outage with that error.
+        assumes: What an application has to do to get the outage of this client.
+        caveats: Pairs of an error that is reported as a warning, and the advice for it.
         write_only: Whether the client cannot read its writes back.
     """
 
@@ -48,6 +50,8 @@ class EndpointDescribed(Event, frozen=True, kw_only=True, tag="endpoint.describe
     via: str = ""
     standard: bool = False
     advice: tuple[tuple[str, str], ...] = ()
+    assumes: str = ""
+    caveats: tuple[tuple[str, str], ...] = ()
     write_only: bool = False
 
 

@@ -50,6 +50,8 @@ class Endpoint:
         transport: The SSH connection to the host ``via``, which is opened on first use, or the
             tunnels through the nodes' hosts.
         advice: For the standard client, the explanation of a long outage by error pattern.
+        assumes: For the standard client, what an application has to do to get the same outage.
+        caveats: For the standard client, the advice for each error that is reported as a warning.
         write_only: Whether the client cannot read its writes back.
     """
 
@@ -60,6 +62,8 @@ class Endpoint:
     write_rate: float = _WRITE_RATE
     transport: Transport | NodeTunnels | None = None
     advice: Mapping[str, str] = field(default_factory=dict)
+    assumes: str = ""
+    caveats: Mapping[str, str] = field(default_factory=dict)
     write_only: bool = False
 
     @property

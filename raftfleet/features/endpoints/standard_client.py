@@ -51,6 +51,9 @@ class Declared(Record, frozen=True):
         uses_any_node: Whether each node in the client's list serves it. The return of a stopped node
             then hides nothing, and a drill does not delay it.
         advice: The explanation of a long outage, by a pattern of the client's usual error.
+        assumes: What an application has to do, beyond its library's defaults, to get the same outage.
+        caveats: The advice for the application, by each error that shows that the client needed
+            more than its library's own failover.
     """
 
     port: str
@@ -63,6 +66,8 @@ class Declared(Record, frozen=True):
     publishes: str = ""
     uses_any_node: bool = False
     advice: Mapping[str, str] = {}
+    assumes: str = ""
+    caveats: Mapping[str, str] = {}
 
 
 class StandardClient:
@@ -159,6 +164,8 @@ class StandardClient:
             recovery_timeout=self._recovery_timeout,
             write_rate=self._write_rate or rate,
             advice=declared.advice,
+            assumes=declared.assumes,
+            caveats=declared.caveats,
             write_only=bool(self._listener),
         )
         if not (self._via or self._given.address) and any(map(clients_use_ssh, nodes)):

@@ -3,6 +3,9 @@ standard_client:
   port: client
   options: {user: etcd_user, password: etcd_password}
   uses_any_node: true
+  assumes: >-
+    your application uses one member at a time, sets a deadline on each request, and moves to the next member after an error. With all
+    endpoints, etcd's Go client keeps sending a share of its requests to a paused or partitioned member
   advice:
     timed out: It waited for its request timeout on members that had no leader. A shorter request timeout shortens the outage
 compared_settings:

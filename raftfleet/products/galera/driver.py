@@ -51,7 +51,9 @@ class MysqlClient(LibraryClient[_Connection]):
     negotiates_tls = True
 
     def __init__(self, target: Target) -> None:
-        self._settings = settings = Settings(target, _SCHEMES, 3306, ("database", "table"))
+        self._settings = settings = Settings(
+            target, _SCHEMES, 3306, ("database", "table", "verify")
+        )
         super().__init__(target, settings.servers)
         database, table = settings.text("database", settings.path), settings.text("table")
         self._owns_database, self._owns_table = not (database or table), not table
@@ -67,7 +69,10 @@ class MysqlClient(LibraryClient[_Connection]):
             user=settings.user or None,
             password=settings.password.encode(),
             ssl=settings.tls,
-            ssl_disabled=not settings.tls,
+            # By default, PyMySQL uses TLS without verification if the server offers it.
+            ssl_disabled=not settings.flag(
+                "tls", default=bool(settings.tls or self.target.standard)
+            ),
             autocommit=True,
             read_timeout=self.target.timeout,
             write_timeout=self.target.timeout,

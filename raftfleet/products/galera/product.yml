@@ -4,6 +4,7 @@ standard_client:
   port: client
   login: "{user: USER, password: PASSWORD, database: DATABASE}"
   uses_any_node: true
+  assumes: your application sets connect and read timeouts, and moves to the next node after an error. PyMySQL has no failover
   advice:
     timed out: It waited for a node that did not respond. Shorter connect and read timeouts shorten the outage
 compared_settings:

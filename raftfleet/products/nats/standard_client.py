@@ -28,6 +28,8 @@ silence("nats")
 silence("asyncio")
 
 _STREAM: Final = "raftfleet"
+_UNDISCOVERED: Final = "nats-py has not discovered all servers"
+"""The error that `caveats` in product.yml reports."""
 
 
 class _Loop(asyncio.SelectorEventLoop):
@@ -65,6 +67,8 @@ class NatsPublisher(Client):
 
     _loop: _Loop
     _nats: Nats
+    _seed: Server | None
+    """The only server that nats-py was given, or None once it has the list of all nodes."""
 
     def __init__(self, target: Target) -> None:
         super().__init__(target)
@@ -75,12 +79,8 @@ class NatsPublisher(Client):
     def open(self) -> None:
         """Connect to the first server that accepts the login, and use it as the seed."""
         self._loop, servers = _Loop(self.target, self._settings), self._settings.servers
-        seed = next((server for server in servers if self._connect([server])), None)
-        if seed and not self._advertises_known_hosts():
-            # Other hosts can be private to the application's network.
-            self._disconnect()
-            self._connect(sorted(servers, key=seed.__ne__))
-        if not self._nats.is_connected:
+        self._seed = next((server for server in servers if self._connect([server])), None)
+        if not self._seed:
             raise UnsentError(f"cannot connect to {self._failures()}")
 
     def _connect(self, servers: Sequence[Server]) -> bool:
@@ -101,6 +101,8 @@ class NatsPublisher(Client):
         )
         try:
             self._loop.run_until_complete(asyncio.wait_for(connecting, self.target.timeout))
+            # From 2.12 on, a server advertises the addresses again after its first PONG.
+            self._loop.run_until_complete(asyncio.wait_for(self._nats.flush(), self.target.timeout))
         except (NatsError, OSError) as error:
             self._errors.setdefault(servers[0], describe(error))
             self._disconnect()
@@ -112,7 +114,7 @@ class NatsPublisher(Client):
         """Return whether the seed advertises an address on the host of every other server."""
         loop = self._loop
         advertised = {loop.hosts.get(url.hostname or "") for url in self._nats.discovered_servers}
-        return all(each[0] in advertised for each in self._settings.servers if each != loop.server)
+        return all(each[0] in advertised for each in self._settings.servers if each != self._seed)
 
     def _failures(self) -> str:
         return "; ".join(f"{host}:{port}: {error}" for (host, port), error in self._errors.items())
@@ -136,6 +138,12 @@ class NatsPublisher(Client):
         """Publish a message. While nats-py reconnects, it buffers the message."""
         # The loop runs only during calls, so it first has to notice a connection that has ended.
         self._loop.run_until_complete(asyncio.sleep(0.001))
+        if self._seed and not (self._nats.is_connected or self._advertises_known_hosts()):
+            # An application can list all servers, or reach addresses that are private to its network.
+            seed, self._seed = self._seed, None
+            self._disconnect()
+            self._connect(sorted(self._settings.servers, key=seed.__eq__))
+            return Refused(_UNDISCOVERED)
         if self._nats.is_closed:
             raise UnsentError("nats-py has given up reconnecting")
         try:

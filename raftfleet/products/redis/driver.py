@@ -13,11 +13,11 @@ from redis.sentinel import MasterNotFoundError, Sentinel, SentinelManagedConnect
 
 from raftfleet.systems.drivers.library import LibraryClient
 from raftfleet.systems.drivers.settings import Settings, describe, invalid, silence
-from raftfleet.systems.protocol import Ack, Refused, UnsentError
+from raftfleet.systems.protocol import Ack, Refused, Unknown, UnsentError
 
 if TYPE_CHECKING:
     import socket
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.systems.client import Target
     from raftfleet.systems.drivers.settings import Server
@@ -46,6 +46,17 @@ _ANONYMOUS: Final[Mapping[str, None]] = (
 class _Connection(NamedTuple):
     client: Any
     sentinel: Any = None
+
+
+class _Sentinel(Sentinel):
+    """Calls ``on_response`` whenever its Sentinel has reported a master."""
+
+    on_response: Callable[[], None]
+
+    def discover_master(self, service_name: str) -> Any:
+        master = super().discover_master(service_name)
+        self.on_response()
+        return master
 
 
 class RedisClient(LibraryClient[_Connection]):
@@ -89,6 +100,20 @@ class RedisClient(LibraryClient[_Connection]):
             raise
         return connection
 
+    def _prefer(self, sentinel: Server) -> None:
+        """Query this Sentinel first from now on, as redis-py does."""
+        self._servers = sorted(self._servers, key=sentinel.__ne__)
+
+    def write(self, key: str, value: str) -> WriteOutcome:
+        """Store a value. The standard client keeps its order of the Sentinels after an error."""
+        try:
+            return super().write(key, value)
+        except redis.RedisError as error:
+            if not self.target.standard:
+                raise
+            self.close()
+            return Unknown(describe(error))
+
     def _no_master(self, error: Exception) -> str:
         # redis-py appends a long description of its connection object.
         cause = str(error).partition(">)> - ")[2]
@@ -121,7 +146,8 @@ class RedisClient(LibraryClient[_Connection]):
             username=settings.text("sentinel_user") or None,
             password=settings.text("sentinel_password") or None,
         )
-        manager: Any = Sentinel([], **common, **login)
+        manager: Any = _Sentinel([], **common, **login)
+        manager.on_response = lambda: self._prefer(server)
         manager.sentinels.append(sentinel)
         managed = self._routed(SentinelManagedConnection, timeout)
         master = manager.master_for(self._master, db=self._db, connection_class=managed)

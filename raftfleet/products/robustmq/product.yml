@@ -1,5 +1,6 @@
 messaging_driver: {name: mqtt, class_name: MqttClient, library: paho.mqtt}
 standard_client:
+  assumes: your application moves to the next broker after a connection error or a timeout. paho-mqtt has no failover
   class_name: MqttPublisher
   port: mqtt
   publishes: mqtt

@@ -3,6 +3,9 @@ standard_client:
   port: api
   address: "{servers}/{vault_test_path}"
   options: {token: vault_token}
+  assumes: >-
+    your application sets a short request timeout, and moves to the next node after an error. Vault's Go client has one address and a
+    timeout of 60 s. If that address is a load balancer, measure it with `raft_endpoints`
   advice:
     redirect: It was redirected to a node that did not serve it. Check `api_addr` on each node
     timed out: It waited for requests to the former active node. A lower `VAULT_CLIENT_TIMEOUT` shortens the outage

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import signal
+import ssl
 from contextlib import closing
 from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.products.nats.standard_client import NatsPublisher
 from raftfleet.systems import AccessError, Ack, Refused, UnsentError
-from raftfleet.systems.client import Target
+from raftfleet.systems.client import StandardSettings, Target
 from raftfleet.transport.via import Via
 from tests.e2e.conftest import only_in_soak
 from tests.transport.conftest import ssh, sshd  # noqa: F401 - fixtures
@@ -239,3 +241,47 @@ def test_a_handshake_with_a_paused_server_is_completed_later(server: Server) -> 
         server.send(signal.SIGCONT)
     logins = "SELECT total_connections FROM information_schema.user_statistics WHERE user = 'app'"
     eventually(lambda: int(mariadb(server, logins)))
+
+
+def test_the_standard_client_keeps_the_sentinel_that_responded() -> None:
+    contacted, closed = [], free_port()
+
+    def route(host: str, port: int) -> tuple[str, int]:
+        contacted.append(port)
+        return host, port
+
+    with serving("redis_sentinel") as server:
+        address = server.address.replace("://", f"://{HERE}:{closed},")
+        client = server.client(address=address, route=route, standard=StandardSettings())
+        for _ in range(2):
+            with closing(client):
+                assert client.write("k-1", "one") == Ack()
+    assert contacted.count(closed) == 1
+
+
+def test_the_standard_client_reports_a_nats_server_that_it_did_not_discover() -> None:
+    with serving("nats") as seed, serving("nats") as other:
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
+        target = Target(
+            name="client",
+            address=f"{seed.address},{other.address}",
+            options={name: seed.options[name] for name in ("user", "password")},
+            prefix="p",
+            standard=StandardSettings(tls=tls),
+        )
+        with closing(NatsPublisher(target)) as client:
+            client.open()
+            without_stream = client.write("k-1", "one")
+            seed.send(signal.SIGKILL)
+            seed.running[0].wait()
+            eventually(lambda: "not discovered" in client.write("k-1", "one").reason)
+            assert client.write("k-1", "one") == without_stream
+
+
+@only_in_soak
+def test_the_standard_client_uses_the_tls_that_mariadb_offers() -> None:
+    with serving("mysql") as server:
+        del server.options["ca_file"]
+        with closing(server.client(standard=StandardSettings())) as client:
+            client.open()

@@ -109,6 +109,8 @@ class EndpointTraffic:
                 via=endpoint.via,
                 standard=self._target.standard is not None,
                 advice=tuple(endpoint.advice.items()),
+                assumes=endpoint.assumes,
+                caveats=tuple(endpoint.caveats.items()),
                 write_only=endpoint.write_only,
             )
         )
