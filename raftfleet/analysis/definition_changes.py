@@ -176,6 +176,8 @@ class _Comparison:
             return
         if unsearched := sorted({*old.unsearched, *new.unsearched}):
             yield _gap(LISTS, f"too many keys to find all lists in {', '.join(unsearched)}")
+        if old.skipped:
+            yield _gap(LISTS, "some names have whitespace, quotes or binary data")
         for name, had in sorted(old.lengths.items(), key=lambda entry: -entry[1]):
             if not had or (name not in new.lengths and name.partition("/")[0] in new.unsearched):
                 continue

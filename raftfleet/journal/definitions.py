@@ -69,6 +69,7 @@ class Lists(msgspec.Struct, frozen=True):
         lengths: The length of each list, by `DATABASE/KEY`.
         expiring: The lists that have a TTL.
         unsearched: The databases that can have further lists.
+        skipped: The number of lists that were not measured, because their names need quotes.
         popped: A counter of the commands that consume at most one item.
         epoch: A text that changes if that counter is reset, or if consumers or eviction can have
             removed any number of items.
@@ -77,6 +78,7 @@ class Lists(msgspec.Struct, frozen=True):
     lengths: dict[str, int]
     expiring: tuple[str, ...] = ()
     unsearched: tuple[str, ...] = ()
+    skipped: int = 0
     popped: int = 0
     epoch: str = ""
 

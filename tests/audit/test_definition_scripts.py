@@ -31,7 +31,8 @@ def test_postgresql() -> None:
     with servers.serving("postgresql") as server:
         servers.psql(
             server,
-            """CREATE ROLE shop; CREATE ROLE reports; CREATE ROLE gone; CREATE ROLE leased VALID UNTIL '2001-01-01';
+            """CREATE ROLE shop; CREATE ROLE reports; CREATE ROLE gone VALID UNTIL '2001-01-01';
+            CREATE ROLE leased VALID UNTIL 'now';
             CREATE TABLE orders (id serial PRIMARY KEY, twice int GENERATED ALWAYS AS (id * 2) STORED);
             CREATE TABLE items (n int DEFAULT 1); CREATE SEQUENCE "it's %s"; CREATE SEQUENCE cached CACHE 100;
             CREATE SCHEMA own AUTHORIZATION shop; CREATE SEQUENCE own.ids;

@@ -93,3 +93,12 @@ def test_rules_that_reset_a_port_are_found(monkeypatch, family, condition, is_ce
     rules = f"table {family} t {{\nchain c {{\n{chain}\n}}\n}}"
     monkeypatch.setattr(audit_resets, "_active_rules", lambda: rules)
     assert audit_resets.firewall_resets([4568]).get("4568") is is_certain
+
+
+@pytest.mark.parametrize("tool", ["iptables-legacy-save", "iptables-nft-save", "iptables-save"])
+def test_resets_by_iptables_are_found_without_nft(monkeypatch, tool) -> None:
+    rule = "-A INPUT -p tcp -m multiport --dports 22,4560:4570 -j REJECT --reject-with tcp-reset"
+    rules = f"*filter\n:INPUT ACCEPT [0:0]\n{rule}\nCOMMIT\n"
+    monkeypatch.setattr(audit_resets, "read_text", lambda _: "nf_tables filter")
+    monkeypatch.setattr(audit_resets, "_output", lambda name, *_: rules * (name == tool))
+    assert audit_resets.firewall_resets([4444, 4568]) == {"4568": True}

@@ -144,8 +144,9 @@ def points(title: str, text: str, runs: str, limits: str = "") -> Builder[model.
         )
     panel.unit("s").min(0).legend(_legend()).no_value("Not measured in this time range")
     panel.draw_style(style.GraphDrawStyle.POINTS).point_size(6)
-    link = build.DashboardLink("Open the run's report").url("${__data.fields.report}")
-    panel.data_links([link.target_blank(True)])
+    # An override cannot remove a default link, and a limit has no report.
+    link = {"title": "Open the run's report", "url": "${__data.fields.report}", "targetBlank": True}
+    panel.override_by_regexp("(?!.* limit$).*", properties({"links": [link]}))
     failed = {"color": fixed("red"), "custom.pointSize": 14}
     panel.override_by_regexp(r".* \(failed\)", properties(failed))
     if limits:
@@ -155,7 +156,6 @@ def points(title: str, text: str, runs: str, limits: str = "") -> Builder[model.
             "custom.drawStyle": "line",
             "custom.lineInterpolation": "stepAfter",
             "custom.hideFrom": {"legend": True, "tooltip": False, "viz": False},
-            "links": [],
         }
         panel.override_by_query("B", properties(_DASHED | line))
     return panel

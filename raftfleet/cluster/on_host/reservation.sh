@@ -21,10 +21,18 @@ withdraw_reservation() {
   reservation=
 }
 
+# prefers_tmp: tests whether /tmp is safer than /dev/shm, from which logind deletes a user's files soon after the logout (RemoveIPC).
+# It is not if pam_namespace gives each user a private /tmp.
+prefers_tmp() {
+  [ "$own_uid" != 0 ] && [ -e "/run/systemd/users/$own_uid" ] && [ -k /tmp ] && [ -w /tmp ] &&
+    ! grep -rqs '^[[:space:]]*/tmp' /etc/security/namespace.conf /etc/security/namespace.d
+}
+
 # publish_reservation: creates or renews our reservation, in a directory from which no other user can remove it.
 publish_reservation() {
   [ -n "$node_keys" ] && ! write_reservation || return 0
   for shared in $shared_directories; do
+    if [ "$shared" = /dev/shm ] && prefers_tmp; then continue; fi
     case $(stat -L -c %u:%a "$shared" 2>/dev/null) in 0:1777 | "$own_uid:1777") ;; *) continue ;; esac
     created=$({ cd -P "$shared" && mktemp -d "$PWD/raftfleet-lock.XXXXXXXX"; } 2>/dev/null) || continue
     if (reservation=$created && chmod 755 "$created" && write_reservation); then

@@ -582,11 +582,13 @@ def test_clients_get_no_replica_that_is_down() -> None:
     ]
 
 
-def lists(length: int, *, ttl: int = -1, keys: int = 5, run_id: str = "a", **calls: int) -> Any:
+def lists(
+    length: int, *, ttl: int = -1, keys: int = 5, run_id: str = "a", name="jobs", **calls: int
+) -> Any:
     """Return the state of a server whose db1 has the list `jobs`, and lists that are not measured."""
-    names = ["cart:12345", "x\r\nFLUSHALL", *["jobs"][:length]]
+    names = ["cart:12345", *[name][:length]]
     scan = "+OK\r\n*2\r\n$1\r\n0\r\n*3\r\n" + "".join(f"${len(n)}\r\n{n}\r\n" for n in names)
-    lengths = f":{length}\r\n:{ttl}\r\n" * bool(length) + ":0\r\n:-2\r\n"
+    lengths = f":{length}\r\n:{ttl}\r\n" * bool(length and "\n" not in name)
     if keys > 20_000:
         scan, lengths = "+OK", "-WRONGTYPE no list\r\n:-1\r\n" * 3
     node = GivenNode(
@@ -599,6 +601,14 @@ def lists(length: int, *, ttl: int = -1, keys: int = 5, run_id: str = "a", **cal
     assert "FLUSHALL" not in node["list_names"]["commands"]
     assert node["list_names"]["commands"].endswith("SELECT 0")
     return merged_definitions({}, None, None, 10**6, node["state_lists"])
+
+
+@pytest.mark.parametrize(
+    ("name", "effect"),
+    [("celery\x06\x163", "lost"), ("mail@eu", "lost"), ("x\r\nFLUSHALL", "not compared")],
+)
+def test_a_list_with_an_unusual_name_is_measured_or_reported(name, effect) -> None:
+    assert effects(lists(1000, name=name), lists(0)) == effect
 
 
 @pytest.mark.covers("list_search", "list_names")

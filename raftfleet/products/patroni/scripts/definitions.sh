@@ -72,8 +72,9 @@
   set -- $(echo "$names" | grep -x '[%0-9a-f]*')
   # psql exits when a connection fails, for example to a database that has just been dropped.
   definitions "$@" || for name; do definitions "$name"; done
+  # VALID UNTIL ends only the password. A role that has long outlived that date is not a leased credential.
   echo "SELECT json_build_object('databases', ARRAY(SELECT datname $databases), 'roles', ARRAY(
-    SELECT json_build_array(oid::text, rolname, (rolvaliduntil < now() + interval '1 day') IS TRUE,
+    SELECT json_build_array(oid::text, rolname, (rolvaliduntil BETWEEN now() - interval '1 hour' AND now() + interval '1 day') IS TRUE,
       concat(rolsuper, rolinherit, rolcreaterole, rolcreatedb, rolcanlogin, rolreplication, rolbypassrls, rolconnlimit,
         ARRAY(SELECT DISTINCT concat(roleid::regrole, admin_option) FROM pg_auth_members WHERE member = r.oid ORDER BY 1)))
     FROM pg_roles r WHERE rolname !~ '^pg_'))" | sql

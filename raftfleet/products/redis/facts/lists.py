@@ -17,7 +17,8 @@ _MAX_KEYS: Final = 20_000
 _MAX_LISTS: Final = 500
 _DEFAULT_QUEUES: Final = ("celery", "queue:default", "rq:queue:default")
 """The queues of Celery, Sidekiq and RQ, which are measured in a database that is too large to scan."""
-_NAME: Final = re.compile(r"(?m)^\$\d+\r?\n([\w:.{}/-]{1,100})\r?$", re.ASCII)
+_BULK_STRING: Final = re.compile(r"(?m)^\$(\d+)\r?\n([^\r\n]*)")
+_NAME: Final = re.compile(r"""[^\s\0"'\\\ufffd]{1,200}""")
 """A key that needs no quotes in a command."""
 _ID: Final = re.compile(r"\d{3}|[\da-f]{8}|(?=[A-Za-z]*\d)[A-Za-z\d]{16}")
 """Keys with an ID are data, and applications delete them."""
@@ -45,19 +46,33 @@ def list_names(response: str, search: Json) -> Json:
     """Return the lists that a search has found, and the commands that measure them."""
     _raise_errors(response)
     keys: dict[str, Sequence[str]] = {}
+    skipped = 0
     replies = re.split(r"(?m)^\+OK\r?\n\*2\r?\n", response)[1:]
     for database, reply in zip(search["searched"], replies, strict=True):
-        cursor, *names = _NAME.findall(reply)
-        names = sorted({name for name in names if not _ID.search(name)})
+        (_, cursor), *strings = _BULK_STRING.findall(reply)
+        queues = {(int(size), name) for size, name in strings if not _is_ignored(name)}
+        names = sorted(n for size, n in queues if _NAME.fullmatch(n) and len(n.encode()) == size)
+        skipped += len(queues) - len(names)
         if cursor == "0" and len(names) <= _MAX_LISTS:
             keys[database] = names
     unsearched = [database for database in search["databases"] if database not in keys]
     keys |= dict.fromkeys(unsearched, _DEFAULT_QUEUES)
     return {
         "commands": _pipeline({db: [f"LLEN {key}\nTTL {key}" for key in keys[db]] for db in keys}),
-        "names": [f"{database}/{key}" for database in keys for key in keys[database]],
+        "names": [f"{database}/{_printable(key)}" for database in keys for key in keys[database]],
         "unsearched": unsearched,
+        "skipped": skipped,
     }
+
+
+def _is_ignored(line: str) -> bool:
+    """Return whether a line is a key with an ID, or begins the response that ends the pipeline."""
+    return line == "# Keyspace" or bool(_ID.search(line))
+
+
+def _printable(key: str) -> str:
+    """Escape control characters, such as those between a Celery queue's name and its priority."""
+    return key if key.isprintable() else repr(key)[1:-1]
 
 
 def list_lengths(response: str, lists: Json, info: Mapping[str, str]) -> Json:
@@ -73,6 +88,7 @@ def list_lengths(response: str, lists: Json, info: Mapping[str, str]) -> Json:
         "lengths": dict(zip(names, numbers[::2], strict=True)),
         "expiring": [name for name, ttl in zip(names, numbers[1::2], strict=True) if ttl >= 0],
         "unsearched": lists["unsearched"],
+        "skipped": lists["skipped"],
         "popped": popped,
         "epoch": f"{info['run_id'][:8]} {info['master_replid'][:8]} {info['evicted_keys']} {removals}",
     }
