@@ -28,6 +28,8 @@ def evicted_keys(window: Window) -> dict[int, frozenset[str]]:
 
 def _policy(reading: EvictionsRead) -> str:
     """Return the policy if the counters show enough evictions, and no other cause of a loss."""
+    if reading.commands:
+        return ""
     first = {old.process: old for old in reading.before.values()}
     evicted, expired, policy = reading.uncounted, 0, ""
     for new in (*reading.ended, *reading.after.values()):

@@ -98,3 +98,5 @@ class EvictionCounters(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=
     replaced_data: bool = False
     keys: int = 0
     expired: int = 0
+    deletions: int = 0
+    is_replica: bool = False

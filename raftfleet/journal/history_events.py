@@ -80,7 +80,8 @@ class EvictionsRead(Event, frozen=True, kw_only=True, tag="history.evictions"):
 
     ``missing`` has the test keys that no node had at the end of that ``round``. ``ended`` has the
     last sample of each process that no longer responds. ``uncounted`` estimates the most keys that
-    these processes can have evicted after their last samples.
+    these processes can have evicted after their last samples. ``commands`` has the user's tasks and
+    hooks that ran in the drill, if any client has sent a deletion.
     """
 
     round: int
@@ -89,6 +90,7 @@ class EvictionsRead(Event, frozen=True, kw_only=True, tag="history.evictions"):
     after: dict[str, EvictionCounters]
     ended: tuple[EvictionCounters, ...] = ()
     uncounted: int = 0
+    commands: tuple[str, ...] = ()
 
 
 class RisksFound(Event, frozen=True, kw_only=True, tag="audit.risks"):

@@ -68,7 +68,13 @@ def excuses(reading):
 
 @pytest.mark.parametrize(
     ("last", "is_excused"),
-    [({"evicted": 108}, True), ({"evicted": 101}, False), ({"evicted": 200, "flushes": 1}, False)],
+    [
+        ({"evicted": 108}, True),
+        ({"evicted": 101}, False),
+        ({"evicted": 200, "deletions": 1}, False),
+        ({"evicted": 200, "deletions": 1, "is_replica": True}, True),
+        ({"evicted": 200, "flushes": 1}, False),
+    ],
 )
 def test_the_counters_of_a_restarted_server_are_kept(last, is_excused) -> None:
     samples = iter([FULL, replace(FULL, **last), replace(FULL, process="b", evicted=0)])
@@ -77,6 +83,7 @@ def test_the_counters_of_a_restarted_server_are_kept(last, is_excused) -> None:
     recorder = EvictionRecorder(
         SimpleNamespace(evictions=lambda: {"n1": next(samples)}),
         SimpleNamespace(journal=story.journal, record=recorded.append),
+        lambda: ("a start hook",),
     )
     recorder.sample()
     recorder.after_read_back(0)

@@ -11,7 +11,7 @@ from raftfleet.journal.history_events import EvictionsRead
 from raftfleet.threads import ThreadPool
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from raftfleet.journal import Recorder
     from raftfleet.journal.deletions import EvictionCounters
@@ -27,8 +27,11 @@ _PERIOD: Final = 1.0
 class EvictionRecorder:
     """Reads the eviction counters from the first write to the last read-back."""
 
-    def __init__(self, reader: StateReader, recorder: Recorder) -> None:
-        self._reader, self._recorder = reader, recorder
+    def __init__(
+        self, reader: StateReader, recorder: Recorder, user_commands: Callable[[], tuple[str, ...]]
+    ) -> None:
+        self._reader, self._recorder, self._user_commands = reader, recorder, user_commands
+        self._has_deletions = False
         self._before = reader.evictions()
         self._latest = {counters.process: counters for counters in self._before.values()}
         self._largest_step = dict.fromkeys(self._latest, 0)
@@ -58,6 +61,8 @@ class EvictionRecorder:
                 old = self._latest.get(new.process)
                 step = new.evicted - (old.evicted if old else 0)
                 self._largest_step[new.process] = max(step, self._largest_step.get(new.process, 0))
+                if not new.is_replica:  # a replica receives evictions as deletions
+                    self._has_deletions |= new.deletions > (old.deletions if old else 0)
                 self._latest[new.process] = new
             return sample
 
@@ -87,6 +92,7 @@ class EvictionRecorder:
                 missing=tuple(sorted(keys)),
                 before=self._before,
                 after=after,
+                commands=self._user_commands() if self._has_deletions else (),
                 ended=tuple(self._latest[process] for process in ended),
                 uncounted=2 * sum(self._largest_step[process] for process in ended),
             )

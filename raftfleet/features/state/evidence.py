@@ -83,6 +83,11 @@ class EvidenceCollector:
             case ev.AfterStartEnded() if event.step != "unseal":
                 self._commands[f"the step `{event.step}`"] = None
 
+    def user_commands(self) -> tuple[str, ...]:
+        """Return the user's tasks and hooks that the drill has run."""
+        hooks = self._reader.hooks(self._ever_restarted)
+        return (*self._commands, *(hook for node in hooks for hook in hooks[node]))
+
     def begin(self, before: DataState, read_until: float) -> None:
         """Choose a marker of each source among the writes that followed the reading of ``before``."""
         self._before, self._has_begun = before, True

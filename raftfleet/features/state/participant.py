@@ -134,7 +134,9 @@ class StateGate(Participant):
         data = self._first[0][1]
         traffic.needs_baseline |= bool(_has_objects(data) or data.unlisted or data.unchecked)
         if self._reader.defines("state_eviction"):
-            evictions = EvictionRecorder(self._reader, self._control.recorder)
+            evictions = EvictionRecorder(
+                self._reader, self._control.recorder, self._evidence.user_commands
+            )
             self._resources.enter_context(evictions.sampling())
             traffic.on_read_back.append(evictions.after_read_back)
 

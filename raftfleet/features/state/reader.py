@@ -103,7 +103,7 @@ class StateReader:
     ) -> tuple[dict[str, ReplicaEvidence], tuple[str, ...]]:
         """Return each replica's `state_log`, marker and hooks, and the hooks of the other nodes."""
         facts = read_facts(self._target, self._only_data, nodes, "state_log")
-        hooks, replicas = self._hooks(restarted), {}
+        hooks, replicas = self.hooks(restarted), {}
         for node, (outcome,) in facts.items():
             if isinstance(log := parsed_fact(outcome, ReplicatedLog, "state_log"), str):
                 replicas[node] = ReplicaEvidence(error=log)
@@ -121,7 +121,7 @@ class StateReader:
             return ReplicaEvidence(error="cannot read its test keys")
         return ReplicaEvidence(log=log, has_marker=not missing)
 
-    def _hooks(self, nodes: Collection[str]) -> dict[str, tuple[str, ...]]:
+    def hooks(self, nodes: Collection[str]) -> dict[str, tuple[str, ...]]:
         """Return the user's commands that run when each of these nodes stops or starts."""
         unread, failures = {*nodes} - self._known_hooks.keys(), dict[str, tuple[str, ...]]()
         facts = read_facts(self._target, self._only_data, unread, "supervisor", "state_hooks")

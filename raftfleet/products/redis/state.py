@@ -99,6 +99,7 @@ def eviction_counters(
 ) -> Json:
     """Return the fact `state_eviction`, given the response to `INFO commandstats`."""
     flushes = re.findall(r"cmdstat_(?:flushall|flushdb|swapdb):calls=(\d+)", command_statistics)
+    deletions = re.findall(r"cmdstat_(?:del|unlink|getdel):calls=(\d+)", command_statistics)
     # A promoted replica has its data from the former master.
     is_promoted = bool(re.search(r"cmdstat_(slaveof|replicaof):calls=[1-9]", command_statistics))
     has_replicas = info["role"] == "master" and info.get("connected_slaves") != "0"
@@ -111,6 +112,8 @@ def eviction_counters(
         "evicted": int(info["evicted_keys"]),
         "expired": int(info["expired_keys"]),
         "keys": sum(int(m[1]) for text in info.values() if (m := re.match(r"keys=(\d+),", text))),
+        "deletions": sum(map(int, deletions)),
+        "is_replica": info["role"] != "master",
         "flushes": sum(map(int, flushes)),
         "replaced_data": is_source and not (is_promoted or has_loaded_aof),
     }
