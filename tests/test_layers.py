@@ -237,6 +237,7 @@ def test_every_package_has_a_layer() -> None:
 
 NAMES_PRODUCTS = {
     "cli/drill_list.py": "it lists the drill mqtt-recovery",
+    "cli/examples.py": "the examples of `demo` and `sandbox`",
     "systems/__init__.py": "the default of `raft_system`",
     "systems/drivers/settings.py": "the URL schemes that imply TLS",
     "systems/facts/replicas.py": "the name of a fact in the audits that 1.2 stored",
