@@ -93,6 +93,7 @@ nav:
       - concepts/verdicts.md
       - concepts/cluster-state.md
       - concepts/next-start.md
+      - concepts/next-stop.md
       - concepts/timing.md
       - concepts/security.md
       - concepts/glossary.md

@@ -50,6 +50,25 @@ facts:
     about: A sentence for each value that the next start would read or compute, and that conflicts with the stored state.
     placeholder_for: the product's settings
     value: none
+  stop_obstacles:
+    about: >-
+      The conditions that a graceful stop would wait for, each with `name`, `text`, `fix`, `effect` (`blocks` or `delays`) and
+      `step_down` (whether it also keeps a leader from handing over its role).
+    value: none
+  stop_duration:
+    about: The longest predictable `step` of a graceful stop, and its `seconds`.
+    value: none
+  stop_waits:
+    about: >-
+      What a stopping node is waiting for, each with `text`, `fix`, `step_down` and `routine` (whether a normal stop has that wait too).
+      A drill reads it while a stop or switchover is unfinished.
+    value: none
+  stop_sequence:
+    about: A sentence about the usual waits of a stop. A drill prints it if it cannot identify the cause of a delay.
+    value: &read_the_log "'the end of its log shows the current step'"
+  switchover_sequence:
+    about: The same for a switchover.
+    value: *read_the_log
   runtime_paths:
     about: The absolute paths that the node uses only after its start or in another role, each mapped to `write` or `execute`.
     value: "{}"
@@ -153,6 +172,18 @@ facts:
   missing_configuration: missing_files | select('in', (next_arguments + next_environment.values() | list) | join(' ')) | list
   temporary_files: (required_files + files | list) | select('match', '/(tmp|dev/shm)/') | unique | list
   certificates: {certificates: certificate_files + tls_ports}
+  stop_policy:
+    about: The signal and the timeout with which systemd stops the node.
+    applies: supervisor == 'systemd' and running and not deployed
+    command: {file: scripts/stop_policy.sh, with: {service: service}}
+    value: Stop.policy(answer) if status == 0 else undef('cannot read the unit or its process')
+  unit_stop_problems: {applies: stop_policy, function: stop.unit_problems, if_unknown: {stop_duration: null}}
+  stopping_node:
+    about: The processes and TCP connections of a node. A drill reads them while a stop or switchover is unfinished.
+    secret: true
+    command: {file: scripts/stopping_node.sh, with: {supervisor: supervisor}}
+    value: Stop.stopping_node(answer) if status == 0 else undef('the main process has exited or is hidden')
+  process_waits: {function: stop.process_waits}
 
 rules:
   quorum-on-one-host:
@@ -418,6 +449,38 @@ rules:
       create a container that mounts it. Keep the old container until the node has rejoined with its data. Then remove it, because its
       restart policy can start it at the next boot
     fix_restarts: true
+
+  stop-would-hang:
+    about: A graceful stop would wait without a time limit, or the node would reject it.
+    kind: stop
+    applies: stop_obstacles is not none
+    for_each: stop_obstacles | selectattr('effect', 'eq', 'blocks')
+    critical: &blocks_handover leader and items | selectattr('step_down') | list
+    evidence: "{{ item.text }}"
+    consequence: >-
+      {% if leader and items | selectattr('step_down') | list %}a switchover or a restart of this node hangs, and no node accepts
+      writes meanwhile{% else %}a restart of this node hangs until the cause is removed or the node is killed{% endif %}
+    fix: &remove_obstacles "{{ items | map(attribute='fix') | unique | join('. Also, ') }}"
+    refuses:
+      stop: true
+      step-down: *blocks_handover
+
+  stop-would-be-slow:
+    about: A graceful stop would wait for a timeout or for lengthy work.
+    kind: stop
+    applies: stop_obstacles is not none
+    for_each: stop_obstacles | selectattr('effect', 'eq', 'delays')
+    evidence: "{{ item.text }}"
+    consequence: the node serves no clients while it waits, and its supervisor can kill it before the shutdown is complete
+    fix: *remove_obstacles
+
+  stop-not-graceful:
+    about: The node's unit sends a signal that starts no shutdown, or kills the node before its shutdown can finish.
+    kind: stop
+    for_each: unit_stop_problems
+    evidence: "{{ item.text }}"
+    consequence: a planned restart does not complete the node's shutdown, so it can have the effects of a crash
+    fix: "in the unit, {{ items | map(attribute='fix') | join(', and ') }}. Then run `systemctl daemon-reload`"
 
   unit-cannot-start:
     about: The node's unit or a unit that it requires is masked or deleted, its binary is missing or not executable, or its environment file or working directory does not exist.

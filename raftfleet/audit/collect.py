@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import threading
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 import msgspec
 
 from raftfleet.checks.recommendations import from_configuration
+from raftfleet.clock import Deadline
 from raftfleet.cluster.inspection.tunable_settings import tunable_settings
 from raftfleet.journal.audit import ClusterFacts, Facts
 from raftfleet.journal.definitions import Definitions
@@ -42,6 +44,8 @@ __all__ = ["Target", "collect", "local_states", "read_facts"]
 
 _TIMEOUT: Final = 20.0
 _PARALLEL: Final = 64
+_LONGEST_SAMPLING: Final = 90.0
+_SAMPLING_PERIODS: Final = (0.1, 2.0)
 _ALWAYS_STORED: Final = keys.CLUSTER_FACTS.keys() - {"in_drill", "in_procedure", "own_key_names"}
 _STATE_BYTES: Final = 970_000
 _MOST_OWN_KEYS: Final = 5000
@@ -60,6 +64,7 @@ class Target(Record, frozen=True, kw_only=True):
         clients: The hosts that probe the addresses which the cluster advertises.
         replicas: How to sample the replicas even if no rule compares them.
         unlisted: Compares the membership with the inventory, given the nodes' statuses.
+        pause: Waits for some seconds between two samples, for a caller that handles Ctrl-C itself.
     """
 
     name: str
@@ -74,6 +79,7 @@ class Target(Record, frozen=True, kw_only=True):
     clients: ClientHosts = ClientHosts()
     replicas: Literal["once", "until decided"] | None = None
     unlisted: Callable[[Mapping[str, GroupStatus]], UnlistedMembers | None] = lambda _: None
+    pause: Callable[[float], object] | None = None
 
 
 def collect(target: Target, rules: RuleSet) -> ClusterFacts:
@@ -91,6 +97,7 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
         shared["cluster_size"] = UnknownFactError("not all nodes were found")
     if rules.recommends:
         shared["recommendations"] = _recommendations(cluster, nodes)
+    _sample(target, rules, nodes)
     once = {name for name, fact in rules.facts.items() if fact.once}
     nodes_by_view[0].renew_deadline()
     for name in sorted(once & rules.with_dependencies(needed)):
@@ -220,6 +227,25 @@ def _readers(
         NodeFacts(target.cluster, node, rules, places[node.name], shared, target.timeout)
         for node in nodes
     ]
+
+
+def _sample(target: Target, rules: RuleSet, nodes: Sequence[NodeFacts]) -> None:
+    """Read the facts with `until` on each node, at growing intervals, until all are decided."""
+    used = rules.with_dependencies(rules.needed)
+    names = [name for name, fact in rules.facts.items() if fact.until and name in used]
+
+    def is_decided(node: NodeFacts) -> bool:
+        return all(map(node.sample, names))
+
+    clock, (period, longest) = target.cluster.clock, _SAMPLING_PERIODS
+    deadline = Deadline.after(_LONGEST_SAMPLING, clock)
+    while names and not all(_on_each(nodes, is_decided)) and not deadline.passed:
+        if target.pause:
+            target.pause(period)
+        else:
+            with (idle := threading.Condition()):
+                clock.wait(idle, period)
+        period = min(2 * period, longest)
 
 
 def _replicas(

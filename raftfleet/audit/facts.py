@@ -15,7 +15,7 @@ from raftfleet.record import Record
 from raftfleet.systems.described.adapter import Described
 from raftfleet.systems.described.keys import ANSWER
 from raftfleet.systems.described.queries import QueryTemplate, read_query
-from raftfleet.systems.facts import function_named
+from raftfleet.systems.facts import MODULES, function_named
 
 from . import keys
 
@@ -65,6 +65,7 @@ class Fact(Record, frozen=True, kw_only=True):
     binary: str = ""
     runs: str = ""
     value: str = ""
+    until: str = ""
     if_unknown: Mapping[str, Any] = {}
     secret: bool = False
     needs: str = ""
@@ -131,6 +132,7 @@ def parse_fact(
         binary=fact.expression("binary", names),
         runs=fact.expression("runs", names),
         value=read_value("value", (*names, *ANSWER) if source else names),
+        until=fact.expression("until", (*MODULES, "samples")),
         if_unknown=dict(substitutes.given),
         secret=fact.switch("secret"),
         needs=str(fact.text("needs")),

@@ -22,7 +22,7 @@ FACT: Final = {
     "ask": "A query through a connection method of the description, as `{METHOD: QUERY}`. It must change nothing. A fact that is a string or a list is inserted with the method's quotes, but an entry of a mapping is not, so give such an entry a fact of its own.",
     "http": "A GET request to a named port of the node, as `{PORT: PATH}`.",
     "adapter": "The name of a reader in `audit_readers` of the product's Python adapter. Its result is `answer`.",
-    "command": "A shell command for the node's host. It must change nothing. `answer` is its output and `status` its exit status. Insert values with the filter `quote`. If the shell cannot run a program, the fact is unknown, unless `value` uses `status`.",
+    "command": "A shell command for the node's host. It must change nothing. `answer` is its output and `status` its exit status. Insert values with the filter `quote`. `$node_pid` is the node's process. If the shell cannot run a program, the fact is unknown, unless `value` uses `status`.",
     "as_node": "`true` to run `command` as the user of the node's process, in its working directory, and in its container or the mounts of its unit. That needs root, or sudo for that user.",
     "in_container": "`true` to apply `as_node` only if the node runs in a container, or its unit has its own mounts.",
     "binary": 'An expression for the path of the server binary, which `command` then runs as `"$binary"`. It implies `as_node`. The fact is unknown unless that file is a compiled program with the product\'s name and, if the node is running, its executable.',
@@ -31,6 +31,7 @@ FACT: Final = {
     "paths": "An expression for a list of paths. `answer` describes each with `path`, `exists`, `directory`, `readable`, `writable`, `executable`, `size` and `changed`. The permissions are those of the node's user, and `changed` is true if the file is newer than the node's process.",
     "certificates": "An expression for a list of PEM files and TLS ports. A port is a number, or `{port, starttls}` with a protocol of `openssl s_client` other than `mysql`. `answer` describes each certificate with `source`, `subject`, `expires` (Unix time) and `date`.",
     "value": "An expression for the fact. After `ask`, `http` or `command`, it can use `answer`, `json`, `fields` and `status`. The default is `answer`. If the expression fails or is undefined, the fact is unknown. `undef('REASON')` states why.",
+    "until": "A condition on `samples`, the list of the fact's values so far. An audit reads the fact again until the condition is true, and the fact is that list. It is unknown after 90 s.",
     "if_unknown": "A constant for each fact that this fact can do without, by name. If such a fact is unknown, the constant replaces it and the result is incomplete: a rule can report its entries, but cannot pass.",
     "secret": "`true` if the value can hold a password. Other facts can use it, but rules cannot, so it is never stored.",
     "needs": "The privilege that the fact requires. It is shown if the fact cannot be read.",
@@ -60,6 +61,9 @@ EVIDENCE: Final = (
     "state_eviction",
 )
 """The facts with which a drill determines why data is missing. An audit does not read them."""
+
+WHILE_STOPPING: Final = ("stopping_node", "process_waits", "stop_waits")
+"""The facts with which a drill explains a stop or switchover that hangs. An audit does not read them."""
 
 LOG: Final = {
     "kinds": "The kinds of objects and accounts that share one ordered log with the test writes, including `sequence`. Each node must list them, and serve the test keys, from its local data.",
@@ -159,7 +163,7 @@ RULE: Final = {
     "consequence": "A template that describes what would happen. Required.",
     "fix": "A template that describes the fix. Required.",
     "fix_restarts": "`true`, or a condition under which the fix stops or restarts nodes. The fix then refers to `restart_procedure`, or ends with it in JSON and JUnit. It is withheld while another finding blocks restarts.",
-    "blocks_restarts": "A condition under which no other fix is allowed to restart a node. It refuses no drill, so prefer `refuses`. By default it is true if the finding refuses `restart`, `quick-restart`, `failover` or `node-loss`.",
+    "blocks_restarts": "A condition under which no other fix is allowed to restart a node. It refuses no drill, so prefer `refuses`. By default it is true if the finding refuses `stop`, `restart`, `quick-restart`, `failover` or `node-loss`.",
     "extends": "`true` to replace only the given keys of the earlier rule with this name.",
     "refuses": "The [events](../concepts/safety.md#drills-that-would-cause-lasting-damage) that the finding makes harmful, as a list, or as a mapping from each event to a condition. The audit advises against them, and refuses drills that can cause them. A condition that cannot be evaluated counts as true.",
     "acceptable": "`true` if a team can reasonably accept the finding. Reports then offer its entry for `accepted_findings`.",
@@ -189,6 +193,7 @@ KINDS: Final = {
     "data": "The application's data",
     "return": "Return after a crash or reboot",
     "restart": "The next restart",
+    "stop": "The next stop",
     "role": "The other role",
     "expiry": "Expiry",
     "drift": "Drift between nodes",

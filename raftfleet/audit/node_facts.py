@@ -55,6 +55,7 @@ _FIRST_HTTP_ERROR: Final = 400
 _SUDO_DENIED: Final = re.compile(r"cannot become (\S+): ")
 _LOGIN_FAILED: Final = "the login failed"
 _SHOWN: Final = 160
+_UNDECIDED: Final = "the samples of a fact were inconclusive"
 
 
 class NodeFacts:
@@ -88,6 +89,7 @@ class NodeFacts:
         self._clock, self._timeout = cluster.clock, timeout
         self._deadline = Deadline.after(timeout, cluster.clock)
         self._host_error: UnknownFactError | None = None
+        self._samples: dict[str, list[Any]] = {}
         self._locks = {name: threading.RLock() for name in rules.facts}
         supervisor = self._shell.supervisor
         self._values: dict[str, Any] = {
@@ -136,6 +138,17 @@ class NodeFacts:
             values = self._attempt(names, read)
             self._values |= {k: v for k, v in values.items() if k not in self._rules.facts}
         return self._values[name]
+
+    def sample(self, name: str) -> bool:
+        """Read a fact with `until` unless it is decided, and return whether it is decided then."""
+        if name in self._samples:
+            del self._values[name]
+        self.renew_deadline()
+        count = len(self._samples.get(name, ()))
+        self.outcome(name)
+        if len(self._samples.get(name, ())) == count:  # the request has failed
+            self._samples.pop(name, None)
+        return name not in self._samples
 
     def probe(self, addresses: Sequence[tuple[str, int]]) -> Any:
         """Return the probes of addresses from the node's host, or an `UnknownFactError`."""
@@ -338,6 +351,11 @@ class NodeFacts:
             if isinstance(outcome := self.outcome(name), UnknownFactError)
         }
         value = self._compute(fact, {name: fact.if_unknown[name] for name in gaps})
+        if fact.until:
+            value = [*self._samples.pop(fact.name, ()), value]
+            if not value_of(Scope(({"samples": value},)), fact.until):
+                self._samples[fact.name] = value
+                raise UnknownFactError(_UNDECIDED)
         if gaps:
             incomplete = UnknownFactError.because(next(iter(gaps.values())))
             incomplete.partial = value

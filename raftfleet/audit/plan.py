@@ -80,6 +80,7 @@ def product_actions(
         *keys.STATE,
         *keys.DEFINITIONS,
         *keys.EVIDENCE,
+        *keys.WHILE_STOPPING,
     )
     used = rules.with_dependencies([*rules.needed, *of_defects, *others])
     facts = [fact for name, fact in rules.facts.items() if name in used]

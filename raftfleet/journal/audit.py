@@ -181,6 +181,8 @@ class Hazard(enum.StrEnum):
         LEADER_CRASH: An affected node fails without a clean shutdown while it is leader.
         PARTITION: An affected node loses its connections, because it is partitioned or paused.
         NODE_LOSS: Any node is stopped, partitioned, paused or removed, even an unaffected node.
+        STOP: An affected node is asked to shut down gracefully.
+        STEP_DOWN: An affected leader has to give up its role while it keeps running.
     """
 
     RESTART = "restart"
@@ -191,6 +193,8 @@ class Hazard(enum.StrEnum):
     LEADER_CRASH = "leader-crash"
     PARTITION = "partition"
     NODE_LOSS = "node-loss"
+    STOP = "stop"
+    STEP_DOWN = "step-down"
 
     @property
     def causes(self) -> tuple[Hazard, ...]:
@@ -205,7 +209,8 @@ class Hazard(enum.StrEnum):
     @property
     def is_in_rolling_restart(self) -> bool:
         """Whether a graceful restart of each node in turn can include the event."""
-        return self in {Hazard.RESTART, Hazard.QUICK_RESTART, Hazard.FAILOVER, Hazard.NODE_LOSS}
+        of_node = {Hazard.STOP, Hazard.RESTART, Hazard.QUICK_RESTART}
+        return self in {*of_node, Hazard.FAILOVER, Hazard.NODE_LOSS}
 
     def action(self, nodes: Iterable[str]) -> str:
         """Return the event as a verb phrase for advice and refusals, such as "stop n1"."""
@@ -221,6 +226,8 @@ _ACTIONS: Final = {
     Hazard.LEADER_CRASH: "kill or disconnect {} while it is leader",
     Hazard.PARTITION: "partition or pause {}",
     Hazard.NODE_LOSS: "stop or disconnect any node",
+    Hazard.STOP: "shut down {}",
+    Hazard.STEP_DOWN: "make {} step down as leader",
 }
 
 

@@ -362,6 +362,8 @@ class DryRunCluster:
             units = self.supervision.before_stop(name, signal, undo_later=undo_later)
         if signal == "KILL" and self.view.led_by(name):
             self.hazards.add(Hazard.LEADER_CRASH, name)
+        if signal != "KILL":
+            self.hazards.add(Hazard.STOP, name)
         outage = self.end_process(name)
         undo = f"{name} is {_HEAL}" if undo_later else _STAYS
         if self.unassisted.is_active:
@@ -393,6 +395,7 @@ class DryRunCluster:
         does = f"stop {who} of the DCS for {seconds:g} s"
         if members != 1:
             self.hazards.add(Hazard.FAILOVER, "")
+            self.hazards.add(Hazard.STEP_DOWN, self.view.leader or "")
         with self._noting_refusal(), self.supervision.stopping_store(members) as stops_nodes:
             outage = max(outage, self.reaction if stops_nodes else 0.0)
             self.note(

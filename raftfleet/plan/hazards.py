@@ -65,6 +65,10 @@ class DryRunHazards:
         loses_host = plan.shown in {"power-off", "reboot"}
         if plan.shown in ISOLATING and not loses_host:
             self.add(Hazard.PARTITION, node)
+            if leads:
+                self.add(Hazard.STEP_DOWN, node)
+        if plan.kind == "reboot":
+            self.add(Hazard.STOP, node)
         if loses_host:
             self.add(Hazard.REBOOT, node)
             self.stopped(node, view)

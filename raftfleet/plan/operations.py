@@ -75,6 +75,7 @@ class DryRunOperations:
         successor = candidate or view.followers[0]
         cluster.view = replace(view, leaders={**view.leaders, view.groups[0]: successor})
         cluster.hazards.add(Hazard.FAILOVER, leader)
+        cluster.hazards.add(Hazard.STEP_DOWN, leader)
         cluster.hazards.guessing |= not candidate
         if command.may_lose:
             self._warn(f"{command.command} can lose acknowledged writes")

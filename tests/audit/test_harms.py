@@ -67,7 +67,7 @@ def test_no_built_in_rule_advises_against_a_fault_that_it_permits(system: str) -
             assert cautions <= {f"do not {event.action(['n2'])}" for event in refused}, name
             if any("any node" in text for text in cautions):
                 assert is_refused(finding, Hazard.RESTART, "n3"), name
-            rolling = {Hazard.RESTART, Hazard.QUICK_RESTART, Hazard.FAILOVER}
+            rolling = {Hazard.STOP, Hazard.RESTART, Hazard.QUICK_RESTART, Hazard.FAILOVER}
             assert findings["other"].fix.startswith("do not apply") == bool(refused & rolling), name
 
 

@@ -66,6 +66,7 @@ class RecordedCluster(msgspec.Struct):
     nodes: list[RecordedNode]
     facts: dict[str, Any] = {}
     has_client_probes: bool = False
+    has_stop_facts: bool = False
     unlisted: UnlistedMembers | None = None
 
 
@@ -264,6 +265,7 @@ def install(path: Path, product: str) -> None:
                         dict(target.objectives),
                         nodes,
                         has_client_probes=True,
+                        has_stop_facts=True,
                         unlisted=facts.unlisted,
                     )
                 )

@@ -123,6 +123,9 @@ def replay(recorded: recorder.RecordedCluster) -> Replay:
     if not recorded.has_client_probes:  # the recording is older than the rule
         others = rules.only(lambda rule: rule.name != "client-address-unreachable").rules
         rules = msgspec.structs.replace(rules, rules=others)
+    if not recorded.has_stop_facts:
+        others = rules.only(lambda rule: rule.kind != "stop").rules
+        rules = msgspec.structs.replace(rules, rules=others)
     forget_secrets()
     nodes = [_node(node, node.variables) for node in recorded.nodes]
     players = [_Player(node) for node in recorded.nodes]

@@ -23,6 +23,6 @@ if [ -n "$binary" ]; then
   set -- "$binary" "$@"
 fi
 [ $# = 0 ] || check_trust "$(id -u)" "$@" || exit 0
-output=$(binary=$binary timeout -k 1 "$seconds" sh -c "$code" 2>&1 </dev/null)
+output=$(binary=$binary node_pid=$pid timeout -k 1 "$seconds" sh -c "$code" 2>&1 </dev/null)
 echo "status $?"
 echo "output $(printf '%s' "$output" | head -c 500000 | base64 -w 0)"

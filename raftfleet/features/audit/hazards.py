@@ -24,18 +24,20 @@ ANY_NODE: Final = ""
 """The node of a hazard whose target is not known before the drill."""
 
 _FAILOVER: Final = (Hazard.FAILOVER,)
+_STEP_DOWN: Final = (Hazard.STEP_DOWN, *_FAILOVER)
 _RESTART: Final = (Hazard.RESTART, *_FAILOVER)
 _CRASH: Final = (Hazard.LEADER_CRASH, *_RESTART)
 _REBOOT: Final = (Hazard.REBOOT, *_CRASH)
-_PARTITION: Final = (Hazard.PARTITION, Hazard.LEADER_CRASH, *_FAILOVER)
+_PARTITION: Final = (Hazard.PARTITION, Hazard.LEADER_CRASH, *_STEP_DOWN)
 _EVENTS: Final = {
-    **dict.fromkeys(("raft_stop", "raft_gather", "raft_upgrade"), _RESTART),
+    **dict.fromkeys(("raft_stop", "raft_gather", "raft_upgrade"), (Hazard.STOP, *_RESTART)),
     **dict.fromkeys(("raft_kill", "raft_kill_process", "raft_crash"), _CRASH),
     **dict.fromkeys(("raft_disk", "raft_fill_disk"), _CRASH),
-    **dict.fromkeys(("raft_power_off", "raft_reboot", "raft_reset_host"), _REBOOT),
+    **dict.fromkeys(("raft_power_off", "raft_reset_host"), _REBOOT),
+    "raft_reboot": (Hazard.STOP, *_REBOOT),
     **dict.fromkeys(("raft_pause", "raft_partition", "raft_lose_store"), _PARTITION),
     **dict.fromkeys(("raft_slow_link", "raft_cpu_load", "raft_clock_jump"), _FAILOVER),
-    **dict.fromkeys(("raft_switchover", "raft_stop_store"), _FAILOVER),
+    **dict.fromkeys(("raft_switchover", "raft_stop_store"), _STEP_DOWN),
     "raft_member": (Hazard.NODE_LOSS, *_FAILOVER),
 }
 """The events that each task module can cause, whichever node it selects."""

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Self
 from raftfleet.analysis.feature_results import FeatureResult
 from raftfleet.claims import Unknown
 from raftfleet.journal.dynamic_groups import some_of
+from raftfleet.journal.events import StopDelayed
 
 from .defect_conditions import exposed_nodes
 from .events import DefectSuspected, RisksUnchecked
@@ -16,6 +17,8 @@ if TYPE_CHECKING:
 
 __all__ = ["DrillAudit"]
 
+_CHECKS = {"stop": "exits-graceful", "switchover": "switchover-completes"}
+
 
 class DrillAudit(FeatureResult, frozen=True):
     """The known defects that a drill can trigger, and the rules that were unchecked before it."""
@@ -23,12 +26,15 @@ class DrillAudit(FeatureResult, frozen=True):
     defects: tuple[tuple[DefectSuspected, frozenset[str]], ...] = ()
     """Each defect, with the nodes whose violations it can explain."""
     unchecked: tuple[RisksUnchecked, ...] = ()
+    delays: tuple[StopDelayed, ...] = ()
 
     @classmethod
     def of(cls, drill: DrillFacts) -> Self:
         """Read the result from the events of one drill."""
         defects = ((defect, exposed_nodes(drill, defect)) for defect in drill.of(DefectSuspected))
-        return cls(tuple(defects), tuple(drill.of(RisksUnchecked)))
+        return cls(
+            tuple(defects), tuple(drill.of(RisksUnchecked)), delays=tuple(drill.of(StopDelayed))
+        )
 
     @property
     def claims(self) -> list[Unknown]:
@@ -36,7 +42,10 @@ class DrillAudit(FeatureResult, frozen=True):
         return [*map(_claim, self.unchecked)]
 
     def probable_cause(self, check: str, node: str | None) -> str:
-        """Name the known defects that violate this check, and whose conditions the drill met."""
+        """Name the diagnosis of a hanging stop, or the known defects that explain a violation."""
+        for delay in reversed(self.delays):
+            if (_CHECKS[delay.operation], delay.node) == (check, node):
+                return f"after {delay.waited:.0f} s, {'. Also, '.join(delay.causes)}"
         defects = "; or ".join(
             f"{defect.reference} ({defect.remedy}): {defect.symptom}"
             for defect, exposed in self.defects

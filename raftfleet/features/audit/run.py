@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
 from raftfleet.audit import Target, collect, evaluate
+from raftfleet.audit.stop_diagnosis import Diagnosis, diagnose
 from raftfleet.drills.declaration import Declaration, with_limits
 from raftfleet.errors import UsageError, nearest_hint
 from raftfleet.journal.audit import Hazard, Trigger
@@ -20,6 +22,7 @@ from raftfleet.session.feature_run import FeatureRun
 from .events import DefectSuspected, RisksUnchecked
 from .hazards import can_stop_other_clusters, possible_events, predicted_hazards
 from .refusal import refusal
+from .stop_watcher import StopWatcher
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator
@@ -103,13 +106,19 @@ class AuditRun(FeatureRun):
         if error := refusal(findings, hazards):
             raise error
 
-    def join(self, control: Control, drill: Declaration) -> None:
+    def join(self, control: Control, drill: Declaration) -> StopWatcher:
         """Record the known defects and the unchecked rules that `admit` has found."""
-        del control
+        watcher = StopWatcher(self.run.recorder, self.run.clock, partial(self._diagnose, control))
         self._persistent.clear()
         events, self._events = self._events, []
         for event in events if drill.leaves != "down" else ():
             self.run.recorder.record(event)
+        return watcher
+
+    def _diagnose(self, control: Control, node: str, operation: str) -> Diagnosis:
+        name, topology = self.run.related.selected_name, self.run.related.topology()
+        target = Target(name=name, cluster=control.cluster, topology=topology)
+        return diagnose(target, self.run.audit_rules(control.system), node, operation)
 
     @property
     def _ignored(self) -> set[str]:
@@ -170,6 +179,7 @@ class AuditRun(FeatureRun):
             topology=related.topology(),
             objectives={} if name else limits,
             accepted=self._accepted(name),
+            pause=lambda seconds: pause(seconds, control.cluster.clock, self.run.signals.stop),
         )
         rules = self.run.audit_rules(control.system).only(only)
         if control.stopped:  # the quorum guard accounts for the nodes that this run has stopped

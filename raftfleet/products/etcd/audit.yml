@@ -128,6 +128,15 @@ facts:
   state_accounts: {once: true, adapter: accounts}
   state_log: {function: etcd.replicated_log}
 
+  # --- the next stop ---------------------------------------------------------------------------------------------------
+  stop_duration: {function: etcd.stop_duration}
+  stop_waits: Stop.client_waits(stopping_node, ports.client)
+  stop_sequence: >-
+    'a member waits for open requests and streams, for the transfer of its leadership, and for a running defragmentation or
+    snapshot'
+  switchover_sequence: >-
+    'the leader waits until the candidate has its whole log. `etcdctl endpoint status --cluster` shows both indexes'
+
 rules:
   alarm-active:
     about: An alarm is active, so the cluster rejects writes.

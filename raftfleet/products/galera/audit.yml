@@ -220,6 +220,17 @@ facts:
     applies: in_procedure
     value: "{'AUTO_INCREMENT counters': 'each node has its own, and a state transfer can lower them'}"
 
+  # --- the next stop ---------------------------------------------------------------------------------------------------
+  unfinished_work:
+    needs: the privilege PROCESS
+    ask: {sql: {file: scripts/unfinished_work.sql}}
+    value: answer if answer is not search('(?m)^ERROR') else undef('the query failed')
+  stop_obstacles: {applies: running, function: galera.stop_obstacles}
+  stop_waits: {function: galera.stop_waits}
+  stop_sequence: >-
+    'a node waits for its appliers, which a session with a table or backup lock blocks until it disconnects, and then for
+    rollbacks and InnoDB'
+
 rules:
   unreplicated-tables:
     about: Tables use a storage engine on disk that Galera does not replicate, such as MyISAM or Aria.

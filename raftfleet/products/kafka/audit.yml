@@ -133,6 +133,11 @@ facts:
     function: kafka.client_addresses
     if_unknown: {node_config: {effective: {}}}
 
+  # --- the next stop ---------------------------------------------------------------------------------------------------
+  stop_sequence: >-
+    'a broker waits up to 5 minutes for the active controller to move its partitions, so start any stopped controller. It then
+    flushes its logs'
+
 rules:
   topic-not-replicated:
     about: A topic has a partition with only one replica. Internal topics such as `__consumer_offsets` are included.

@@ -100,6 +100,14 @@ facts:
     applies: in_procedure
     function: nats.accounts
 
+  # --- the next stop ---------------------------------------------------------------------------------------------------
+  stop_duration: {applies: stop_policy.signal == 'SIGUSR2' and not stop_policy.has_command, function: nats.stop_duration}
+  stop_waits: Stop.client_waits(stopping_node, ports.client)
+  stop_sequence: >-
+    'lame duck mode closes the connections gradually within `lame_duck_duration`. SIGINT ends that wait'
+  switchover_sequence: >-
+    'the stream needs a quorum and another replica that is current, which `nats stream report` shows'
+
 rules:
   stream-not-replicated:
     about: A stream, key-value bucket (`KV_`) or object store (`OBJ_`) has fewer than three replicas. Two replicas both have to be up.

@@ -327,6 +327,23 @@ facts:
   state_schema: {function: patroni.schema}
   state_log: {function: patroni.replicated_log}
 
+  # --- the next stop ---------------------------------------------------------------------------------------------------
+  wal_senders:
+    about: The positions of the replication clients. A client that is behind is sampled until it makes progress, for up to 70 s.
+    applies: running
+    needs: *superuser
+    ask: {sql: {file: scripts/wal_senders.sql}}
+    value: json
+    until: Patroni.senders_are_decided(samples)
+  stop_obstacles: {applies: running, function: patroni.stop_obstacles, needs: *superuser}
+  stop_waits: {function: patroni.stop_waits}
+  stop_sequence: >-
+    'Patroni waits for `before_stop` and the DCS, and PostgreSQL for its sessions, a checkpoint, its replication clients and the
+    archiver'
+  switchover_sequence: >-
+    'Patroni waits for a checkpoint, `before_stop` and the shutdown on the primary, and then for `pre_promote` and WAL replay on
+    the candidate'
+
 rules:
   slot-lost-in-failover:
     about: >-

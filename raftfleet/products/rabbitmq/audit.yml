@@ -160,6 +160,11 @@ facts:
     ask: {erlang: {file: scripts/accounts.erl}}
     value: json
 
+  # --- the next stop ---------------------------------------------------------------------------------------------------
+  stop_sequence: >-
+    'a node waits up to 10 minutes for each queue and message store. `rabbitmq-diagnostics maybe_stuck` lists the blocked
+    processes'
+
 rules:
   classic-queues:
     about: A durable classic queue is stored on one node. RabbitMQ 4 ignores mirroring policies.

@@ -71,6 +71,10 @@ facts:
     value: Redis.accounts(answer)
     needs: the ACL permission +acl|list
 
+  # --- the next stop ---------------------------------------------------------------------------------------------------
+  stop_sequence: >-
+    'a Sentinel waits for no peer or client, so check that it has received the signal'
+
 rules:
   sentinel-directory-not-writable:
     about: A Sentinel cannot write to the directory of its configuration file, where it creates each new version of that file.

@@ -283,6 +283,15 @@ facts:
     value: >-
       Redis.peer_addresses(sentinel_words, 'replica-announce-ip', 'master|slave') + Redis.peer_addresses(sentinel_words, 'sentinel announce-ip', 'sentinel')
 
+  # --- the next stop ---------------------------------------------------------------------------------------------------
+  stop_obstacles: {applies: running, function: redis.stop_obstacles}
+  stop_duration: {applies: info.rdb_last_bgsave_time_sec | int > 1, function: redis.stop_duration}
+  stop_waits: {function: redis.stop_waits}
+  stop_sequence: >-
+    'a server first finishes the running command or script, which `SCRIPT KILL` ends, and then saves its final snapshot'
+  switchover_sequence: >-
+    'the Sentinels need a connected replica with a priority above 0, and wait up to `failover-timeout` for its promotion'
+
 rules:
   only-copy-in-memory:
     about: The master has neither persistence nor a synchronized replica.

@@ -80,6 +80,10 @@ facts:
     applies: not simulated
     adapter: accounts
 
+  # --- the next stop ---------------------------------------------------------------------------------------------------
+  stop_sequence: >-
+    'a node first completes its start, which needs a quorum. Its watchdog ends the process after 20 s'
+
 rules:
   membership-differs:
     about: The nodes report different voters. They have formed separate clusters, or a removed node was started with its old data.

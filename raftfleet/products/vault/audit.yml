@@ -138,6 +138,24 @@ facts:
     applies: running
     function: vault.client_addresses
 
+  # --- the next stop ---------------------------------------------------------------------------------------------------
+  can_list_requests:
+    applies: running and leader
+    ask: {api: {path: /v1/sys/capabilities-self, headers: *token, body: {paths: [sys/in-flight-req]}}}
+    value: json.capabilities | intersect(['root', 'read']) | length > 0
+    needs: "`vault_token` with the policy `default`"
+  requests_in_flight:
+    secret: true
+    ask: {api: {path: /v1/sys/in-flight-req, headers: *token}}
+    value: json if status == 200 else undef('the request failed')
+  stop_obstacles: {applies: can_list_requests, function: vault.stop_obstacles}
+  stop_waits: Stop.client_waits(stopping_node, ports.api, step_down=true)
+  stop_sequence: >-
+    'the active node waits up to `default_max_request_duration` for open requests, and then for its plugins and lease revocations'
+  switchover_sequence: >-
+    'the active node waits up to `default_max_request_duration` for open requests, and needs an unsealed standby that has caught
+    up'
+
 rules:
   manual-unseal:
     about: The cluster has a Shamir seal, so a node that restarts needs people with unseal keys.

@@ -155,6 +155,11 @@ facts:
     ask: {words: srvr}
     value: Zookeeper.replica_data(fields, state.term)
 
+  # --- the next stop ---------------------------------------------------------------------------------------------------
+  stop_sequence: >-
+    'a server waits for no peer or client, so only the JVM or an agent can delay its exit. `jstack` shows the running shutdown
+    hooks'
+
 rules:
   standalone-server:
     about: A server of the ensemble runs standalone, or would do so after its next start.

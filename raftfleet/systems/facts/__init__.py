@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 
 __all__ = ["MODULES", "function_named"]
 
-_SHARED: Final = ("general", "hooks", "identities", "peers", "replicas", "start", "tls")
-_PRODUCT_FILES: Final = ("facts.py", "facts/[!_]*.py", "start*.py", "state.py")
+_SHARED: Final = ("general", "hooks", "identities", "peers", "replicas", "start", "stop", "tls")
+_PRODUCT_FILES: Final = ("facts.py", "facts/[!_]*.py", "start*.py", "state.py", "stop.py")
 
 MODULES: Final = {
     re.sub("[-_]", "", name.title()): name

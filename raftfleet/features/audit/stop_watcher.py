@@ -1,0 +1,103 @@
+"""Reports what a node is waiting for while its stop or switchover hangs. It changes nothing."""
+
+from __future__ import annotations
+
+import logging
+import threading
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.journal import events as ev
+from raftfleet.workload.participants import Participant
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from raftfleet.audit.stop_diagnosis import Diagnosis
+    from raftfleet.clock import Clock
+    from raftfleet.journal import Recorder
+
+__all__ = ["StopWatcher"]
+
+_log = logging.getLogger(__name__)
+
+_PERIOD: Final = 5.0
+_OVERDUE: Final = 15.0
+"""The seconds after which even the routine steps of a shutdown are reported."""
+
+
+class _Operation:
+    def __init__(self, node: str, kind: str, began: float) -> None:
+        self.node, self.kind, self.began = node, kind, began
+        self.has_successor = False
+        self.reported: set[str] = set()
+        self.ended = threading.Event()
+
+
+class StopWatcher(Participant):
+    """Calls ``diagnose`` with a node and "stop" or "switchover" for as long as that is unfinished."""
+
+    def __init__(
+        self, recorder: Recorder, clock: Clock, diagnose: Callable[[str, str], Diagnosis]
+    ) -> None:
+        self._recorder, self._clock, self._diagnose = recorder, clock, diagnose
+        self._operations: dict[str, _Operation] = {}
+
+    @contextmanager
+    def observing(self, undo: Callable[[], object]) -> Iterator[str]:
+        """Follow the drill's stops and switchovers."""
+        del undo
+        self._recorder.subscribe(self._note)
+        try:
+            yield ""
+        finally:
+            self._recorder.unsubscribe(self._note)
+            for node in [*self._operations]:
+                self._end(node)
+
+    def _note(self, event: ev.Event) -> None:
+        match event:
+            case ev.NodeStopIntent() if event.signal != "KILL":
+                self._begin(_Operation(event.node, "stop", event.t))
+            case ev.OperationBegan(kind="switchover"):
+                self._begin(_Operation(event.node, "switchover", event.t))
+            case ev.OperationEnded(problem="") if operation := self._operations.get(event.node):
+                operation.has_successor = True  # but the former leader can still be shutting down
+            case ev.NodeExited() | ev.NodeStarted() | ev.NodeFound(incarnation=None):
+                self._end(event.node)
+
+    def _begin(self, operation: _Operation) -> None:
+        earlier = self._operations.get(operation.node)
+        if earlier and earlier.kind == operation.kind and not earlier.has_successor:
+            return  # a retry
+        self._end(operation.node)
+        self._operations[operation.node] = operation
+        threading.Thread(target=self._repeat, args=(operation,), name="stop", daemon=True).start()
+
+    def _end(self, node: str) -> None:
+        if operation := self._operations.pop(node, None):
+            operation.ended.set()
+
+    def _repeat(self, operation: _Operation) -> None:
+        try:
+            while not operation.ended.wait(_PERIOD):
+                self.poll(operation.node)
+        except Exception:  # noqa: BLE001 - the verdict does not depend on the diagnosis
+            _log.debug("cannot diagnose %s", operation.node, exc_info=True)
+
+    def poll(self, node: str) -> None:
+        """Record the new causes of a node's unfinished operation, if it has one."""
+        if not (operation := self._operations.get(node)):
+            return
+        diagnosis = self._diagnose(node, operation.kind)
+        waited = self._clock.monotonic() - operation.began
+        causes = tuple(cause for cause in diagnosis.causes if cause not in operation.reported)
+        if waited >= _OVERDUE and not (causes or operation.reported or operation.has_successor):
+            causes = diagnosis.candidates
+        if causes and not operation.ended.is_set():
+            operation.reported.update(causes)
+            self._recorder.record(
+                ev.StopDelayed(node=node, operation=operation.kind, waited=waited, causes=causes)
+            )
+        if operation.has_successor:
+            operation.ended.set()

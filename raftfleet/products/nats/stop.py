@@ -1,0 +1,18 @@
+"""Estimates how long the shutdown of a NATS server takes."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from raftfleet.systems.facts.stop import Entry, seconds_in
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+
+def stop_duration(varz: Mapping[str, Any], config: Mapping[str, Any]) -> Entry | None:
+    """Return the duration of lame duck mode, which closes a connection every 0.5 to 1 s."""
+    grace = seconds_in(str(config.get("lame_duck_grace_period"))) or 10
+    longest = seconds_in(str(config.get("lame_duck_duration"))) or 120
+    seconds = grace + 0.625 * min(varz["connections"] - 1, longest - grace)
+    return {"seconds": seconds, "step": "lame duck mode"} if varz["connections"] else None

@@ -1,0 +1,130 @@
+"""Finds what PostgreSQL's fast shutdown waits for. Patroni also uses it to demote a primary."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Any, Final
+
+from raftfleet.systems.facts.stop import Entry, obstacle, wait
+from raftfleet.systems.facts.unknown import UnknownFactError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+_STATUS_INTERVAL: Final = 12.0
+"""The seconds within which a working receiver reports its position. The usual interval is 10 s."""
+_COMMIT_INTERVAL: Final = 70.0
+"""The seconds within which a working logical consumer confirms. Kafka Connect does so every 60 s."""
+_TITLE: Final = re.compile(
+    r"postgres: (?:.*?: )?(walsender|archiver|checkpointer|background writer|startup|)\s*(.*)"
+)
+_CLIENT: Final = re.compile(r"(.*?(?:\[local\]|\(\d+\))) ?(.*)")
+
+
+def _stalled(samples: Sequence[Entry]) -> Iterator[list[Entry]]:
+    """Yield the samples of each WAL sender whose client has been behind without any progress."""
+    for first in samples[0]["senders"]:
+        rows = [
+            row for sample in samples for row in sample["senders"] if row["pid"] == first["pid"]
+        ]
+        last = rows[-1]
+        if len(rows) < len(samples) or last["state"] not in {"streaming", "catchup"}:
+            continue
+        if last["slot_type"] == "logical":
+            is_reading = first["received"] < last["received"] < first["sent"]
+        else:  # pg_receivewal flushes only when a segment is complete, or when a shutdown asks for it
+            is_reading = first["received"] < last["received"] or last["received"] >= first["sent"]
+        if not is_reading and last["confirmed"] == first["confirmed"] < first["sent"]:
+            yield rows
+
+
+def senders_are_decided(samples: Sequence[Entry]) -> bool:
+    """Return whether each client has made progress, or has been stalled for too long to be working."""
+    observed = samples[-1]["time"] - samples[0]["time"]
+    return all(
+        observed >= _STATUS_INTERVAL
+        and (
+            rows[-1]["slot_type"] != "logical"
+            or observed >= _COMMIT_INTERVAL
+            # The lag of a consumer that confirms in batches can reach two intervals.
+            or (_only_responds(rows) and rows[-1]["confirmation_lag"] >= 2 * _COMMIT_INTERVAL)
+        )
+        for rows in _stalled(samples)
+    )
+
+
+def _only_responds(rows: Sequence[Entry]) -> bool:
+    """Return whether a client keeps its connection alive, although no backlog is waiting for it."""
+    last = rows[-1]
+    has_backlog = last["state"] == "catchup" or "writedata" in str(last["wait_event"]).lower()
+    return last["reply_time"] != rows[0]["reply_time"] and not has_backlog
+
+
+def stop_obstacles(wal_senders: Sequence[Entry]) -> list[Entry]:
+    """Return the replication clients that a shutdown would wait for."""
+    first, last = wal_senders[0], wal_senders[-1]
+    if any(row["state"] is None for row in last["senders"]):
+        raise UnknownFactError("the role cannot read pg_stat_replication")
+    observed = last["time"] - first["time"]
+    return [_stalled_client(rows, observed, last["timeout"]) for rows in _stalled(wal_senders)]
+
+
+def _stalled_client(rows: Sequence[Entry], observed: float, timeout: float) -> Entry:
+    row = rows[-1]
+    name, is_logical = row["slot_name"] or row["application_name"], row["slot_type"] == "logical"
+    client = f"{row['application_name'] or 'without a name'} ({row['client']})"
+    if is_logical:
+        client = f"the logical consumer {client} of the slot {name}"
+        fix = (
+            f"make the consumer of {name} confirm the WAL that it receives even while its tables are idle, for example with "
+            "Debezium's `heartbeat.interval.ms` and a current driver. Otherwise disconnect the consumer before each planned "
+            "shutdown or switchover. Its slot retains WAL meanwhile"
+        )
+    else:
+        client = f"the WAL receiver {client}"
+        fix = f"check the process, the disk and the network of {client}"
+    text = f"{client} is behind, and its confirmed position has not changed during the audit"
+    is_silent = row["reply_time"] == rows[0]["reply_time"]
+    if is_silent and timeout > observed:
+        text += f". A shutdown waits for it until `wal_sender_timeout` ({timeout:g} s)"
+        return obstacle(name, text, fix, "delays", step_down=is_logical)
+    text += ". A shutdown waits for it without a time limit"
+    # Patroni releases the lock after the shutdown checkpoint, which follows the logical senders' exit.
+    return obstacle(name, text, fix, "blocks", step_down=is_logical)
+
+
+def stop_waits(stopping_node: Mapping[str, Any]) -> list[Entry]:
+    """Return the earliest unfinished step of a shutdown from the process titles, since logins fail."""
+    titles = ((p["pid"], _TITLE.match(p["title"])) for p in stopping_node["processes"])
+    processes = [(pid, match[1], match[2]) for pid, match in titles if match]
+    if any(kind == "background writer" for _, kind, _ in processes):
+        return []  # it exits as soon as a shutdown begins
+    steps = [step for process in processes if (step := _step(*process))]
+    return [entry for order, entry in steps if order == min(order for order, _ in steps)]
+
+
+def _step(pid: str, kind: str, title: str) -> tuple[int, Entry] | None:
+    """Return the position of a process in the shutdown sequence, and the description of its wait."""
+    client, activity = match.groups() if (match := _CLIENT.match(title)) else ("", title)
+    release = f"To release it, run `kill {pid}` on the node's host"
+    routine = False
+    if kind == "walsender" and activity.startswith(("sending backup", "BASE_BACKUP")):
+        order, subject, fix = 1, f"the base backup of {client}", f"{release}. The backup then fails"
+    elif kind == "walsender" and activity.startswith("streaming"):
+        order, subject, fix = 3, f"the WAL receiver {client} to confirm all WAL", release
+        fix += ". Do that only if another replica has all WAL"
+    elif kind == "walsender":
+        order, subject = 1, f"the logical consumer {client} to confirm all WAL"
+        fix = f"{release}, or stop the consumer. Its slot keeps the unconfirmed changes"
+    elif kind == "checkpointer" and "shutdown" in title:
+        order, subject, routine = 2, "its shutdown checkpoint", True
+        fix = "Let it finish, because crash recovery would take longer"
+    elif kind == "archiver":
+        order, subject = 3, "`archive_command` to archive the remaining WAL"
+        fix = f"Repair the archive, or run `kill -QUIT -- -{pid}` on the node's host and archive the remaining files by hand"
+    elif client and activity not in {"", "startup", "authentication"}:
+        order, subject = 0, f"the session {client}, which does not react to the request to end"
+        fix = f"`kill -QUIT {pid}` on the node's host ends it, but causes crash recovery"
+    else:
+        return None
+    return order, wait(f"PostgreSQL is waiting for {subject}", fix, step_down=True, routine=routine)

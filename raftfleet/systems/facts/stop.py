@@ -1,0 +1,115 @@
+"""Describes what a graceful stop waits for, as far as that is the same for all products."""
+
+from __future__ import annotations
+
+import ipaddress
+import math
+import re
+from typing import TYPE_CHECKING, Any, Final, Literal
+
+from raftfleet.journal.dynamic_groups import some_of
+from raftfleet.portability import LinuxSignal
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+Entry = dict[str, Any]
+
+_UNITS: Final = {"us": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "min": 60, "h": 3600, "d": 86400}
+_SIGNALS: Final = {int(signal): signal.name for signal in LinuxSignal}
+_USUAL_TIMEOUT: Final = 90
+
+
+def obstacle(
+    name: str, text: str, fix: str, effect: Literal["blocks", "delays"], *, step_down: bool = False
+) -> Entry:
+    """Return an entry of the fact `stop_obstacles`."""
+    return {"name": name, "effect": effect, **wait(text, fix, step_down=step_down)}
+
+
+def wait(text: str, fix: str, *, step_down: bool = False, routine: bool = False) -> Entry:
+    """Return an entry of the fact `stop_waits`."""
+    return {"text": text, "fix": fix, "step_down": step_down, "routine": routine}
+
+
+def seconds_in(span: str) -> float | None:
+    """Parse a time span of systemd or Go, such as `1min 30s`. Return None for `infinity` or weeks."""
+    parts = re.findall(r"([\d.]+)([a-z]+)", span)
+    is_finite = parts and all(unit in _UNITS for _, unit in parts)
+    return sum(float(number) * _UNITS[unit] for number, unit in parts) if is_finite else None
+
+
+def policy(output: str) -> Entry:
+    """Parse the output of `stop_policy.sh`. It omits the commands, which can contain passwords."""
+    unit = dict(re.findall(r"(?m)^(\w+)=(.*)", output))
+    number, commands = int(unit["KillSignal"]), " ".join(re.findall(r"(?m)^ExecStop=(.+)", output))
+    return {
+        "timeout": seconds_in(unit["TimeoutStopUSec"]) or None,
+        "kills": unit["SendSIGKILL"] == "yes" and unit["KillMode"] != "none",
+        "signal": _SIGNALS.get(number, str(number)),
+        "is_ignored": bool(int(unit["SigIgn"], 16) >> (number - 1) & 1),
+        "has_command": bool(commands),
+    }
+
+
+def unit_problems(stop_policy: Mapping[str, Any], stop_duration: Entry | None) -> list[Entry]:
+    """Return the settings of the node's unit that keep a graceful stop from completing."""
+    signal, timeout = stop_policy["signal"], stop_policy["timeout"]
+    problems = []
+    if not stop_policy["has_command"] and (signal == "SIGKILL" or stop_policy["is_ignored"]):
+        result = "ignores" if stop_policy["is_ignored"] else "cannot handle"
+        text = f"the unit stops the node with {signal}, which its main process {result}"
+        fix = "set `KillSignal=` to the product's shutdown signal, and let any start script `exec` the server"
+        problems.append({"name": "KillSignal", "text": text, "fix": fix})
+    if stop_duration and stop_policy["kills"] and timeout and stop_duration["seconds"] > timeout:
+        needed = math.ceil(stop_duration["seconds"])
+        text = f"systemd kills the node after {timeout:g} s, but {stop_duration['step']} takes about {needed} s"
+        fix = f"set `TimeoutStopSec={max(2 * needed, _USUAL_TIMEOUT)}`"
+        problems.append({"name": "TimeoutStopSec", "text": text, "fix": fix})
+    return problems
+
+
+def stopping_node(output: str) -> Entry:
+    """Parse the output of `stopping_node.sh`."""
+    rows = re.findall(r"(?m)^process (\d+) (\S) \((.*?)\) ?(.*?) *$", output)
+    sockets = re.findall(r"(?m)^connection \w+:(\w+) (\w+):\w+$", output)
+    return {
+        **dict(re.findall(r"(?m)^(main|control) (\d+)$", output)),
+        "processes": [dict(zip(("pid", "state", "name", "title"), r, strict=True)) for r in rows],
+        "connections": [(int(port, 16), _address(peer)) for port, peer in sockets],
+    }
+
+
+def _address(hexadecimal: str) -> str:
+    packed = b"".join(bytes.fromhex(word)[::-1] for word in re.findall(".{8}", hexadecimal))
+    address = ipaddress.ip_address(packed)
+    return str(getattr(address, "ipv4_mapped", None) or address)
+
+
+def process_waits(stopping_node: Mapping[str, Any]) -> list[Entry]:
+    """Return the processes of a node that are paused, are blocked on I/O, or run `ExecStop=`."""
+    waits = []
+    for process in stopping_node["processes"]:
+        pid, label = process["pid"], f"{process['name']} (pid {process['pid']})"
+        if process["state"] == "T":
+            fix = f"To resume it, run `kill -CONT {pid}` on the node's host"
+            waits.append(wait(f"its process {label} is paused", fix, step_down=True))
+        elif process["state"] == "D":
+            fix = "No signal releases it, so check the host's disks and network file systems"
+            text = f"its process {label} is waiting for I/O"
+            waits.append(wait(text, fix, step_down=True, routine=True))
+        elif pid == stopping_node.get("control"):
+            fix = f"If that command hangs, `kill {pid}` on the node's host makes systemd continue with `KillSignal=`"
+            text = f"systemd is waiting for the `ExecStop=` command {label}"
+            waits.append(wait(text, fix, routine=True))
+    return waits
+
+
+def client_waits(
+    stopping_node: Mapping[str, Any], port: int, *, step_down: bool = False
+) -> list[Entry]:
+    """Return the remaining clients of a product that drains the connections to this port."""
+    peers = sorted({peer for local, peer in stopping_node["connections"] if local == port})
+    text = f"clients at {some_of(peers)} are still connected to port {port}" if peers else ""
+    fix = f"`ss -K sport = :{port}` in the node's network namespace disconnects them, and their open requests fail"
+    return [wait(text, fix, step_down=step_down, routine=True)] if peers else []

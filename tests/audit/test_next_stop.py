@@ -1,0 +1,241 @@
+"""The conditions that block a graceful stop, and the diagnosis of a stop that hangs."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+from unittest.mock import MagicMock
+
+import pytest
+
+from raftfleet.audit.node_facts import NodeFacts
+from raftfleet.audit.stop_diagnosis import Diagnosis
+from raftfleet.clock import FakeClock
+from raftfleet.features.audit.result import DrillAudit
+from raftfleet.features.audit.stop_watcher import StopWatcher
+from raftfleet.journal import Recorder
+from raftfleet.journal import events as ev
+from raftfleet.journal.audit import Hazard
+from raftfleet.products import products_with
+from raftfleet.systems.facts import stop
+from raftfleet.systems.facts.unknown import UnknownFactError
+
+from .helpers import check_rule, rules_of
+from .test_harms import is_refused
+
+
+def reader(system: str, **given) -> NodeFacts:
+    cluster = MagicMock(clock=FakeClock())
+    return NodeFacts(cluster, MagicMock(), rules_of(system), {}, {"running": True, **given}, 20)
+
+
+def sampled(sender, timeout: float = 60) -> tuple[int, list]:
+    """Sample a WAL sender once a second. Return the seconds until the decision, and the obstacles."""
+    usual = {"pid": 7, "application_name": "connector", "client": "10.0.0.9", "state": "streaming"}
+    usual |= {"slot_name": "feed", "slot_type": "logical", "wait_event": "WalSenderWaitForWAL"}
+    usual |= {"sent": 900, "received": 0, "confirmed": 100, "confirmation_lag": 0}
+    node = reader("patroni")
+    for t in range(90):
+        senders = [usual | {"reply_time": t} | sender(t)]
+        page = {"time": t, "timeout": timeout, "senders": senders}
+        node._request = lambda fact, scope, page=page: (
+            {"json": page} if fact.query else NodeFacts._request(node, fact, scope)
+        )
+        if node.sample("wal_senders"):
+            return t, node.get("stop_obstacles")
+    pytest.fail("undecided")
+
+
+@pytest.mark.covers("wal_senders", "stop_obstacles")
+@pytest.mark.parametrize(
+    ("sender", "seconds", "effects"),
+    [
+        pytest.param(lambda _: {"confirmed": 900}, 0, [], id="idle"),
+        pytest.param(lambda t: {"confirmed": t, "sent": 900 + 50 * t}, 1, [], id="lagging"),
+        pytest.param(lambda t: {"received": t}, 1, [], id="large transaction"),
+        pytest.param(
+            lambda t: {"confirmed": t // 60, "confirmation_lag": 60 + t}, 60, [], id="batches"
+        ),
+        pytest.param(lambda t: {"pid": t // 5}, 5, [], id="disconnects"),
+        pytest.param(lambda _: {"slot_type": None, "received": 900}, 0, [], id="pg_receivewal"),
+        pytest.param(lambda _: {"slot_type": None, "reply_time": 0}, 12, ["delays"], id="paused"),
+        pytest.param(lambda _: {}, 70, ["blocks"], id="never confirms"),
+        pytest.param(lambda t: {"sent": 900 + t, "received": 900 + t}, 70, ["blocks"], id="reads"),
+        pytest.param(lambda _: {"confirmation_lag": 3600}, 12, ["blocks"], id="for an hour"),
+    ],
+)
+def test_only_a_client_without_progress_is_an_obstacle(sender, seconds, effects) -> None:
+    took, obstacles = sampled(sender)
+    assert (took, [entry["effect"] for entry in obstacles]) == (seconds, effects)
+
+
+def test_hidden_positions_are_unknown() -> None:
+    with pytest.raises(UnknownFactError, match="cannot read"):
+        sampled(lambda _: {"state": None})
+
+
+@pytest.mark.covers("stop-would-hang", "stop-would-be-slow")
+@pytest.mark.parametrize("leader", [True, False])
+def test_a_blocked_stop_is_refused_and_a_crash_is_not(leader) -> None:
+    node = {"running": True, "leader": leader, "stop_obstacles": sampled(lambda _: {})[1]}
+    finding = check_rule("patroni", "stop-would-hang", node)
+    assert (finding.critical, finding.items, finding.blocks_restarts) == (leader, ("feed",), True)
+    refused = {event for event in Hazard if is_refused(finding, event, "n1")}
+    assert refused == ({Hazard.STOP, Hazard.STEP_DOWN} if leader else {Hazard.STOP})
+    assert not is_refused(finding, Hazard.STOP, "n2")
+    assert not check_rule("patroni", "stop-would-be-slow", node)
+
+    node["stop_obstacles"] = sampled(lambda _: {"reply_time": 0}, timeout=300)[1]
+    assert not check_rule("patroni", "stop-would-hang", node)
+    assert check_rule("patroni", "stop-would-be-slow", node).refuses == ()
+
+
+def in_flight(path: str) -> dict:
+    requests = {
+        "a": {"start_time": "2027-01-01T10:00:00.123456789Z", "request_path": path},
+        "b": {"start_time": "2027-01-01T10:01:00Z", "request_path": "/v1/sys/in-flight-req"},
+    }
+    return {"can_list_requests": True, "requests_in_flight": requests}
+
+
+REWRITE = {"aof_current_rewrite_time_sec": "20", "aof_rewrites": "1"}
+
+
+@pytest.mark.covers("unfinished_work", "can_list_requests", "requests_in_flight")
+@pytest.mark.parametrize(
+    ("system", "facts", "effects"),
+    [
+        ("redis", {"info": REWRITE | {"aof_base_size": "0"}}, ["blocks"]),
+        ("redis", {"info": REWRITE | {"aof_base_size": "89"}}, []),
+        (
+            "galera",
+            {"unfinished_work": "applier=x\ntransaction=9", "server": {}},
+            ["blocks", "delays"],
+        ),
+        ("galera", {"unfinished_work": "", "server": {"innodb_fast_shutdown": "0"}}, ["delays"]),
+        ("galera", {"unfinished_work": "", "server": {"innodb_fast_shutdown": "1"}}, []),
+        ("vault", in_flight("/v1/database/creds/app"), ["delays"]),
+        ("vault", in_flight("/v1/sys/monitor"), []),
+    ],
+)
+def test_the_obstacles_of_other_products(system, facts, effects) -> None:
+    assert [e["effect"] for e in reader(system, **facts).get("stop_obstacles")] == effects
+
+
+UNIT = "TimeoutStopUSec=1min 30s\nKillSignal=15\nKillMode=mixed\nSendSIGKILL=yes\nSigIgn=1000\n"
+SLOW_SAVE = {"info": {"rdb_last_bgsave_time_sec": "100"}, "live": {"save": "60 1"}}
+CLIENTS = {"varz": {"connections": 500}, "config": {"lame_duck_duration": "5m"}}
+WATCHED = {
+    "exposition": "etcd_debugging_mvcc_watch_stream_total 3",
+    "next_settings": {"election-timeout": "1000"},
+}
+
+
+@pytest.mark.covers("stop-not-graceful", "stop_policy", "stop_duration", "unit_stop_problems")
+@pytest.mark.parametrize(
+    ("system", "unit", "facts", "setting"),
+    [
+        ("kafka", "", {}, None),
+        ("kafka", "KillSignal=9", {}, "KillSignal"),
+        ("kafka", "SigIgn=4000", {}, "KillSignal"),
+        ("kafka", "SigIgn=4000\nExecStop={ path=/opt/stop }", {}, None),
+        ("redis", "", SLOW_SAVE, "TimeoutStopSec"),
+        ("redis", "TimeoutStopUSec=infinity", SLOW_SAVE, None),
+        ("redis", "", SLOW_SAVE | {"live": {"save": ""}}, None),
+        ("nats", "KillSignal=12", CLIENTS, "TimeoutStopSec"),
+        ("nats", "", CLIENTS, None),
+        ("etcd", "TimeoutStopUSec=5s", WATCHED, "TimeoutStopSec"),
+        ("etcd", "", WATCHED, None),
+    ],
+)
+def test_a_unit_has_to_let_the_shutdown_finish(system, unit, facts, setting) -> None:
+    node = reader(system, stop_policy=stop.policy(UNIT + unit), **facts)
+    values = {"running": True, "unit_stop_problems": node.get("unit_stop_problems")}
+    finding = check_rule(system, "stop-not-graceful", values)
+    assert (finding and finding.items[0]) == setting
+
+
+@pytest.mark.covers("stop_sequence", "switchover_sequence")
+@pytest.mark.parametrize("system", products_with("audit.yml"))
+def test_every_product_describes_its_shutdown(system) -> None:
+    assert "its log shows" not in reader(system).get("stop_sequence")
+    assert reader(system).get("switchover_sequence")
+
+
+REPLICA = "walsender replicator 10.0.0.2(4711) streaming 0/3000148"
+CONSUMER = "walsender cdc shop 10.0.0.9(4712) START_REPLICATION"
+
+
+@pytest.mark.covers("stop_waits")
+@pytest.mark.parametrize(
+    ("titles", "commands"),
+    [
+        (["background writer", REPLICA, CONSUMER], []),
+        (["checkpointer", REPLICA, CONSUMER, "archiver"], ["`kill 102`"]),
+        (["app shop [local] SELECT", CONSUMER], ["`kill -QUIT 100`"]),
+        (["logger", "archiver archiving 000000010000000000000003"], ["-101`"]),
+    ],
+)
+def test_postgresql_waits_for_the_earliest_step(titles, commands) -> None:
+    lines = (f"process {n} S (postgres) postgres: main: {t} " for n, t in enumerate(titles, 100))
+    waits = reader("patroni", stopping_node=stop.stopping_node("\n".join(lines))).get("stop_waits")
+    assert all(command in wait["fix"] for command, wait in zip(commands, waits, strict=True))
+
+
+def test_only_the_clients_of_the_drained_port_are_named() -> None:
+    node = stop.stopping_node(
+        "connection 0100000A:094B 0900000A:9C40\nconnection 0100000A:094C 0200000A:9C41"
+    )
+    (wait,) = reader("etcd", stopping_node=node, ports={"client": 2379}).get("stop_waits")
+    assert "clients at 10.0.0.9 are" in wait["text"]
+
+
+@pytest.mark.covers("stopping_node", "process_waits")
+def test_a_paused_process_is_found() -> None:
+    script = rules_of("etcd").facts["stopping_node"].script.text
+    with subprocess.Popen(["sleep", "60"]) as process:
+        try:
+            process.send_signal(signal.SIGSTOP)
+            os.waitpid(process.pid, os.WUNTRACED)
+            code = f"node_pid={process.pid}\n{script}"
+            output = subprocess.check_output(["sh", "-c", code], text=True)
+        finally:
+            process.kill()
+    (wait,) = stop.process_waits(stop.stopping_node(output))
+    assert f"kill -CONT {process.pid}" in wait["fix"]
+
+
+STOP = ev.NodeStopIntent(node="n1", signal="TERM", grace=30)
+SWITCHOVER = ev.OperationBegan(kind="switchover", name="move", node="n1")
+
+
+@pytest.mark.parametrize(
+    ("events", "causes", "reports"),
+    [
+        ([STOP], ("consumer",), [(5, "consumer")]),
+        ([STOP], (), [(15, "usual")]),
+        ([ev.NodeStopIntent(node="n1", signal="KILL", grace=30)], ("consumer",), []),
+        ([STOP, ev.NodeFound(node="n1", incarnation=None)], ("consumer",), []),
+        ([SWITCHOVER, ev.OperationEnded(node="n1", problem="timeout")], (), [(15, "usual")]),
+        ([SWITCHOVER, ev.OperationEnded(node="n1", problem="")], (), []),
+        ([SWITCHOVER, ev.OperationEnded(node="n1", problem="")], ("archiver",), [(5, "archiver")]),
+    ],
+)
+def test_a_cause_is_reported_once_while_the_operation_hangs(events, causes, reports) -> None:
+    recorder = Recorder(None, clock := FakeClock())
+    watcher = StopWatcher(recorder, clock, lambda *_: Diagnosis(causes, ("usual",)))
+    with watcher.observing(lambda: None):
+        for event in events:
+            recorder.record(event)
+        for _ in range(5):
+            clock.advance(5)
+            watcher.poll("n1")
+    assert [(e.waited, *e.causes) for e in recorder.journal().of(ev.StopDelayed)] == reports
+
+
+def test_the_verdict_repeats_the_cause_for_its_node() -> None:
+    delay = ev.StopDelayed(node="n1", operation="stop", waited=5, causes=("consumer",))
+    result = DrillAudit(delays=(delay,))
+    assert "consumer" in result.probable_cause("exits-graceful", "n1")
+    assert not result.probable_cause("exits-graceful", "n2")
