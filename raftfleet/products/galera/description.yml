@@ -56,7 +56,8 @@ ways:
       - "{{ '--socket=' ~ galera_socket if galera_socket else '--protocol=socket' }}"
       - --skip-ssl-verify-server-cert    # recent clients reject a private CA even on the local socket
       - --default-character-set=utf8mb4
-      - --init-command=SET wsrep_dirty_reads = ON, sql_mode = CONCAT(@@sql_mode, ',NO_BACKSLASH_ESCAPES')
+      # The server's own sql_mode, such as ONLY_FULL_GROUP_BY, could reject the queries.
+      - --init-command=SET wsrep_dirty_reads = ON, sql_mode = 'STRICT_TRANS_TABLES,NO_ENGINE_SUBSTITUTION,NO_BACKSLASH_ESCAPES'
       - "{{ '-Bu' ~ galera_sql_user if galera_password else '--batch' }}"    # -B is --batch
       - --binary-mode               # turns off client commands such as `system`
       - --raw
