@@ -1,164 +1,189 @@
-"""Detects the outages of a client that sends periodic requests."""
+"""Finds and measures the outages of direct writes, clients, probes, messages and topics.
+
+`Successes` finds the pauses between successful requests. A caller adds the periods in which it saw
+requests fail or wait, and `OutageMeter` turns both into the range of the outage's duration.
+"""
 
 from __future__ import annotations
 
 import math
-from bisect import bisect_left
-from itertools import accumulate, pairwise
-from typing import TYPE_CHECKING, Final, NamedTuple
+from bisect import bisect_right
+from itertools import accumulate
+from operator import itemgetter
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
 from .spans import joined, total, within, without
-from .unavailability import PERIODS_SEEN, SHORTEST_SEEN, Unavailability, earliest_start
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
-    from .drill import DrillFacts
     from .spans import TimeSpan
-    from .unavailability import Excluded
 
-__all__ = ["Attempt", "ClientOutage", "OutageMeter", "excluded_in"]
+__all__ = [
+    "PERIODS_SEEN",
+    "SHORTEST_SEEN",
+    "Excluded",
+    "OutageMeter",
+    "Pause",
+    "Successes",
+    "Unavailability",
+]
 
-_OVERDUE: Final = 1.0
-"""A client that is idle for this many seconds beyond its period has an observation gap."""
+Excluded: TypeAlias = "Callable[[float, float], Interval]"
+"""A function that returns how many seconds between two times do not count against limits."""
+
+PERIODS_SEEN: Final = 2
+"""A cluster-wide outage is detectable if it lasts this many intervals between test writes.
+
+A single interval is not enough, because a slow write can cause a pause of that length when only one
+node is left.
+"""
+SHORTEST_SEEN: Final = 0.25
+"""The shortest detectable outage in seconds. Any write may be this late on a busy machine."""
+
+_NOTHING: Final = Interval(0.0, 0.0)
+_INSTANT: Final = 0.001
 
 
-def excluded_in(drill: DrillFacts) -> Excluded:
-    """Return the function that excludes the time in which a drill's faults left no quorum."""
-    if drill.holes:  # a damaged journal can be missing the start or the end of any fault
-        return lambda lo, hi: Interval(0.0, hi - lo)
-    return drill.excluded_from_limits
-
-
-class Attempt(NamedTuple):
-    """A client's request from ``sent`` to ``t``. ``ok`` is None if its result is no evidence."""
-
-    sent: float
-    t: float
-    ok: bool | None
-    error: str = ""
-
-
-class ClientOutage(Record, frozen=True):
-    """A period in which no request of a client succeeded.
+class Pause(NamedTuple):
+    """A period without a successful request.
 
     Attributes:
-        end: The time of the next success, or the end of the observation if ``ended`` is false.
-        bounds: The range in which the outage's duration lies.
-        counted: The same range, without the time in which the drill's faults left no quorum.
-        confirmed: The total seconds in which requests were seen to fail or wait.
-        errors: The error of each failed request. There is none if the requests were only slow.
-        has_gaps: Whether a part of the period was not observed.
+        last_sent: When the latest request was sent that had succeeded by ``start``, if any.
+        next_sent: When the request was sent whose success ended the pause, if any.
     """
 
     start: float
     end: float
-    ended: bool
-    bounds: Interval
-    counted: Interval
-    confirmed: float
-    errors: tuple[str, ...]
-    has_gaps: bool
+    last_sent: float = math.inf
+    next_sent: float = math.inf
 
     @property
-    def error(self) -> str:
-        """The last error, or ""."""
-        return self.errors[-1] if self.errors else ""
+    def ended(self) -> bool:
+        """Whether a success ended the pause. Otherwise its observation stopped."""
+        return self.next_sent < math.inf
 
 
-class OutageMeter:
-    """Finds the outages of a client that sends a request every ``period`` seconds.
+class Successes:
+    """The successful requests of one or more clients, as the times of request and response."""
 
-    ``unobserved`` adds the client's own observation gaps to those of the drill. ``paused`` are the
-    periods in which it was stopped on purpose. With ``polls``, each request samples a state at an
-    unknown moment, so that a slow success is not an outage.
+    def __init__(self, requests: Iterable[TimeSpan]) -> None:
+        ordered = sorted(requests, key=itemgetter(1, 0))
+        self.times = [t for _, t in ordered]
+        self._sent = [sent for sent, _ in ordered]
+        # Of concurrent requests, the one that was sent last shows until when the service worked.
+        self._last_sent = [*accumulate(self._sent, max)]
+
+    def last_sent(self, t: float) -> float:
+        """Return when the latest request was sent that had succeeded by ``t``, or else ``t``."""
+        count = bisect_right(self.times, t)
+        return min(self._last_sent[count - 1], t) if count else t
+
+    def pauses(
+        self, since: float = -math.inf, until: float = math.inf, *, longer_than: float = 0.0
+    ) -> Iterator[Pause]:
+        """Yield the pauses between two times. By default, they begin with the first success."""
+        start, last_sent = since, math.inf
+        for index in range(bisect_right(self.times, since), bisect_right(self.times, until)):
+            end = self.times[index]
+            if longer_than < end - start < math.inf:
+                yield Pause(start, end, last_sent, self._sent[index])
+            start, last_sent = end, self._last_sent[index]
+        if math.isfinite(start) and until - start > longer_than:
+            yield Pause(start, until, last_sent)
+
+
+class Unavailability(Record, frozen=True):
+    """The observations of one outage.
+
+    Attributes:
+        certain: The periods in which requests were seen to fail or wait. A recovery can have gone
+            unnoticed between two of them, so they add up only if the outage never ended.
+        possible: All periods that can belong to the outage.
+        open_at: When the observation stopped, if the outage had not ended by then.
+        gaps: The periods in which a lost quorum can have returned unnoticed.
+        lapses: The observation gaps within ``certain`` that are too short to hide a recovery.
+        hidden: Further seconds that the outage can have lasted, as while the controller slept.
+        lead: The seconds of ``possible`` before the last response, because that response was late.
     """
 
-    def __init__(
-        self,
-        drill: DrillFacts,
-        period: float,
-        *,
-        unobserved: Iterable[TimeSpan] = (),
-        paused: Sequence[TimeSpan] = (),
-        polls: bool = False,
-    ) -> None:
-        self._drill = drill
-        self._period = period
-        self._paused = paused
-        self._polls = polls
-        self._gaps = drill.derived(_gaps_of_controller)
-        self._unobserved = joined([*self._gaps, *unobserved])
+    certain: Sequence[TimeSpan]
+    possible: Sequence[TimeSpan]
+    open_at: float | None = None
+    gaps: Sequence[TimeSpan] = ()
+    lapses: Sequence[TimeSpan] = ()
+    hidden: float = 0.0
+    lead: float = 0.0
 
-    def outages(
-        self, attempts: Iterable[Attempt], *, since: float = math.inf, until: float = -math.inf
-    ) -> Iterator[ClientOutage]:
-        """Yield each period between two successes, however short, and the one after the last.
+    def duration(self, excluded: Excluded = lambda _lo, _hi: _NOTHING) -> Interval:
+        """Return the range of the outage's duration, without the ``excluded`` time.
 
-        The measurement begins with the first success and ends with the last request. ``since`` and
-        ``until`` extend it to times at which the client should have been running.
+        An outage without an end has an upper bound only if the drill had left no quorum by then.
         """
-        ordered = sorted(attempts, key=lambda attempt: attempt.sent)
-        sent = [attempt.sent for attempt in ordered]
-        successes = sorted((each for each in ordered if each.ok), key=lambda each: each.t)
-        if since < (successes[0].t if successes else math.inf):
-            successes.insert(0, Attempt(since, since, ok=True))
-        # Of concurrent requests, the one that was sent last shows until when the service worked.
-        last_sent = accumulate((each.sent for each in successes), max)
-        successes = [each._replace(sent=at) for each, at in zip(successes, last_sent, strict=True)]
-        for before, after in pairwise(successes):
-            between = ordered[bisect_left(sent, before.t) : bisect_left(sent, after.t)]
-            yield self._outage(before, between, after.t, ended=True)
-        if successes:
-            rest = ordered[bisect_left(sent, successes[-1].t) :]
-            end = max([until, *(attempt.t for attempt in rest)])
-            if end > successes[-1].t:
-                yield self._outage(successes[-1], rest, end, ended=False)
+        parts = [
+            max(0.0, hi - lo - total(within(self.lapses, lo, hi)) - excluded(lo, hi).hi)
+            for lo, hi in self.certain
+        ]
+        end = self.open_at
+        least = max(parts, default=0.0) if end is None else sum(parts, 0.0)
+        if end is not None and (self.gaps or not excluded(end - _INSTANT, end).lo):
+            return Interval(least, math.inf)
+        excused = sum(excluded(*span).lo for span in without(self.possible, self.gaps))
+        return Interval(least, max(least, total(self.possible) - excused) + self.hidden)
 
-    def _outage(
-        self, success: Attempt, attempts: Sequence[Attempt], end: float, *, ended: bool
-    ) -> ClientOutage:
-        drill, start = self._drill, success.sent if self._polls else success.t
-        errors = tuple(each.error for each in attempts if each.ok is False and each.t <= end)
-        unobserved = within(self._unobserved, start, end)
-        certain = without(self._unserved(attempts, end), [*unobserved, *self._paused])
-        possible = [(start, end)] if errors else without([(start, end)], self._paused)
-        # A failure just before the client stopped does not show a lasting outage.
-        is_lasting = self._polls or end - start > max(SHORTEST_SEEN, PERIODS_SEEN * self._period)
-        is_open = bool(errors) and is_lasting and not ended
-        suspensions = drill.observation_gaps.suspensions.items()
-        slept = sum(seconds for (lo, hi), seconds in suspensions if lo < end and hi > start)
-        if errors or total(certain) > SHORTEST_SEEN:
-            possible.append((earliest_start(success.sent, start), start))
-        gaps = within(self._gaps, start, end)
-        seen = Unavailability(
-            certain, joined(possible), end if is_open else None, gaps, hidden=slept
+
+class OutageMeter(Record, frozen=True):
+    """Measures pauses, and allows for everything that their observer can have missed.
+
+    Attributes:
+        suspensions: The seconds for which the controller's clock was stopped, by period.
+        gaps: The periods in which the controller could not observe the cluster.
+        unobserved: Further periods in which the failures of this client are no evidence.
+        lapses: The observation gaps that are too short to hide a recovery.
+        shortest: The seconds for which a request has to wait before that counts as an outage.
+    """
+
+    suspensions: Mapping[TimeSpan, float]
+    gaps: Sequence[TimeSpan] = ()
+    unobserved: Sequence[TimeSpan] = ()
+    lapses: Sequence[TimeSpan] = ()
+    shortest: float = SHORTEST_SEEN
+
+    def measure(
+        self,
+        pause: Pause,
+        unserved: Sequence[TimeSpan],
+        *,
+        failed: bool = False,
+        is_open: bool = False,
+        idle: Sequence[TimeSpan] = (),
+        earlier: float = 0.0,
+    ) -> Unavailability:
+        """Return the observations from which the duration of an outage follows.
+
+        Args:
+            pause: The period without a success.
+            unserved: Its parts in which requests were seen to fail or wait.
+            failed: Whether a request failed. The outage can then have continued while ``idle``.
+            is_open: Whether the outage can have outlasted its observation.
+            idle: The periods in which the client had nothing to request.
+            earlier: The seconds by which a stalled controller can have recorded the start late.
+        """
+        start, end = pause.start, pause.end
+        gaps = within(self.gaps, start - earlier, end)
+        certain = without(unserved, [*gaps, *within(self.unobserved, start, end), *idle])
+        possible = without([(start, end)], () if failed else idle)
+        # The last success took effect between its request and its response. A latency below the
+        # resolution is ignored, because it also delays the response that ends the outage.
+        lead, latency = 0.0, start - pause.last_sent
+        if latency > max(SHORTEST_SEEN, earlier) and (failed or total(certain) > self.shortest):
+            lead = latency - earlier
+            possible = joined([(start - lead, start), *possible])
+        slept = sum(s for (lo, hi), s in self.suspensions.items() if lo < end and hi > start)
+        lapses = within(self.lapses, start, end)
+        return Unavailability(
+            certain, possible, end if is_open else None, gaps, lapses, earlier + slept, lead
         )
-        bounds = counted = seen.duration()
-        if bounds.hi > SHORTEST_SEEN:  # the thousands of shorter periods are below any limit
-            counted = seen.duration(excluded_in(drill))
-        has_gaps = bool(unobserved) or any(attempt.ok is None for attempt in attempts)
-        return ClientOutage(start, end, ended, bounds, counted, total(certain), errors, has_gaps)
-
-    def _unserved(self, attempts: Iterable[Attempt], end: float) -> list[TimeSpan]:
-        """Return the periods in which consecutive requests were failing or waiting."""
-        spans: list[TimeSpan] = []
-        reached = -math.inf
-        for sent, t, ok, _ in attempts:
-            if ok is None or (ok and self._polls):
-                reached = -math.inf
-                continue
-            # A quick success after an idle time does not show when the service returned.
-            idle = SHORTEST_SEEN if ok and t - sent <= SHORTEST_SEEN else self._period + _OVERDUE
-            start = spans.pop()[0] if sent - reached <= idle else sent
-            reached = max(reached, min(t, end))
-            spans.append((start, reached))
-        return spans
-
-
-def _gaps_of_controller(drill: DrillFacts) -> list[TimeSpan]:
-    gaps = drill.observation_gaps
-    return joined([*gaps.unsent(), *gaps.suspensions, *((h.lo, h.hi) for h in drill.holes)])

@@ -17,7 +17,7 @@ import math
 import statistics
 from bisect import bisect_left, bisect_right
 from functools import cached_property
-from itertools import accumulate, chain
+from itertools import chain
 from operator import attrgetter, sub
 from typing import TYPE_CHECKING, Self
 
@@ -29,13 +29,14 @@ from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
 from .operations import SWITCHOVER
+from .outage_meter import PERIODS_SEEN, SHORTEST_SEEN, OutageMeter, Successes, Unavailability
 from .spans import longest_of, total, within, without
-from .unavailability import PERIODS_SEEN, SHORTEST_SEEN, Unavailability, earliest_start
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from .observation_gaps import ObservationGaps
+    from .outage_meter import Pause
     from .spans import TimeSpan
     from .window import Window
 
@@ -69,6 +70,7 @@ class Outage(Record, frozen=True):
         lasted: The lower and upper bound of the service's unavailability. The lower bound is the
             time during which every attempted write failed. The upper bound runs from the sending
             of the last successful write to the next acknowledgement.
+        unavailability: The observations from which ``bounds`` follows.
         cause: The most recent fault or node failure, to which the outage is attributed.
         ended: False if the writers stopped before another write was acknowledged.
         dcs_leaderless: The seconds of the outage in which the external coordinator (such as
@@ -80,17 +82,30 @@ class Outage(Record, frozen=True):
     end: float
     failed: int
     lasted: Interval
+    unavailability: Unavailability
     cause: str = ""
     ended: bool = True
     dcs_leaderless: float = 0.0
-    gaps: tuple[TimeSpan, ...] = ()
-    """The parts of the outage in which raftfleet could not observe whether writes were accepted."""
-    fragments: tuple[TimeSpan, ...] = ()
-    """The parts of the outage in which writes were seen to fail. Set only if there are ``gaps``."""
-    hidden: float = 0.0
-    """Extra seconds that the outage may have lasted, unseen by a stalled or sleeping controller."""
-    lead: float = 0.0
-    """The seconds by which the outage can precede ``start``, because that acknowledgement was late."""
+
+    @property
+    def gaps(self) -> tuple[TimeSpan, ...]:
+        """The parts of the outage in which raftfleet could not observe whether writes were accepted."""
+        return tuple(self.unavailability.gaps)
+
+    @property
+    def fragments(self) -> tuple[TimeSpan, ...]:
+        """The parts of the outage in which writes were seen to fail, if there are ``gaps``."""
+        return self.confirmed if self.gaps else ()
+
+    @property
+    def hidden(self) -> float:
+        """Extra seconds that the outage may have lasted, unseen by a stalled or sleeping controller."""
+        return self.unavailability.hidden
+
+    @property
+    def lead(self) -> float:
+        """The seconds by which the outage can precede ``start``, because that acknowledgement was late."""
+        return self.unavailability.lead
 
     @property
     def seconds(self) -> float:
@@ -100,18 +115,12 @@ class Outage(Record, frozen=True):
     @property
     def confirmed(self) -> tuple[TimeSpan, ...]:
         """The periods of this outage in which writes were observed to fail."""
-        return self.fragments if self.gaps else ((self.start, self.end),)
+        return tuple(self.unavailability.certain)
 
     @property
     def bounds(self) -> Interval:
         """The shortest and longest possible duration of the outage, in seconds."""
         return self.unavailability.duration()
-
-    @property
-    def unavailability(self) -> Unavailability:
-        """The observations from which the outage's duration is measured."""
-        possible, open_at = [(self.start - self.lead, self.end)], None if self.ended else self.end
-        return Unavailability(self.confirmed, possible, open_at, self.gaps, hidden=self.hidden)
 
     @property
     def unobserved(self) -> float:
@@ -171,21 +180,11 @@ def outages(window: Window, observation_gaps: ObservationGaps) -> list[Outage]:
         via: _ThroughNode.of(_arrived(node_writes, unsent[via]))
         for via, node_writes in writes.items()
     }
-    brief = observation_gaps.stalls(SHORTEST_SEEN)
     detected: list[Outage] = []
     for via in [*sorted({*vias, *writes}), ""]:
-        tried = _Attempts({name: node for name, node in nodes.items() if via in {"", name}})
+        selected = {name: node for name, node in nodes.items() if via in {"", name}}
         seen = _seen_writing(window, via, unsent)
-        observed = [
-            _allow_late_start(outage, brief) for outage in _through(window, via, tried, seen)
-        ]
-        gaps = without(
-            [(span.lo, span.hi) for span in writing(window, via)],
-            [(span.lo, span.hi) for span in seen],
-        )
-        if gaps:
-            observed = _widened(window, via, tried, observed, gaps, observation_gaps)
-        detected += (_allow_late_acknowledgement(outage, tried) for outage in observed)
+        detected += _Writes(window, via, selected, seen, observation_gaps).outages()
     return detected
 
 
@@ -281,140 +280,6 @@ def _joined(spans: list[Writing]) -> list[Writing]:
     return joined
 
 
-def _through(
-    window: Window, via: str, tried: _Attempts, seen: Sequence[Writing]
-) -> Iterator[Outage]:
-    skipped = [e for e in window.of(ev.WriteSkipped) if via in {"", e.via}]
-    each = [] if via else _sampled(window)
-    for span in seen:
-        acked = [
-            times[bisect_left(times, span.lo) : bisect_right(times, span.hi)]
-            for times in tried.taken
-        ]
-        acks = sorted(chain.from_iterable(acked))
-        points = [max(span.lo, window.start), *acks[bisect_right(acks, window.start) :], span.hi]
-        has_gap_writes = not via and window.of(GapWritesStarted)
-        usual = span.period if has_gap_writes else max(span.period, _usual(acked))
-        shortest = _SHORTEST if via else max(SHORTEST_SEEN, PERIODS_SEEN * usual)
-        for position in [at for at, gap in enumerate(_gaps(points)) if gap > shortest]:
-            start, end = points[position : position + 2]
-            failed = tried.failures(start, end)
-            failed += sum(e.count for e in skipped if start < e.until and e.intended < end)
-            if via:
-                long = 0.0 if failed else max(_LONG, _PERIODS * usual)
-            elif failed or any(sent < end - _SHORTEST and t >= end for sent, t in tried.slow):
-                # Writers may have been slower there.
-                long = PERIODS_SEEN * max(_period(each, start), _period(each, end))
-            else:  # no write was attempted
-                continue
-            if end - start > long:
-                ended = position < len(points) - 2
-                cause = outage_cause(window, start, end)
-                lasted = tried.lasted(start, end, ended=ended)
-                dcs_leaderless = total(within(window.dcs_leaderless, start, end))
-                yield Outage(via, start, end, failed, lasted, cause, ended, dcs_leaderless)
-
-
-def _allow_late_start(outage: Outage, stalls: Sequence[TimeSpan]) -> Outage:
-    # A brief stall of the controller may have hidden the true start of the outage.
-    if outage.ended and within(stalls, outage.start - _SHORTEST, outage.start):
-        return replace(outage, hidden=outage.lasted.hi - outage.seconds)
-    return outage
-
-
-def _allow_late_acknowledgement(outage: Outage, tried: _Attempts) -> Outage:
-    if not (outage.confirmed and outage.ended and tried.was_acknowledged_at(outage.start)):
-        return outage
-    lead = outage.start - earliest_start(tried.last_sent(outage.start), outage.start)
-    return replace(outage, lead=max(0.0, lead - outage.hidden))
-
-
-def _widened(
-    window: Window,
-    via: str,
-    tried: _Attempts,
-    observed: Sequence[Outage],
-    gaps: Sequence[TimeSpan],
-    observation_gaps: ObservationGaps,
-) -> list[Outage]:
-    # Extend outages into unobserved periods, and add outages that those periods could hide.
-    each, widened = _written(window, via) if via else _sampled(window), list[Outage]()
-    for earliest, start, end, ended in _between_acks(
-        window, via, gaps, observation_gaps.suspensions
-    ):
-        overlaps = tuple(within(gaps, earliest, end))
-        if not overlaps:
-            continue
-        parts = [outage for outage in observed if start <= outage.start and outage.end <= end]
-        periods = (_PERIODS if via else PERIODS_SEEN) * max(
-            _period(each, start), _period(each, end)
-        )
-        shortest = max(_LONG if via else SHORTEST_SEEN, periods)
-        slept = sum(
-            s for (lo, hi), s in observation_gaps.suspensions.items() if lo < end and hi > start
-        )
-        longest = end - earliest + slept
-        if not parts and longest <= shortest:
-            continue
-        if (
-            not (parts or slept)
-            and end - start <= shortest
-            and widened
-            and widened[-1].end > earliest
-        ):
-            # The acknowledgements that ended the previous outage were all recorded late.
-            previous = widened[-1]
-            hidden = max(previous.hidden, longest - previous.seconds)
-            lasted = Interval(previous.lasted.lo, max(previous.lasted.hi, longest))
-            widened[-1] = replace(previous, hidden=hidden, lasted=lasted)
-            continue
-        during_fault = any(absence.lo < end and absence.hi > start for absence in window.absences)
-        outage = Outage(
-            via=via,
-            start=start,
-            end=end,
-            failed=sum(part.failed for part in parts),
-            lasted=Interval(
-                max((part.lasted.lo for part in parts), default=0.0),
-                max(longest, tried.lasted(start, end).hi) if ended else math.inf,
-            ),
-            cause=outage_cause(window, start, end) if parts or during_fault else "",
-            ended=ended,
-            dcs_leaderless=total(within(window.dcs_leaderless, start, end)),
-            gaps=overlaps,
-            fragments=tuple((part.start, part.end) for part in parts),
-            hidden=longest - (end - start),
-        )
-        widened.append(outage)
-    whole = [outage for outage in observed if not any(map(outage.overlaps, widened))]
-    return sorted([*whole, *widened], key=attrgetter("start"))
-
-
-def _between_acks(
-    window: Window, via: str, gaps: Sequence[TimeSpan], suspensions: Iterable[TimeSpan]
-) -> Iterator[tuple[float, float, float, bool]]:
-    """Yield the intervals between consecutive acknowledged writes, which are possible outages.
-
-    Each is (earliest start, start, end, whether an acknowledgement ended it). The earliest start is
-    before ``start`` if that acknowledgement arrived during one of the observation ``gaps``, and so
-    may have been recorded late.
-    """
-    writes = window.writes_via.get(via, ()) if via else window.of(ev.WriteEnded)
-    acks = sorted(
-        (write.t, write.sent)
-        for write in writes
-        if write.outcome == "ok" and not within(suspensions, write.t, write.t)
-    )
-    for span in writing(window, via):
-        earliest = start = max(span.lo, window.start)
-        for t, sent in acks:
-            if start < t <= span.hi:
-                yield earliest, start, t, True
-                earliest, start = max(earliest, sent if within(gaps, sent, t) else t), t
-        if start < span.hi:
-            yield earliest, start, span.hi, False
-
-
 def _period(spans: Sequence[Writing], t: float) -> float:
     """Return the seconds between two writes of the fastest test client at time ``t``."""
     return min(
@@ -464,69 +329,163 @@ class _ThroughNode(Record, frozen=True):
         return cls(writes, taken, slow)
 
 
-class _Attempts:
-    """The writes to one node or to all nodes, indexed for measuring outages."""
+class _Writes:
+    """The writes to the node ``via`` or to all nodes, which were observed in the periods ``seen``."""
 
-    def __init__(self, nodes: Mapping[str, _ThroughNode]) -> None:
-        self.taken = [node.taken for node in nodes.values()]
-        self.slow = [span for node in nodes.values() for span in node.slow]
-        self._writes = {via: node.writes for via, node in nodes.items()}
+    def __init__(
+        self,
+        window: Window,
+        via: str,
+        nodes: Mapping[str, _ThroughNode],
+        seen: Sequence[Writing],
+        observation_gaps: ObservationGaps,
+    ) -> None:
+        self._window, self._via, self._nodes = window, via, nodes
+        self._writing = [(span.lo, span.hi) for span in writing(window, via)]
+        self._writers = _written(window, via) if via else _sampled(window)
+        self._seen = [((span.lo, span.hi), self._usual_interval(span)) for span in seen]
+        self._stalls, suspensions = (
+            observation_gaps.stalls(SHORTEST_SEEN),
+            observation_gaps.suspensions,
+        )
+        self._meter = OutageMeter(
+            suspensions, without(self._writing, (span for span, _ in self._seen))
+        )
+        self._successes = Successes(
+            (write.sent, write.t)
+            for node in nodes.values()
+            for write in node.writes
+            if write.outcome == "ok" and not (suspensions and within(suspensions, write.t, write.t))
+        )
+
+    def outages(self) -> list[Outage]:
+        """Return the pauses that were outages, or in which an observation gap can hide one."""
+        gaps, detected = self._meter.gaps, list[Outage]()
+        for lo, hi in self._writing:
+            earliest = max(lo, self._window.start)
+            for pause in self._successes.pauses(earliest, hi, longer_than=0 if gaps else _SHORTEST):
+                if within(gaps, earliest, pause.end):
+                    self._add_with_gaps(pause, earliest, detected)
+                elif parts := self._unserved(pause):
+                    detected.append(self._without_gaps(pause, parts))
+                # An acknowledgement during a gap may have been recorded late.
+                is_late = within(gaps, pause.next_sent, pause.end)
+                earliest = max(earliest, pause.next_sent if is_late else pause.end)
+        return detected
+
+    def _without_gaps(self, pause: Pause, parts: Sequence[TimeSpan]) -> Outage:
+        start, lasted = pause.start, self._lasted(pause.start, pause.end, ended=pause.ended)
+        seen = self._meter.measure(pause, parts, failed=True, is_open=not pause.ended)
+        # A brief stall of the controller may have hidden the true start of the outage.
+        if pause.ended and within(self._stalls, start - _SHORTEST, start):
+            earlier = start - self._successes.last_sent(start)
+            seen = replace(self._meter, gaps=()).measure(pause, parts, earlier=earlier)
+        return self._outage(pause, seen, lasted)
+
+    def _add_with_gaps(self, pause: Pause, earliest: float, detected: list[Outage]) -> None:
+        start, end, parts = pause.start, pause.end, self._unserved(pause)
+        seen = self._meter.measure(
+            pause, parts, failed=bool(parts), is_open=not pause.ended, earlier=start - earliest
+        )
+        longest, shortest = end - start + seen.hidden, self._shortest(self._interval(start, end))
+        if not parts and longest <= shortest:
+            return
+        is_only_late = not parts and seen.hidden == start - earliest and end - start <= shortest
+        if is_only_late and detected and (last := detected[-1]).gaps and last.end > earliest:
+            # The acknowledgements that ended the previous outage were all recorded late.
+            hidden = max(last.hidden, longest - last.seconds - last.lead)
+            detected[-1] = replace(
+                last,
+                unavailability=replace(last.unavailability, hidden=hidden),
+                lasted=Interval(last.lasted.lo, max(last.lasted.hi, longest)),
+            )
+            return
+        least = max((self._lasted(*part).lo for part in parts), default=0.0)
+        most = max(longest, self._lasted(start, end, ended=pause.ended).hi)
+        detected.append(self._outage(pause, seen, Interval(least, most)))
+
+    def _outage(self, pause: Pause, seen: Unavailability, lasted: Interval) -> Outage:
+        window, start, end = self._window, pause.start, pause.end
+        has_cause = seen.certain or any(a.lo < end and a.hi > start for a in window.absences)
+        return Outage(
+            via=self._via,
+            start=start,
+            end=end,
+            failed=sum(self._failures(*part) for part in seen.certain),
+            lasted=lasted,
+            unavailability=seen,
+            cause=outage_cause(window, start, end) if has_cause else "",
+            ended=pause.ended,
+            dcs_leaderless=total(within(window.dcs_leaderless, start, end)),
+        )
+
+    def _unserved(self, pause: Pause) -> list[TimeSpan]:
+        """Return the observed parts of a pause that the interval between writes does not explain."""
+        return [
+            part
+            for span, usual in (self._seen if pause.end - pause.start > _SHORTEST else ())
+            for part in within([span], pause.start, pause.end)
+            if self._is_outage(*part, usual)
+        ]
+
+    def _is_outage(self, start: float, end: float, usual: float) -> bool:
+        is_long = end - start > self._shortest(usual)
+        if self._via:
+            return is_long or (end - start > _SHORTEST and self._failures(start, end) > 0)
+        if not is_long or end - start <= self._shortest(self._interval(start, end)):
+            return False
+        slow = (span for node in self._nodes.values() for span in node.slow)
+        return self._failures(start, end) > 0 or any(
+            lo < end - _SHORTEST and hi >= end for lo, hi in slow
+        )
+
+    def _shortest(self, interval: float) -> float:
+        """Return the shortest pause that is abnormal at this interval between writes."""
+        if self._via:
+            return max(_LONG, _PERIODS * interval)
+        return max(SHORTEST_SEEN, PERIODS_SEEN * interval)
+
+    def _interval(self, start: float, end: float) -> float:
+        return max(_period(self._writers, start), _period(self._writers, end))
+
+    def _usual_interval(self, span: Writing) -> float:
+        """Return the median interval between the acknowledgements of the slowest node."""
+        if not self._via and self._window.of(GapWritesStarted):
+            return span.period
+        acknowledged = (
+            node.taken[bisect_left(node.taken, span.lo) : bisect_right(node.taken, span.hi)]
+            for node in self._nodes.values()
+        )
+        medians = (statistics.median(map(sub, t[1:], t)) for t in acknowledged if len(t) > 1)
+        return max([span.period, *medians])
 
     @cached_property
     def _failed(self) -> list[ev.WriteEnded]:
-        writes = chain.from_iterable(self._writes.values())
+        writes = chain.from_iterable(node.writes for node in self._nodes.values())
         return sorted((write for write in writes if write.outcome != "ok"), key=attrgetter("sent"))
 
     @cached_property
-    def _last_sent(self) -> tuple[list[float], list[float]]:
-        # Sorted acknowledgement times, and for each the latest send time of any write up to it.
-        writes = chain.from_iterable(self._writes.values())
-        taken = sorted((write.t, write.sent) for write in writes if write.outcome == "ok")
-        return [t for t, _ in taken], list(accumulate((sent for _, sent in taken), max))
+    def _skipped(self) -> list[ev.WriteSkipped]:
+        return [event for event in self._window.of(ev.WriteSkipped) if self._via in {"", event.via}]
 
-    def failures(self, start: float, end: float) -> int:
-        """Count the failed writes that were sent between ``start`` and ``end``."""
-        sent = attrgetter("sent")
-        return bisect_right(self._failed, end, key=sent) - bisect_right(
-            self._failed, start, key=sent
-        )
+    def _failures(self, start: float, end: float) -> int:
+        """Count the writes between ``start`` and ``end`` that failed or were skipped."""
+        first, last = (bisect_right(self._failed, t, key=attrgetter("sent")) for t in (start, end))
+        skipped = sum(e.count for e in self._skipped if start < e.until and e.intended < end)
+        return last - first + skipped
 
-    def was_acknowledged_at(self, t: float) -> bool:
-        """Return whether an acknowledgement arrived at exactly this time."""
-        taken, _ = self._last_sent
-        return bisect_left(taken, t) < bisect_right(taken, t)
-
-    def last_sent(self, t: float) -> float:
-        """Return when the latest write was sent that had been acknowledged by the time ``t``."""
-        taken, last_sent = self._last_sent
-        before = bisect_right(taken, t)
-        return min(last_sent[before - 1], t) if before else t
-
-    def lasted(self, start: float, end: float, *, ended: bool = True) -> Interval:
-        """Return the lower and upper bound of an outage's duration, in seconds.
-
-        ``start`` is the time of the last acknowledged write before the outage, and ``end`` is the
-        time of the first one after it. Unless the outage has ``ended``, its observation stopped then.
-        """
+    def _lasted(self, start: float, end: float, *, ended: bool = True) -> Interval:
+        """Return `Outage.lasted` for a period without an acknowledgement."""
         first: dict[str, float] = {}
-        last = {via: start for via, node_writes in self._writes.items() if node_writes}
+        last = {via: start for via, node in self._nodes.items() if node.writes}
         for write in self._failed:
             if write.t > start and write.sent < end:
                 first[write.via] = min(write.t, first.get(write.via, math.inf))
                 last[write.via] = max(write.sent, last[write.via])
         failed_everywhere = first and not first.keys() < last.keys()
         certain = [(max(first.values()), min(last.values()))] if failed_everywhere else []
-        possible = [(self.last_sent(start), end)]
+        possible = [(self._successes.last_sent(start), end)]
         return Unavailability(certain, possible, None if ended else end).duration()
-
-
-def _usual(acked: Sequence[Sequence[float]]) -> float:
-    # Use the node whose median interval between acknowledgements is longest.
-    return max((statistics.median(_gaps(times)) for times in acked if len(times) > 1), default=0.0)
-
-
-def _gaps(times: Sequence[float]) -> Iterator[float]:
-    return map(sub, times[1:], times)
 
 
 def outage_cause(window: Window, start: float, end: float) -> str:

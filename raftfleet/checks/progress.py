@@ -23,12 +23,12 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.client_outages import excluded_in
 from raftfleet.analysis.failovers import Outcome
 from raftfleet.analysis.limits import Measurement
-from raftfleet.analysis.outage_meter import excluded_in
+from raftfleet.analysis.outage_meter import SHORTEST_SEEN
 from raftfleet.analysis.outages import shortest_always_detectable, writing
 from raftfleet.analysis.spans import overlapping, within
-from raftfleet.analysis.unavailability import SHORTEST_SEEN
 from raftfleet.claims import Evidence
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval, reaction_of

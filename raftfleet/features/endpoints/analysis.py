@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 from msgspec.structs import asdict
 
 from raftfleet.analysis.client_hosts import hosts_down
-from raftfleet.analysis.outage_meter import Attempt, ClientOutage, OutageMeter
+from raftfleet.analysis.client_outages import Attempt, ClientOutage, PeriodicClient
 from raftfleet.analysis.spans import TimeSpan, joined, longest_of, total, within
 from raftfleet.journal.events import ClusterGeneration
 from raftfleet.journal.values import Interval
@@ -316,9 +316,13 @@ class _Endpoint:
         first, *restarts = self._of(ev.EndpointWriterStarted, connection)
         stops = self._of(ev.EndpointWriterStopped, connection)
         paused = [(stop.t, start.t) for stop, start in zip(stops, restarts, strict=False)]
-        meter = OutageMeter(self._window, first.period, unobserved=self._unobserved, paused=paused)
+        client = PeriodicClient(
+            self._window, first.period, unobserved=self._unobserved, paused=paused
+        )
         writes = self._of(ev.EndpointWrite, connection)
-        for gap in meter.outages(Attempt(w.sent, w.t, w.outcome == "ok", w.reason) for w in writes):
+        for gap in client.outages(
+            Attempt(w.sent, w.t, w.outcome == "ok", w.reason) for w in writes
+        ):
             yield EndpointOutage(**asdict(gap), connection=connection)
 
     def _failed_recovery(self, wait: ev.EndpointAwaited) -> FailedRecovery | None:

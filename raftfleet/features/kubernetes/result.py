@@ -6,9 +6,9 @@ import math
 from typing import TYPE_CHECKING, Final, Self
 
 from raftfleet.analysis.client_hosts import hosts_down
+from raftfleet.analysis.client_outages import Attempt, PeriodicClient
 from raftfleet.analysis.feature_results import FeatureResult
 from raftfleet.analysis.limits import Measurement
-from raftfleet.analysis.outage_meter import Attempt, OutageMeter
 from raftfleet.analysis.spans import longest_of, within
 from raftfleet.analysis.write_paths import unobserved_periods
 from raftfleet.claims import Evidence, Unknown
@@ -131,8 +131,10 @@ def _measured(
         *(fault.start for fault in drill.fault_periods),
         *(a.sent for a in attempts if not a.ok),
     ]
-    meter = OutageMeter(drill, PERIOD, unobserved=unobserved_periods(drill, drill.observation_gaps))
-    outages = list(meter.outages(attempts, since=min(starts, default=math.inf), until=drill.end))
+    client = PeriodicClient(
+        drill, PERIOD, unobserved=unobserved_periods(drill, drill.observation_gaps)
+    )
+    outages = list(client.outages(attempts, since=min(starts, default=math.inf), until=drill.end))
     failures = [outage for outage in outages if outage.errors]
     longest = max(failures, key=lambda outage: outage.bounds.hi, default=None)
     return AppliedChanges(

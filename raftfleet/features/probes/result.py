@@ -7,9 +7,9 @@ from functools import partial
 from itertools import dropwhile, groupby, pairwise
 from typing import TYPE_CHECKING, Self
 
+from raftfleet.analysis.client_outages import Attempt, PeriodicClient
 from raftfleet.analysis.feature_results import FeatureResult
 from raftfleet.analysis.limits import Measurement, meets
-from raftfleet.analysis.outage_meter import Attempt, OutageMeter
 from raftfleet.analysis.spans import longest_of
 from raftfleet.claims import Evidence
 from raftfleet.journal.values import Interval
@@ -122,7 +122,7 @@ def _results(window: DrillFacts) -> Iterator[ProbeResult]:
         # The drill begins with the first success, so earlier failures are not its effect.
         attempts = list(dropwhile(lambda attempt: attempt.outcome != "ok", recorded)) or recorded
         succeeded = sum(attempt.outcome == "ok" for attempt in attempts)
-        periods = OutageMeter(window, probe.interval, polls=True).outages(
+        periods = PeriodicClient(window, probe.interval, polls=True).outages(
             (Attempt(each.sent, each.t, _OK.get(each.outcome), each.reason) for each in attempts),
             since=attempts[0].sent if attempts and not succeeded else math.inf,
         )

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Final, Self
 
 from msgspec.structs import replace
 
+from raftfleet.analysis.client_outages import excluded_in
 from raftfleet.analysis.feature_results import FeatureResult
 from raftfleet.analysis.limits import Measurement
-from raftfleet.analysis.outage_meter import excluded_in
+from raftfleet.analysis.outage_meter import OutageMeter, Pause
 from raftfleet.analysis.outages import SHORTEST_SEEN, outage_cause
 from raftfleet.analysis.roles import DATA_LEADER
 from raftfleet.analysis.spans import joined, longest_of, within, without
-from raftfleet.analysis.unavailability import Unavailability
 from raftfleet.claims import Evidence, Unknown
 from raftfleet.journal.cluster_state import SETTLES
 from raftfleet.journal.dynamic_groups import needed_to_write, newest_status, some_of
@@ -189,6 +189,7 @@ class _Measurement:
 
     def __init__(self, drill: DrillFacts) -> None:
         self._drill = drill
+        self._meter = OutageMeter(drill.observation_gaps.suspensions)
         self._down = downtimes(drill)
         self._led = leaderships(drill, self._down)
         self._excluded = cache(excluded_in(drill))
@@ -216,8 +217,8 @@ class _Measurement:
             reason = _NOT_IN_SYNC if topic.assigned else _NO_LEADER
         is_unended = any(b >= drill.end and b - a > SHORTEST_SEEN for a, b in certain)
         outages = [
-            Unavailability(
-                within(certain, a, b), [(a, b)], b if is_unended and b >= drill.end else None
+            self._meter.measure(
+                Pause(a, b), within(certain, a, b), is_open=is_unended and b >= drill.end
             )
             for a, b in joined([*possible, *certain])
         ]
@@ -231,9 +232,8 @@ class _Measurement:
         began = max((lo for lo, _ in down.possible if lo < min(moved, move.t)), default=None)
         if began is None:
             return None
-        lasted = Unavailability(
-            within(down.certain, began, move.pending), [(began, moved)]
-        ).duration()
+        leaderless = within(down.certain, began, move.pending)
+        lasted = self._meter.measure(Pause(began, moved), leaderless).duration()
         cause = self._cause(began, move.t)
         return TopicOutage(move.slowest, _NO_LEADER, lasted, lasted, began, cause)
 

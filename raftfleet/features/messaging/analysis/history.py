@@ -59,6 +59,7 @@ class History:
     ) -> None:
         self.window = window
         self.described = described
+        self.suspensions = gaps.suspensions
         self._gaps = gaps
         self._allowed = allowed
         self.sends = self.of(ev.MessageSent)

@@ -6,18 +6,16 @@ as messages were failing or waiting while the controller was observing them.
 
 from __future__ import annotations
 
-import math
 from bisect import bisect_left
 from collections import defaultdict
-from itertools import pairwise
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from msgspec.structs import replace
 
+from raftfleet.analysis.outage_meter import OutageMeter, Pause, Successes, Unavailability
 from raftfleet.analysis.outages import Outage, outage_cause
 from raftfleet.analysis.spans import joined, longer, total, within, without
-from raftfleet.analysis.unavailability import Unavailability, earliest_start
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
@@ -109,16 +107,16 @@ def measure_stalls(
     The longest wait of each client in each partition is included, however short it is.
     ``excluded`` returns how many seconds between two times do not count against the user's limits.
     """
-    detector = _Detector(history, excluded)
+    measurement = _Stalls(history, excluded)
     supplied: dict[str, list[TimeSpan]] = defaultdict(list)
     for stream in _producer_streams(history):
-        stalls = detector.stalls(stream)
+        stalls = measurement.of(stream)
         yield from stalls
         # Consumers are not stalled if all that they miss is a producer on a faulty node.
         cut_off = [(stall.start, stall.end) for stall in stalls if stall.on_faulty_node]
         supplied[stream.partition] += without(stream.active, cut_off)
     for stream in _consumer_streams(history, supplied):
-        stalls = detector.stalls(stream)
+        stalls = measurement.of(stream)
         if stream.client in history.described.subscriptions:
             yield from stalls
         else:
@@ -165,41 +163,41 @@ def _consumer_streams(history: History, supplied: dict[str, list[TimeSpan]]) -> 
             if shared and history.absent(node):
                 successes[receipt.consumer, node, receipt.partition].append(success)
         for (client, node, partition), times in successes.items():
-            times.sort(key=lambda success: success[1])
             active = joined(supplied[partition])
             yield _Stream("consumer", client, node, partition, times, sends[partition], active)
 
 
-class _Detector:
-    """Examines the time from each success of a client to its next."""
+class _Stalls:
+    """Passes the messages of producers and consumers to the outage meter."""
 
     def __init__(self, history: History, excluded: Callable[[float, float], Interval]) -> None:
         self._history = history
         self._excluded = excluded
+        self._meter = OutageMeter(
+            history.suspensions,
+            unobserved=longer(_LONG, history.unobserved),
+            lapses=history.unobserved,
+            shortest=SHORTEST_STALL,
+        )
 
-    def stalls(self, stream: _Stream) -> list[Stall]:
+    def of(self, stream: _Stream) -> list[Stall]:
         """Return the periods in which one producer or consumer made no progress in a partition.
 
         Long stalls are returned individually. The short ones are represented by a single entry that
         has the duration of the longest of them.
         """
         stalls, waited, apart = [], 0.0, 0.0
-        last_sent = -math.inf
-        for (before, start), (sent, end) in pairwise(stream.successes):
-            last_sent = max(last_sent, before)
-            if sent >= self._history.drain_began:
+        drain_began = self._history.drain_began
+        for pause in Successes(stream.successes).pauses():
+            start, end, _, sent = pause
+            if sent >= drain_began:
                 # A drain reconnects the consumers, so the delay of its own messages is no stall.
-                if start < self._history.drain_began:
-                    stalls += self._until_last_send(stream, start, end, ended=True)
+                if start < drain_began or not pause.ended:
+                    stalls += self._until_last_send(stream, pause)
             elif end - start > SHORTEST_STALL:
-                # A delivery takes effect when it arrives, unlike a send.
-                earliest = earliest_start(last_sent, start) if stream.side == "producer" else start
-                stalls.append(self._stall(stream, (start, end), sent, lead=start - earliest))
+                stalls.append(self._stall(stream, pause, ended=True))
             else:
                 waited, apart = max(waited, end - max(start, sent)), max(apart, end - start)
-        if stream.successes:
-            last = stream.successes[-1][1]
-            stalls += self._until_last_send(stream, last, math.inf, ended=False)
         notable = [stall for stall in stalls if stall.is_notable]
         brief = [s.bounds for s in stalls if not (s.is_notable or s.on_faulty_node)]
         bounds = Interval(
@@ -209,54 +207,36 @@ class _Detector:
             notable.append(Stall(*stream[:4], 0.0, 0.0, ended=True, bounds=bounds, counted=bounds))
         return notable
 
-    def _until_last_send(
-        self, stream: _Stream, start: float, limit: float, *, ended: bool
-    ) -> list[Stall]:
-        """Return a list with the stall that lasted from ``start`` until producers stopped sending.
-
-        ``start`` is when a client last had a message acknowledged or delivered. Only messages sent
-        before the time ``limit`` count. The list is empty if they were merely still in flight.
-        """
-        sends = _sent_between(stream, start, limit)
-        end = min(limit, max((send.t for send in sends), default=start))
+    def _until_last_send(self, stream: _Stream, pause: Pause) -> list[Stall]:
+        """Return the part of a pause until producers stopped sending, if that is a stall."""
+        sends = _sent_between(stream, pause.start, pause.end)
+        end = min(pause.end, max((send.t for send in sends), default=pause.start))
         if not sends or end - sends[0].sent <= _LONG:  # the last messages were still in flight
             return []
-        return [self._stall(stream, (start, end), None, ended=ended)]
+        return [self._stall(stream, Pause(pause.start, end, pause.last_sent), ended=pause.ended)]
 
-    def _stall(
-        self,
-        stream: _Stream,
-        span: TimeSpan,
-        sent: float | None,
-        *,
-        ended: bool = True,
-        lead: float = 0.0,
-    ) -> Stall:
-        """Return the `Stall` for ``span``, a period in which a client had no message get through.
-
-        ``sent`` is the send time of the message whose acknowledgement or delivery ended the stall,
-        or None if there is no such message. The stall can have begun ``lead`` seconds before ``span``.
-        """
-        history, (start, end) = self._history, span
+    def _stall(self, stream: _Stream, pause: Pause, *, ended: bool) -> Stall:
+        history, (start, end, _, sent) = self._history, pause
         sends = _sent_between(stream, start, end)
         failed = [send for send in sends if send.outcome != "ok"]
-        waiting = [] if sent is None else [(max(start, sent), end)]
+        waiting = [(max(start, sent), end)] if pause.ended else []
         tried = [(send.sent, min(send.t, end)) for send in sends if send.sent != sent]
         # A quick success after an idle time does not show when the service returned.
         tried += longer(SHORTEST_STALL if tried else 0.0, waiting)
         due = joined([*within(stream.active, start, end), *waiting])
-        certain = within(due, min(tried)[0], max(hi for _, hi in tried)) if tried else []
-        possible = [span] if failed and due else due
-        unobserved = within(history.unobserved, start, end)
-        certain = without(certain, longer(_LONG, unobserved))
-        if lead and (failed or total(certain) > SHORTEST_STALL):
-            possible = joined([(start - lead, start), *possible])
-        seen = Unavailability(certain, possible, None if ended else end, lapses=unobserved)
+        seen = self._meter.measure(
+            # A delivery takes effect when it arrives, unlike a send.
+            pause if stream.side == "producer" else Pause(start, end),
+            [(min(tried)[0], max(hi for _, hi in tried))] if tried else [],
+            failed=bool(failed and due),
+            is_open=not ended,
+            idle=without([(start, end)], due),
+        )
         bounds, absent = seen.duration(), history.absent(stream.node)
         counted = replace(
             seen,
-            certain=without(certain, absent),
-            possible=without(possible, absent),
+            certain=without(seen.certain, absent),
+            possible=without(seen.possible, absent),
             open_at=None if within(absent, end, end) else seen.open_at,
         ).duration(self._excluded)
         return Stall(
@@ -270,7 +250,7 @@ class _Detector:
             failed=len(failed),
             error=failed[-1].reason if failed and stream.side == "producer" else "",
             cause=outage_cause(history.window, start, end) if bounds.lo > SHORTEST_STALL else "",
-            unobserved=tuple(unobserved),
+            unobserved=tuple(seen.lapses),
         )
 
 
@@ -293,7 +273,9 @@ def as_outages(stalls: Iterable[Stall]) -> list[Outage]:
 
 
 def _outage(stall: Stall) -> Outage:
-    gaps = tuple(longer(_LONG, stall.unobserved))
+    start, end, gaps = stall.start, stall.end, longer(_LONG, stall.unobserved)
+    lead = max(0.0, stall.bounds.hi - (end - start)) if stall.ended else 0.0
+    certain = [(start, start + stall.bounds.lo if gaps else end)]
     return Outage(
         via="",
         start=stall.start,
@@ -302,7 +284,7 @@ def _outage(stall: Stall) -> Outage:
         lasted=stall.bounds,
         cause=stall.cause,
         ended=stall.ended,
-        gaps=gaps,
-        fragments=((stall.start, stall.start + stall.bounds.lo),) if gaps else (),
-        lead=max(0.0, stall.bounds.hi - (stall.end - stall.start)) if stall.ended else 0.0,
+        unavailability=Unavailability(
+            certain, [(start - lead, end)], None if stall.ended else end, gaps, lead=lead
+        ),
     )
