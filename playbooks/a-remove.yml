@@ -1,11 +1,13 @@
-# Drill A: stop one node gracefully. The other nodes must keep serving, and elect a new leader if necessary.
+# Stop node: stop one node gracefully. The other nodes must keep serving, and elect a new leader if necessary.
+#
+# Risk (medium): stops one node; writes can stall if it is the leader.
 #
 #   -e victim=leader        target node: leader, follower, "leader of GROUP", any or a node name (default: follower)
 #   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 #
 # The node is restarted at the end of the drill.
-- name: "Drill A: stop {{ victim }}"
+- name: "Stop node: stop {{ victim }}"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:

@@ -1,11 +1,13 @@
-# Drill B: start a stopped node. It must recover its data, rejoin as the same member and catch up.
+# Rejoin node: start a stopped node. It must recover its data, rejoin as the same member and catch up.
+#
+# Risk (low): stops a follower unless a node is already down.
 #
 # If every node is up, the drill first stops a follower. An externally managed node that is already down is started only with
 # `-e allow_stopped_nodes=true`.
 #
 #   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
-- name: "Drill B: let a node rejoin"
+- name: "Rejoin node: let a node rejoin"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:

@@ -1,5 +1,7 @@
 # Busy leader: put the leader's host under heavy CPU load. No acknowledged write may be lost.
 #
+# Risk (high): slows everything on one host; the leader can change.
+#
 # A leader change during the fault is allowed.
 #
 #   -e victim=follower      target node: leader, follower, "leader of GROUP", any or a node name (default: leader)

@@ -1,10 +1,12 @@
-# Drill C: stop all nodes gracefully, one at a time and leaders last. The cluster is left down.
+# Shutdown of the cluster: stop all nodes gracefully, one at a time and leaders last. The cluster is left down.
+#
+# Risk (high): stops all nodes and leaves the cluster down.
 #
 # No data can be read back from a stopped cluster, so this drill does not detect lost writes.
 #
 #   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
-- name: "Drill C: shut down all nodes gracefully"
+- name: "Shutdown of the cluster: shut down all nodes gracefully"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:

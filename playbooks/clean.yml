@@ -1,6 +1,8 @@
 # Kill every node and empty its data directories, so that the next start creates a new cluster. With --limit, only the
 # selected nodes are killed and wiped.
 #
+# Risk (high): kills all nodes and deletes all their data.
+#
 # Only directories that contain raftfleet's marker file are emptied. The binary, configuration and logs are kept.
 - name: Wipe
   hosts: "{{ raft_group | default('raft') }}"

@@ -1,5 +1,7 @@
 # Clock jump: shift the leader's wall clock temporarily. No acknowledged write may be lost.
 #
+# Risk (medium): shifts a node's clock; leases and TTLs can end early.
+#
 # Only the node's processes see the shifted time. The host's clock does not change. The nodes must converge afterwards.
 #
 #   -e victim=follower      target node: leader, follower, "leader of GROUP", any or a node name (default: leader)

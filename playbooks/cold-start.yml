@@ -1,5 +1,7 @@
 # Cold start: shut all hosts down together, and boot them at different times. The cluster must form again by itself.
 #
+# Risk (high): shuts down all hosts, with everything that runs on them.
+#
 # The leader's host boots last.
 #
 #   -e stagger=30             seconds between two boots (default: 10)

@@ -1,5 +1,7 @@
 # Control plane: kill the kubelet and all static pods on one Kubernetes host, including the API server and etcd.
 #
+# Risk (high): kills the kubelet and all static pods of one host.
+#
 # All processes are killed simultaneously (k3s runs them as a single process). The other hosts must keep serving.
 #
 #   -e victim=follower      target node: leader, follower, any or a node name (default: leader)

@@ -1,5 +1,7 @@
 # Crash of the data leader: kill a node that leads partitions, queues or streams of the application. They must get new
 # leaders, and the node must recover after a restart.
+#
+# Risk (medium): kills one node; its partitions and queues fail over.
 - name: Crash of the data leader
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false

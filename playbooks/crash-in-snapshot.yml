@@ -1,5 +1,7 @@
 # Crash in a snapshot: kill a lagging node while it receives a snapshot. It must recover after a restart.
 #
+# Risk (medium): writes a burst of test data, and kills a follower.
+#
 # At the end, the local data of all nodes is compared.
 #
 #   -e victim=n2            target node (default: a follower)

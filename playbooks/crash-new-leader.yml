@@ -1,5 +1,7 @@
 # Crash of a new leader: kill the leader, then kill its successor as soon as it is elected.
 #
+# Risk (high): kills two nodes, which breaks a quorum of three.
+#
 # A three-node cluster has no quorum until the first node is restarted. No acknowledged write may be lost.
 #
 #   -e victim="leader of offset_0"   kill the leaders of this Raft group (default: leader)

@@ -1,5 +1,7 @@
 # Crash of one process: kill a supervised process of a node with SIGKILL, such as PostgreSQL under Patroni.
 #
+# Risk (medium): kills one process; writes can fail until it is back.
+#
 # The supervisor must restart the process or fail over to another node. This drill applies only to systems whose nodes run
 # several processes.
 #

@@ -1,5 +1,7 @@
 # Crash and restart: kill a node with SIGKILL, and leave its supervisor to react. The node must return by itself.
 #
+# Risk (medium): kills one node; writes stall if it is the leader.
+#
 # Unlike in `crash`, the node can be back before a failover. `validate` runs this drill only if a supervisor is set to
 # restart the nodes.
 #

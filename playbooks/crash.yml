@@ -1,4 +1,6 @@
-# Crash: kill a node with SIGKILL. The other nodes must keep serving, and the node must recover after a restart.
+# Crash: kill the leader, or another node, with SIGKILL. The other nodes must keep serving, and the node must recover after a restart.
+#
+# Risk (medium): kills one node; writes stall if it is the leader.
 #
 #   -e victim=follower      target node: leader, follower, "leader of GROUP", any or a node name (default: leader)
 - name: "Crash: kill {{ victim }}"

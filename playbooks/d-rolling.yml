@@ -1,9 +1,11 @@
-# Drill D: restart every node in turn. A stopped leader stays down until a new leader is elected.
+# Rolling restart: restart every node in turn. A stopped leader stays down until a new leader is elected.
+#
+# Risk (medium): restarts every node; writes can stall at each failover.
 #
 #   -e rounds=3             number of rounds (default: 1)
 #   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
-- name: "Drill D: stop and restart every node in turn"
+- name: "Rolling restart: stop and restart every node in turn"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:

@@ -1,5 +1,7 @@
 # Disk errors: make every disk sync of a node fail temporarily. The node must recover afterwards.
 #
+# Risk (high): makes disk syncs fail, which can damage a node's data.
+#
 # The other nodes must keep serving. The target node is allowed to exit, which is the safe response to a failed sync. The
 # drill then starts it again.
 #

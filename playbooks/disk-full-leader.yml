@@ -1,5 +1,7 @@
 # Disk full on the leader: fill the leader's data disk. The leader must keep accepting writes, or another node must take over.
 #
+# Risk (high): fills the leader's disk, which can damage its data.
+#
 # The disk stays full for 20 s, and then until writes succeed. Space that the product has preallocated can last longer than that.
 # `disk-full` describes the prerequisites.
 #

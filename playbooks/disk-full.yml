@@ -1,5 +1,7 @@
 # Disk full: fill a node's data disk temporarily. The node must recover when the space is freed.
 #
+# Risk (high): fills a node's disk, which can damage its data.
+#
 # The other nodes must keep serving. The target node is allowed to exit or to lag during the fault. Log in as root if the
 # login user's home directory is on the same disk.
 #

@@ -1,10 +1,12 @@
-# Drill E: run repeated rolling restarts. In each round, also stop the first node while it is recovering.
+# Restart stress: run repeated rolling restarts. In each round, also stop the first node while it is recovering.
+#
+# Risk (medium): restarts every node repeatedly, with many failovers.
 #
 #   -e rounds=10                    number of rounds (default: 10)
 #   -e kill_during_recovery=false   whether to stop the first node again before it has recovered fully
 #   -e stop_signal=TERM             signal that stops a node: INT or TERM (default: INT)
 #   -e stop_grace=25                seconds that a node is given to exit (default: 25)
-- name: "Drill E: stop and restart under stress"
+- name: "Restart stress: stop and restart under stress"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:

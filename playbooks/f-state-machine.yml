@@ -1,4 +1,6 @@
-# Drill F: run repeated rolling restarts. After each round, every replica must contain all acknowledged writes.
+# Restart durability: run repeated rolling restarts. After each round, every replica must contain all acknowledged writes.
+#
+# Risk (medium): restarts every node repeatedly, with many failovers.
 #
 # Each round writes keys, restarts every node (the leader of the chosen Raft group first) and reads each node's local data.
 #
@@ -7,7 +9,7 @@
 #   -e writes_per_round=3   writes per round, in addition to the continuous workload (default: 3)
 #   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
-- name: "Drill F: the state machine under repeated restarts"
+- name: "Restart durability: the state machine under repeated restarts"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:

@@ -1,5 +1,7 @@
 # Fast restart: restart the leader before the election timeout expires. It should remain leader in the same term.
 #
+# Risk (medium): restarts the leader; writes stall until it is back.
+#
 # Such a restart looks like a successful failover, although no failover was exercised. This drill demonstrates the
 # difference. If an election happens before the leader is back, the verdict is inconclusive.
 #

@@ -1,5 +1,7 @@
 # Flapping link: repeatedly cut the link between the leader and one follower. Both still reach the other nodes.
 #
+# Risk (medium): cuts one link repeatedly; the leader can change.
+#
 # A follower that receives no heartbeats starts an election and can depose the leader. The check `leader-undisturbed`
 # reports this as a warning.
 #

@@ -1,5 +1,7 @@
 # Pause leader: pause the leader with SIGSTOP until another node is elected. It must resume as a follower.
 #
+# Risk (medium): pauses the leader; writes stall until the failover.
+#
 # The leader's connections stay open, as they do when a virtual machine is suspended or a disk hangs.
 #
 #   -e victim="leader of offset_0"   target the leader of this Raft group (default: leader)

@@ -1,5 +1,7 @@
 # Hanging disk: block the leader's disk syncs until another node is elected. Writes must resume on the new leader.
 #
+# Risk (medium): blocks the leader's disk; writes can stall throughout.
+#
 # The process keeps running. A leader that still sends heartbeats while its disk hangs stalls all writes.
 #
 #   -e victim="leader of offset_0"   target the leader of this Raft group (default: leader)

@@ -1,5 +1,7 @@
 # Host loss: kill the nodes of all clusters on one host, including DCS members and Sentinels.
 #
+# Risk (high): kills the nodes of all clusters on one host.
+#
 # The selected cluster must keep serving, and every affected cluster must recover afterwards.
 #
 #   -e victim=follower          target the host of this node (default: leader)

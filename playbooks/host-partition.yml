@@ -1,5 +1,7 @@
 # Host partition: drop all traffic except SSH between one host and the hosts of the other nodes, in all clusters.
 #
+# Risk (high): partitions one host, with everything that runs on it.
+#
 # The selected cluster must keep serving, and every affected cluster must recover afterwards.
 #
 #   -e victim=follower          target the host of this node (default: leader)

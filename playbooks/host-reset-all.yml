@@ -1,5 +1,7 @@
 # Host reset of all: hard-reset the hosts of all nodes simultaneously. This also kills everything else on them.
 #
+# Risk (high): resets all hosts; everything on them loses unsynced data.
+#
 # This simulates a rack power failure for nodes whose data is on the hosts' system disks. `power-loss-all` does not reboot
 # the hosts. The nodes must return by themselves.
 #

@@ -1,5 +1,7 @@
 # Host reset: hard-reset the host of one node, as in a power failure. This also kills everything else on the host.
 #
+# Risk (high): resets one host; everything on it loses unsynced data.
+#
 #   -e victim=follower        target node: leader, follower, "leader of GROUP", any or a node name (default: leader)
 #   -e return_timeout=120     seconds to wait for a node's return (default: `raft_start_timeout` plus the restart delay)
 #   -e allow_data_loss=true   run even if the audit predicts that a leader's quick return destroys data (default: false)

@@ -1,5 +1,7 @@
 # Isolate follower: partition a follower temporarily. Its return should not depose the leader.
 #
+# Risk (low): partitions a follower; its return can cause an election.
+#
 # An isolated follower can start one election after another, each with a higher term. After it reconnects, that term can
 # depose a healthy leader, even 30 s later. The drill keeps observing after the fault, and the check `leader-undisturbed`
 # reports this as a warning.

@@ -1,5 +1,7 @@
 # Isolate leader: partition the leader from its peers until another node is elected. Clients still reach all nodes.
 #
+# Risk (medium): partitions the leader; writes stall until the failover.
+#
 # The old leader can consider itself leader for some time. It must not acknowledge writes that are later lost.
 #
 #   -e victim="leader of offset_0"   target the leader of this Raft group (default: leader)

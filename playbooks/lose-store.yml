@@ -1,5 +1,7 @@
 # Lose store: partition the leader from the DCS that holds its leader lock (such as etcd) until another node is elected.
 #
+# Risk (medium): partitions the leader from the DCS; writes stall.
+#
 # The leader must step down before its successor is promoted, or both accept writes. Some systems keep the leader as long as
 # all other nodes confirm it, as Patroni does with failsafe_mode.
 #

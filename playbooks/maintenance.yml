@@ -1,5 +1,7 @@
 # Maintenance: run the product's maintenance commands, such as compaction and snapshots, node by node while clients write.
 #
+# Risk (high): irreversibly deletes the history of all keys on etcd.
+#
 # On etcd, compaction IRREVERSIBLY discards all earlier revisions of every key, including the keys of your application.
 # `raftfleet validate` skips such commands unless you pass `--allow damage-data`. No snapshot file is left behind.
 #

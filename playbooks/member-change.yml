@@ -1,5 +1,7 @@
 # Member change: remove a running voter from the cluster, add it back as a learner and promote it to voter.
 #
+# Risk (high): removes a member, which can lose its local data.
+#
 # This drill applies to etcd clusters that raftfleet deployed, and to systems whose description has `membership`, such as
 # NATS. The removed node is stopped if it does not exit by itself.
 #

@@ -1,5 +1,7 @@
 # Mix: inject random faults into random nodes, one at a time.
 #
+# Risk (high): injects random faults, which can damage a node's data.
+#
 #   -e minutes=5            duration (default: 1); a fault starts every 10 s, or later if the previous one takes longer
 #   -e seed=1234            repeat an earlier mix; each run prints its seed before the first fault
 #   -e root_disk=true       also fill disks that hold a host's root file system

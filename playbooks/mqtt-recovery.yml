@@ -1,5 +1,7 @@
 # MQTT recovery: kill a broker node and start it again. New MQTT clients of that node must then exchange messages without loss.
 #
+# Risk (medium): kills one node; its clients are disconnected.
+#
 # The clients use QoS 1, unless `raft_messaging` overrides it. They also run before the fault, as a control.
 #
 #   -e victim=follower      target node: leader, follower, "leader of GROUP", any or a node name (default: leader)

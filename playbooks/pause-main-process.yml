@@ -1,5 +1,7 @@
 # Pause of the main process: pause the leader's main process, such as Patroni, while its database keeps running.
 #
+# Risk (high): can create two leaders, whose data diverges permanently.
+#
 # Another node takes over, and nothing tells the old leader's database to stop accepting writes. The nodes can
 # diverge for good. This drill applies only to systems whose nodes run several processes.
 #

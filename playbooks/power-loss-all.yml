@@ -1,5 +1,7 @@
 # Power loss of all: simulate a simultaneous power loss on all nodes. Every acknowledged write must survive.
 #
+# Risk (high): kills all nodes and discards their unsynced data.
+#
 # Killing all nodes does not test this, because unsynced data survives in the page cache. Each node's data must be on a
 # dedicated ext4 or XFS file system.
 - name: "Power loss of all: every node at the same moment"

@@ -1,5 +1,7 @@
 # Power loss: kill a node and discard its unsynced data. The other nodes must keep serving, and the node must recover.
 #
+# Risk (high): kills one node and discards its unsynced data.
+#
 #   -e victim=follower      target node: leader, follower, "leader of GROUP", any or a node name (default: leader)
 #
 # The node's data must be on a dedicated ext4 or XFS file system.

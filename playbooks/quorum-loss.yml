@@ -1,5 +1,7 @@
 # Quorum loss: stop all followers, then restart them. No write may be acknowledged without a quorum, or lost afterwards.
 #
+# Risk (high): breaks the quorum; all writes fail until it is restored.
+#
 # The remaining node is allowed to keep reporting itself as leader. It can still be read, but its data may be stale.
 #
 #   -e tries=2              number of writes to attempt without a quorum (default: 2)

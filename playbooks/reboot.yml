@@ -1,5 +1,7 @@
 # Reboot: reboot a node's host in the ordinary way. All nodes on that host must return by themselves, with their data.
 #
+# Risk (high): reboots one host, with everything that runs on it.
+#
 # The host uses its real shutdown order and stop timeouts. This also stops everything else on it.
 #
 #   -e victim=follower        target node: leader, follower, "leader of GROUP", any or a node name (default: leader)

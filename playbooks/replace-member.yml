@@ -1,5 +1,7 @@
 # Replace member: stop a node, remove it from the cluster and wipe it. Add it back as a learner and promote it to voter.
 #
+# Risk (high): removes a member and deletes its local data.
+#
 # The other nodes must keep serving, and all replicas must have the same data at the end. This drill applies to etcd
 # clusters that raftfleet deployed. In a system whose description has `membership`, such as NATS, raftfleet wipes nothing:
 # the removal has to discard the node's data.

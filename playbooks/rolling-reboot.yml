@@ -1,5 +1,7 @@
 # Rolling reboot: reboot every node's host in turn, as on a patch day. Each reboot waits until the cluster has recovered.
 #
+# Risk (high): reboots every host, with everything that runs on it.
+#
 #   -e return_timeout=120     seconds to wait for a node's return (default: `raft_start_timeout` plus the restart delay)
 #   -e allow_data_loss=true   run even if the audit predicts that a leader's quick return destroys data (default: false)
 - name: "Rolling reboot: reboot every host in turn, and only watch"

@@ -1,5 +1,7 @@
 # Silent host: a node's host drops all packets, also those of clients. Only raftfleet's SSH gets through.
 #
+# Risk (high): makes one host unreachable, with everything on it.
+#
 # A lost host neither refuses nor resets connections, so clients and proxies notice it only through their timeouts.
 #
 #   -e victim=follower          target the host of this node (default: leader)

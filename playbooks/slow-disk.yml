@@ -1,5 +1,7 @@
 # Slow disk: delay every disk sync of the leader temporarily. No acknowledged write may be lost.
 #
+# Risk (medium): slows the leader's disk; the leader can change.
+#
 # A leader change during the fault is allowed.
 #
 #   -e victim=follower      target node: leader, follower, "leader of GROUP", any or a node name (default: leader)

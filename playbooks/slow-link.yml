@@ -1,5 +1,7 @@
 # Slow link: add latency to the traffic that a node receives from its peers. No acknowledged write may be lost.
 #
+# Risk (medium): delays one node's traffic; the leader can change.
+#
 # The nodes must converge after the fault.
 #
 #   -e victim=leader        target node: leader, follower, "leader of GROUP", any or a node name (default: follower)

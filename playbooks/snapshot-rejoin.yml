@@ -1,5 +1,7 @@
 # Snapshot rejoin: keep a node down until it has missed more entries than the log retains. It must catch up from a snapshot.
 #
+# Risk (medium): stops a follower; `wiped=true` also deletes its data.
+#
 # Equal log indices do not prove that a snapshot was applied correctly, so the local data of all nodes is compared.
 #
 #   -e wiped=true           also wipe the node's data while it is down; an empty node can join only through a node that is

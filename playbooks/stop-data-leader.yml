@@ -1,6 +1,8 @@
 # Stop of the data leader: gracefully stop a node that leads partitions, queues or streams of the application. They must
 # get new leaders, and the node must recover after a restart.
 #
+# Risk (medium): stops one node; its partitions and queues fail over.
+#
 #   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: Stop of the data leader

@@ -1,5 +1,7 @@
 # Storage replication: kill every node of a broker in turn, while a Kafka client writes to partitions with three replicas and acks=all.
 #
+# Risk (medium): kills every node in turn, with many failovers.
+#
 # A dead node must leave the in-sync replicas, the other nodes must acknowledge messages, and the node must be in sync again after
 # its restart. At the end, the consumer must have received every acknowledged message.
 #

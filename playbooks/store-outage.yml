@@ -1,5 +1,7 @@
 # Store outage: partition all nodes temporarily from the DCS that holds the leader lock (such as etcd).
 #
+# Risk (high): partitions all nodes from the DCS; all writes can fail.
+#
 # To the nodes, this looks like a DCS that has lost its quorum. The leader is expected to step down, so writes fail until
 # the DCS is back. With Patroni's failsafe_mode the leader keeps its role as long as it can reach all other nodes.
 #

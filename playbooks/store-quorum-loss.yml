@@ -1,5 +1,7 @@
 # Store quorum loss: temporarily stop a majority of the DCS that holds the leader lock, such as two of three etcd members.
 #
+# Risk (high): breaks the quorum of the DCS, for all of its clients.
+#
 # The DCS members must be listed in the inventory group `store`. The leader is expected to step down, so writes fail until
 # the DCS is back. With Patroni's failsafe_mode the leader keeps its role as long as it can reach all other nodes.
 #

@@ -1,5 +1,7 @@
 # Switchover: move the leadership to another node with the product's own command, while clients write.
 #
+# Risk (medium): moves the leadership; writes can stall briefly.
+#
 # No node is stopped. The leadership must move, and no acknowledged write may be lost unless the product's switchover allows it.
 # The new leader keeps its role after the drill.
 #

@@ -1,5 +1,7 @@
 # Upgrade: run a rolling upgrade while clients write, followers first and the leader last.
 #
+# Risk (high): changes every node's version, which can be irreversible.
+#
 # For nodes that raftfleet deployed, set the new version in the role's variables, such as etcd_binary=/path/to/etcd.
 #
 #   -e upgrade=upgrade-one-node.yml   a task file that upgrades one node, or a command to run on the controller

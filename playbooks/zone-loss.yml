@@ -1,5 +1,7 @@
 # Zone loss: kill the nodes of all clusters in one zone (`raft_zone`), including DCS members and Sentinels.
 #
+# Risk (high): kills the nodes of all clusters in one zone.
+#
 # The selected cluster must keep serving, and every affected cluster must recover afterwards.
 #
 #   -e victim=follower          target the zone of this node (default: leader)

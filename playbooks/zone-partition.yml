@@ -1,5 +1,7 @@
 # Zone partition: drop all traffic except SSH between one zone (`raft_zone`) and the other zones, in all clusters.
 #
+# Risk (high): partitions one zone, with everything that runs in it.
+#
 # The selected cluster must keep serving, and every affected cluster must recover afterwards.
 #
 #   -e victim=follower          target the zone of this node (default: leader)

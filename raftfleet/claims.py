@@ -54,7 +54,8 @@ class Unknown(_Outcome, frozen=True):
     Attributes:
         comparison: Whether reports describe it as "not compared" instead of "not tested".
         minor: Whether only the detailed reports list it. That suits a claim that another line of
-            the verdict reports already, or that concerns an event that did not occur.
+            the verdict reports already, that concerns an event that did not occur, or that can
+            never be tested on this product or in this drill.
         scope: The drills that it concerns, if it does not concern a whole run.
     """
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from collections.abc import Container
+    from collections.abc import Container, Sequence
 
-__all__ = ["DRILL_ALIASES", "drill_id", "listed_name"]
+__all__ = ["DRILL_ALIASES", "drill_id", "listed_name", "verdict_suffix"]
 
 DRILL_ALIASES: Final = {
     "stop-node": "a-remove",
@@ -29,6 +29,12 @@ def drill_id(name: str, existing: Container[str] = ()) -> str:
     A name in ``existing``, such as that of a user's own drill, is not treated as an alias.
     """
     return name if name in existing else DRILL_ALIASES.get(name, name)
+
+
+def verdict_suffix(drills: Sequence[str]) -> str:
+    """Return the descriptive names for the end of a `verdict:` line, or "" if they are the ids."""
+    names = [*map(listed_name, drills)]
+    return "" if names == [*drills] else f" ({' '.join(names)})"
 
 
 def listed_name(drill: str) -> str:

@@ -326,6 +326,9 @@ class InterruptedRun(RaftfleetError):  # noqa: N818 - an interruption is not an 
 
     exit_code = ExitCode.INTERRUPTED
 
+    def __init__(self, message: str, *, hint: str | None = None) -> None:
+        super().__init__(Reason(message, Cause.INTERRUPTED), hint=hint)
+
 
 def try_all(steps: Iterable[Callable[[], object]]) -> None:
     """Call every function in ``steps`` even if some fail, then raise one error for all failures.

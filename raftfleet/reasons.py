@@ -57,6 +57,7 @@ class Cause(enum.StrEnum):
     PROBE_TRIPPED = "probe-tripped"
     START_FAILED = "start-failed"
     """A node's supervisor or start command has run, and has reported a failure."""
+    UNDO_UNCONFIRMED = "undo-unconfirmed"
     UNLISTED_MEMBERS = "unlisted-members"
 
 

@@ -204,7 +204,7 @@ class _Comparison:
         yield _claim(OBJECTS, Evidence(len(pairs), "object"), reason)
         counted = [pair for pair in pairs if _has_items(*pair)]
         if pairs and not counted:
-            yield Unknown(_COUNTS, "none were reported", comparison=True)
+            yield Unknown(_COUNTS, "none were reported", comparison=True, minor=True)
         elif compared := [old for old, new in counted if not why_not_compared(old, new)]:
             noun = "estimated item count" if any(e.is_estimated for e in compared) else "item count"
             yield Holds(_COUNTS, Evidence(len(compared), noun))

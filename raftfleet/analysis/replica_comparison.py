@@ -7,7 +7,7 @@ from collections import defaultdict
 from itertools import combinations
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.claims import Claim, Evidence, decide
+from raftfleet.claims import Claim, Evidence, Unknown, decide
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
@@ -56,8 +56,9 @@ def compare_replicas(readings: ReplicaReadings) -> Claim:
     missing = [f"{node}: {reason}" for node, reason in readings.unread.items()]
     missing += [result.text for result in results if result.text]
     missing += ["some samples were not stored"] * readings.omitted
-    if not (results or readings.equal):
-        missing = missing or ["no node reports counts at a position"]
+    if not (results or readings.equal or missing):
+        reason = "no node reports counts at a position"
+        return Unknown("replicas", reason, comparison=True, minor=True)
     return decide(
         "replicas",
         Evidence(readings.equal + len(results), "data set"),

@@ -54,12 +54,14 @@ class Scope(Record, frozen=True):
         endpoints: The names of the client endpoints.
         warnings: Why a client that a drill had started was given up.
         unmeasured: Why a configured client did not run, so that no outage limit can be met.
+        standard: The name in ``endpoints`` that stands for the product's standard client, or "".
     """
 
     endpoints: tuple[str, ...] = ()
     messaging: MessagingScope = MessagingScope()
     warnings: tuple[str, ...] = ()
     unmeasured: tuple[str, ...] = ()
+    standard: str = ""
 
     @classmethod
     def combined(cls, scopes: Iterable[Scope]) -> Scope:
@@ -70,4 +72,5 @@ class Scope(Record, frozen=True):
             combined_scope(scope.messaging for scope in each),
             tuple(warning for scope in each for warning in scope.warnings),
             tuple(reason for scope in each for reason in scope.unmeasured),
+            max((scope.standard for scope in each), default=""),
         )

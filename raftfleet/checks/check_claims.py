@@ -62,7 +62,10 @@ def check_claims(
         if problem and name not in window.drill.disables:
             yield Violated(name, problem)
         elif name in untested:
-            yield Unknown(name, untested[name])
+            is_inherent = window.drill.leaves == "down" and name not in window.drill.disables
+            yield Unknown(
+                name, untested[name], minor=is_inherent and window.drill.allow_quorum_loss
+            )
         elif gap := _first(window, findings, Severity.GAP):
             yield Unknown(name, gap, minor=True)  # the verdict shows the finding
         elif reason := _why_irrelevant(window, check):

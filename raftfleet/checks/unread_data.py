@@ -36,6 +36,8 @@ def unread_data(window: DrillFacts) -> Iterator[Unknown]:
     yield from unverified_writes(window)
     stores = window.stores_checked
     if window.cluster and window.cluster.forwards_reads and stores.lost:
-        yield Unknown("replicas", "followers forward reads to the leader", comparison=True)
+        yield Unknown(
+            "replicas", "followers forward reads to the leader", comparison=True, minor=True
+        )
     if stores.digests_skipped:
         yield Unknown("hashes", stores.digests_skipped, comparison=True)

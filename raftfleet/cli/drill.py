@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
+from msgspec.structs import replace
 
-from raftfleet.drill_names import drill_id
+from raftfleet.drill_names import drill_id, listed_name
 from raftfleet.errors import ExitCode, JournalError, TaskError, UsageError, worst
 
 from .audit_options import ignore_finding_option, no_audit_option
@@ -25,6 +27,7 @@ if TYPE_CHECKING:
     from raftfleet.checks.series import PercentileLimit
     from raftfleet.cluster import RaftView
     from raftfleet.drills.time_limits import TimeLimit
+    from raftfleet.journal.audit import Audit
     from raftfleet.playbook import Playbook
     from raftfleet.project.shipped_drills import Step
     from raftfleet.session import ExportOptions, RunOptions, Session
@@ -162,7 +165,7 @@ def command(
         }
         request = Request(drills=name, times=repeat or 0, words=words, limits=percentiles)
         return repeat_and_show(options, steps, output, request, resume=resume)
-    return run_and_show(options, steps, output)
+    return run_and_show(options, steps, replace(output, timed_events=True))
 
 
 def series_options(options: RunOptions) -> dict[str, str]:
@@ -194,18 +197,20 @@ def series_options(options: RunOptions) -> dict[str, str]:
 def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) -> int:
     from raftfleet.plan.dry_run import dry_run, inspect_cluster, query_settings
     from raftfleet.preflight.privileges import by_reason
+    from raftfleet.report import Terminal
     from raftfleet.session import Session
 
-    from .plan_screen import plan_json, step_table, summary_lines
+    from .drill_heading import run_title, show_heading
+    from .plan_screen import audit_lines, plan_json, step_table, summary_lines
 
     printed: list[str] = []
+    say = printed.append
 
-    def say(text: str) -> None:
-        printed.append(text)
-        click.echo(text)
-
-    with Session(options) as session:
-        steps, playbooks = zip(*session.prepare(steps), strict=True)
+    show_notes = partial(_show_notes, printed, wrap=not options.verbose)
+    with Session(options) as session, ExitStack() as after_error:
+        after_error.callback(show_notes)
+        prepared = session.prepare(steps)
+        steps, playbooks = zip(*prepared, strict=True)
         view, codes, seen = None, [ExitCode.PASSED], None
         if rehearse:
             view, codes = inspect_cluster(session, say)
@@ -229,39 +234,61 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
         for why in [*by_reason(unavailable), *session.check_watchdogs(playbooks)]:
             say(f"warning: {why}")
         codes += _disk_full(options.runs, say)
-        _report_findings(session, steps, say)
+        audit = _audit(session, steps, say)
         plans = list(dry_run(session, steps, view, unavailable, seen, supervised=True))
         codes += _report_refusals(session, steps, playbooks, say, rehearse=rehearse)
-        nodes = len(session.fleet.nodes)
-        for line in step_table(plans, nodes) if options.verbose else summary_lines(plans, printed):
-            click.echo(line)
+        after_error.pop_all()
+        title = f"Plan: {run_title(session.fleet, prepared)}"
+        show_heading(Terminal(), title, [step.path for step in steps])
+        if options.verbose:
+            printed += _finding_lines(audit)
+            show_notes()
+            click.echo("\n".join(step_table(plans, len(session.fleet.nodes))))
+        else:
+            click.echo("\n".join([*summary_lines(plans), *audit_lines(audit)]))
+            show_notes()
+            click.echo(
+                "Nothing was changed. Omit --plan to run it, or add -v to see every command."
+            )
+            printed += _finding_lines(audit)
         code = worst([*codes, *(plan.exit_code for plan in plans)])
         print_json({"drills": [*map(plan_json, plans)], "notes": printed, "exit_code": code})
         return code
 
 
-def _report_findings(session: Session, steps: Sequence[Step], say: Callable[[str], None]) -> None:
-    """Print the audit's findings, and the single points of other clusters that a drill affects."""
+def _show_notes(notes: Sequence[str], *, wrap: bool) -> None:
+    from .plan_screen import note_lines
+
+    for note in notes:
+        click.echo("\n".join(note_lines(note)) if wrap else note)
+
+
+def _finding_lines(audit: Audit) -> Iterator[str]:
+    """Yield a line for each finding of an audit, and one for its unchecked rules."""
+    from raftfleet.report.audit import finding_line, unchecked_line
+    from raftfleet.report.text import one_line
+
+    for finding in audit.findings:
+        fix = "" if finding.accepted else f". Fix: {one_line(finding.short_fix)}"
+        yield finding_line(finding) + fix
+    if unchecked := unchecked_line(audit):
+        yield unchecked
+
+
+def _audit(session: Session, steps: Sequence[Step], say: Callable[[str], None]) -> Audit:
+    """Audit the cluster, and warn about the single points of other clusters that a drill affects."""
     from raftfleet.commands.audit import audit, audit_inventory
     from raftfleet.commands.single_points import HOST_AND_ZONE_DRILLS, single_points
     from raftfleet.project.audit_settings import is_audit_enabled
-    from raftfleet.report.audit import finding_line, unchecked_line
-    from raftfleet.report.text import one_line
 
     # A plan for nodes that raftfleet deploys also has to work before their hosts exist.
     is_running = session.fleet.externally_managed or session.recorder.cluster_state.live()
     result = (audit if is_running and is_audit_enabled(session.fleet) else audit_inventory)(session)
-    for finding in result.findings:
-        say(
-            finding_line(finding)
-            + ("" if finding.accepted else f". Fix: {one_line(finding.short_fix)}")
-        )
-    if unchecked := unchecked_line(result):
-        say(unchecked)
     if any(step.path.stem in HOST_AND_ZONE_DRILLS for step in steps):
         for point in single_points(session.options, [result]):
             if point.cluster != result.facts.cluster:
                 say(f"warning: {point}")
+    return result
 
 
 def _report_refusals(
@@ -279,7 +306,7 @@ def _report_refusals(
         return  # a plan for nodes that raftfleet deploys contacts no host
     for step, playbook in zip(steps, playbooks, strict=True):
         if error := refusal_of(session, step, playbook):
-            say(f"blocker: {step.path.stem}: {error}")
+            say(f"blocker: {listed_name(step.path.stem)}: {error}")
             yield error.exit_code
 
 

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
+from dataclasses import asdict
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.commands.applicability import assess
 from raftfleet.drill_names import DRILL_ALIASES, drill_id, listed_name
 from raftfleet.errors import ExitCode
-from raftfleet.project.shipped_drills import SEQUENCES, UPGRADE, drills, playbook_of
+from raftfleet.project.shipped_drills import SEQUENCES, UPGRADE, drills, playbook_of, risks
 from raftfleet.report import Terminal
 from raftfleet.report.text import one_line, wrapped
 from raftfleet.session import Session, Step
@@ -17,6 +19,7 @@ from .json_option import print_json
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from raftfleet.project.shipped_drills import Risk
     from raftfleet.session import RunOptions
 
     from .options import SharedOptions
@@ -24,6 +27,7 @@ if TYPE_CHECKING:
 __all__ = ["list_drills"]
 
 _COLUMNS: Final = 80
+_MODULE: Final = re.compile(r"^raft_\w+: ")
 _INDENT: Final = 23
 _KINDS: Final = {
     "Graceful stops and restarts": "stop-node rejoin-node stop-data-leader fast-restart "
@@ -49,7 +53,7 @@ def list_drills(shared: SharedOptions) -> int:
     if shared.inventories or shared.cluster:
         _list_applicability(shared.for_session("list", keep=False, read_only=True))
         return ExitCode.PASSED
-    print_json({"drills": drills() | SEQUENCES, "aliases": DRILL_ALIASES})
+    print_json({"drills": drills() | SEQUENCES, "aliases": DRILL_ALIASES, "risks": _risks_json()})
     _print_by_kind({drill: _description(drill) for drill in drills()} | SEQUENCES)
     Terminal().line("Add -i INVENTORY to see which drills apply to a cluster.")
     return ExitCode.PASSED
@@ -63,7 +67,9 @@ def _list_applicability(options: RunOptions) -> None:
         for error in session.control().look_at_reachable().values():
             raise error
         assessed = dict(zip(names, assess(session, prepared), strict=True))
-    reasons = {name: result.reason for name, result in assessed.items() if result.reason}
+    reasons = {
+        name: _MODULE.sub("", result.reason) for name, result in assessed.items() if result.reason
+    }
     statuses = {
         name: f"not applicable: {result.reason}"
         if result.reason
@@ -71,27 +77,37 @@ def _list_applicability(options: RunOptions) -> None:
         for name, result in assessed.items()
     }
     statuses[UPGRADE] = "depends on the new version; see `raftfleet drill upgrade --plan`"
-    print_json({"drills": statuses, "aliases": DRILL_ALIASES})
-    _print_by_kind({name: status for name, status in statuses.items() if name not in reasons})
-    _print_section("Not applicable to this cluster", reasons, "dim")
+    print_json({"drills": statuses, "aliases": DRILL_ALIASES, "risks": _risks_json()})
+    texts = {
+        name: f"{_description(name)} About {result.seconds:.0f} s."
+        for name, result in assessed.items()
+        if not result.reason
+    }
+    _print_by_kind(texts | {UPGRADE: f"{_description(UPGRADE)} It {statuses[UPGRADE]}."})
+    _print_section("Not applicable to this cluster", reasons, {})
+
+
+def _risks_json() -> dict[str, dict[str, str]]:
+    return {name: asdict(risk) for name, risk in risks().items()}
 
 
 def _description(drill: str) -> str:
-    """Return a drill's summary without the title that repeats its name."""
-    text = drills()[drill].split(": ", 1)[-1]
-    note = "" if listed_name(drill) == drill else f" (id: {drill})"
-    return text[:1].upper() + text[1:] + note
+    """Return the first sentence of a drill's summary, without the title that repeats its name."""
+    text = drills()[drill].split(": ", 1)[-1].partition(". ")[0].removesuffix(".")
+    return f"{text[:1].upper()}{text[1:]}."
 
 
 def _print_by_kind(texts: Mapping[str, str]) -> None:
-    remaining = dict(texts)
+    remaining, declared = dict(texts), risks()
     for heading, names in _KINDS.items():
         ids = map(drill_id, names.split())
-        _print_section(heading, {drill: remaining.pop(drill) for drill in ids if drill in texts})
-    _print_section("Other", remaining)
+        _print_section(
+            heading, {drill: remaining.pop(drill) for drill in ids if drill in texts}, declared
+        )
+    _print_section("Other", remaining, declared)
 
 
-def _print_section(heading: str, texts: Mapping[str, str], style: str = "") -> None:
+def _print_section(heading: str, texts: Mapping[str, str], declared: Mapping[str, Risk]) -> None:
     if not texts:
         return
     terminal = Terminal()
@@ -100,5 +116,8 @@ def _print_section(heading: str, texts: Mapping[str, str], style: str = "") -> N
     for drill, text in texts.items():
         for number, line in enumerate(wrapped(one_line(text), width, most=20)):
             label = "" if number else f"  {listed_name(drill)} "
-            terminal.line(label.ljust(_INDENT) + line, style)
+            terminal.line(label.ljust(_INDENT) + line, "" if declared else "dim")
+        if risk := declared.get(drill):
+            for line in wrapped(f"{risk.level} risk: {risk.effect}", width + _INDENT - 6):
+                terminal.line(f"      {line}", "yellow" if risk.is_high else "dim")
     terminal.line()

@@ -57,6 +57,7 @@ class OutputOptions(Record, frozen=True, kw_only=True):
         junit: The file that receives the result as JUnit XML.
         compact_drills: The number of drills in the run, if progress is to be shown as one line per
             drill. With 0, every task is shown.
+        timed_events: Whether bundled drills show timed events instead of their tasks.
     """
 
     lines: JsonLines | None = None
@@ -64,6 +65,7 @@ class OutputOptions(Record, frozen=True, kw_only=True):
     quiet: bool = False
     junit: Path | None = None
     compact_drills: int = 0
+    timed_events: bool = False
 
     def terminal(self) -> Terminal:
         """Return the terminal on which human-readable text is printed."""

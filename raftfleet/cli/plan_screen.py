@@ -1,60 +1,79 @@
-"""Formats the output of `drill --plan`, as a one-screen summary or as a table of steps."""
+"""Formats the output of `drill --plan`, as numbered steps with their impact, or as a table of steps."""
 
 from __future__ import annotations
 
 import math
-from itertools import groupby
+import sys
+from collections import Counter
+from dataclasses import asdict
 from typing import TYPE_CHECKING
 
 from raftfleet.analysis.limits import LOST_WRITES, limit_amount, limit_name
+from raftfleet.checks.finding import count_of
+from raftfleet.drill_names import listed_name
 from raftfleet.plan.impact import impact_of
-from raftfleet.report.text import aligned, cells, one_line, shortened
+from raftfleet.plan.outline import outline
+from raftfleet.project.shipped_drills import risk_of
+from raftfleet.report.text import WIDTH, aligned, labelled, one_line, plain, shortened, wrapped
+from raftfleet.suggestions import runnable
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
+    from raftfleet.journal.audit import Audit
     from raftfleet.plan.dry_run import DryRun
-    from raftfleet.plan.impact import Impact, PlannedFault
+    from raftfleet.plan.dry_run_cluster import PlanStep
+    from raftfleet.plan.impact import Impact
 
-__all__ = ["plan_json", "step_table", "summary_lines"]
+__all__ = ["audit_lines", "note_lines", "plan_json", "step_table", "summary_lines"]
 
-_WIDTH, _HEIGHT = 80, 23
-_NODES = 30
-_LEAST_ROOM = 6
+_STEPS, _STEPS_OF_SEVERAL = 8, 5
 
 
-def summary_lines(plans: Sequence[DryRun], above: Sequence[str] = ()) -> Iterator[str]:
-    """Yield a summary of the planned drills: affected nodes, duration and worst expected outage.
+def summary_lines(plans: Sequence[DryRun]) -> Iterator[str]:
+    """Yield the numbered steps of each playbook, and the duration, impact and undo of the run."""
+    for plan in plans:
+        sentences = outline(plan.actions, _STEPS_OF_SEVERAL if plans[1:] else _STEPS)
+        if plans[1:] and sentences:
+            yield shortened(one_line(_title(plan)), WIDTH)
+        for number, sentence in enumerate(sentences, 1):
+            for more, line in enumerate(wrapped(one_line(sentence), WIDTH - 5)):
+                yield f"     {line}" if more else f"{number:3}. {line}"
+    actions = [action for plan in plans for action in plan.actions]
+    impact = impact_of(actions)
+    rows: dict[str, Iterable[str]] = {
+        "duration": [f"about {_time(impact.seconds)} (estimate)"],
+        "impact": [*_impact(impact, actions), *(plan.hashing for plan in plans)],
+        "undo": _undo(actions),
+        "limits": _limit_lines(plans),
+        "note": [text for plan in plans for text in (*plan.side_effects, plan.one_way)],
+        "PROBLEM": [line for plan in plans for line in _problems(plan)],
+    }
+    for label, texts in rows.items():
+        for number, text in enumerate(dict.fromkeys(filter(None, texts))):
+            yield from labelled("" if number else label, one_line(text))
 
-    ``above`` holds the lines that were already printed. The summary is shortened so that it fits on
-    one screen together with those lines.
-    """
-    impacts = [impact_of(plan.actions) for plan in plans]
-    rows = [list(_impact_rows(impact.harms)) for impact in impacts]
-    failures = [line for plan in plans for line in _caveats(plan)]
-    by_host = any(action.host_undoes for plan in plans for action in plan.actions)
-    last = ["If this run is killed, the hosts undo its faults after 15 s."] if by_host else []
-    last += _limit_lines(plans)
-    hashing = dict.fromkeys(plan.hashing for plan in plans if plan.hashing)
-    last += [f"{text[0].upper()}{text[1:]}." for text in hashing]
-    last.append("Add -v to see each step with its command and worst-case duration.")
-    taken = sum(-(-cells(line) // _WIDTH) or 1 for line in [*above, *failures, *last])
-    room = max(_HEIGHT - taken - 1, _LEAST_ROOM)  # many findings must not displace the plan
-    most = room if len(plans) <= room else room - 1
-    share = (room - len(plans)) // len(plans)
-    yield ""
-    for plan, impact, harms in list(zip(plans, impacts, rows, strict=True))[:most]:
-        yield shortened(f"{_title(plan)}: {_length(impact)}", _WIDTH)
-        # The terminal wraps a long row. Cutting it would hide the node or the fault.
-        height = max((-(-(cells(line) + 2) // _WIDTH) for line in aligned(harms)), default=1)
-        shown = harms if len(harms) * height <= share else harms[: max(0, share - 1) // height]
-        yield from (f"  {line}" for line in aligned(shown))
-        if len(harms) > len(shown) and share > 0:
-            yield f"  and {len(harms) - len(shown)} more"
-    if len(plans) > most:
-        yield f"and {len(plans) - most} more"
-    yield from failures
-    yield from last
+
+def audit_lines(audit: Audit) -> Iterator[str]:
+    """Yield the names of an audit's critical findings, and the numbers of its other results."""
+    findings = [finding for finding in audit.findings if not finding.accepted]
+    critical = dict.fromkeys(f.rule for f in findings if f.severity == "critical")
+    others = Counter(str(f.severity) for f in findings if f.severity != "critical")
+    others["unchecked rule"] = len({entry.rule for entry in audit.unchecked})
+    parts = [f"CRITICAL: {', '.join(critical)}"] if critical else []
+    parts += [count_of(count, noun) for noun, count in others.items() if count]
+    if parts:
+        text = runnable(f"{'; '.join(parts)}: see `raftfleet audit`", sys.argv)
+        yield from labelled("audit", one_line(text))
+
+
+def note_lines(note: str) -> Iterator[str]:
+    """Wrap a warning or a blocker. Its further lines can be commands to paste, and stay whole."""
+    for number, line in enumerate(plain(note).splitlines()):
+        if number and not line.startswith("hint:"):
+            yield line
+        else:
+            yield "\n  ".join(wrapped(line, WIDTH - 2))
 
 
 def plan_json(plan: DryRun) -> dict[str, object]:
@@ -62,6 +81,7 @@ def plan_json(plan: DryRun) -> dict[str, object]:
     impact = impact_of(plan.actions)
     return {
         "drill": plan.step.path.stem,
+        "risk": asdict(risk) if (risk := risk_of(plan.step.path)) else None,
         "seconds": round(impact.seconds, 1),
         "worst_outage": round(impact.outage, 1),
         "steps": [
@@ -85,57 +105,57 @@ def _limit_lines(plans: Sequence[DryRun]) -> Iterator[str]:
     drills: dict[str, list[str]] = {}
     for plan in plans:
         limits = (f"{limit_name(key)} {limit_amount(key, most)}" for key, most, _ in plan.limits)
-        drills.setdefault(", ".join(limits), []).append(plan.step.path.stem)
+        drills.setdefault(", ".join(limits), []).append(listed_name(plan.step.path.stem))
     for text, names in drills.items():
         if text:
-            of = f" of {', '.join(dict.fromkeys(names))}" if len(drills) > 1 else ""
-            yield one_line(f"Limits{of}: {text}.")
+            yield f"{', '.join(dict.fromkeys(names))}: {text}" if len(drills) > 1 else text
 
 
 def _title(plan: DryRun) -> str:
     variables = " ".join(f"{name}={value}" for name, value in plan.step.extra_vars.items())
-    return f"PLAN [{plan.step.path.stem}] {variables}".rstrip()
+    return f"PLAN [{listed_name(plan.step.path.stem)}] {variables}".rstrip()
 
 
-def _length(impact: Impact) -> str:
-    if not impact.harms:
-        outage = "nothing is stopped or broken"
+def _impact(impact: Impact, actions: Sequence[PlanStep]) -> Iterator[str]:
+    margins = [action.margin for action in actions if action.harm]
+    if not margins:
+        yield "raftfleet injects no fault"
     elif math.isinf(impact.outage):
-        outage = "then no writes (no quorum is left)"
+        yield "all writes fail from then on, because no quorum is left"
     elif impact.outage:
-        outage = f"at worst {impact.outage:.0f} s without a write"
+        yield (
+            f"writes can stall for about {_time(max(impact.outage, 1))} (estimate); "
+            "longer after a repeated election, or until a client times out"
+        )
     else:
-        outage = "writes continue through the other nodes"
-    return f"about {_time(impact.seconds)}, {outage}"
+        yield "writes are expected to continue, except through an affected node"
+    if margins and min(margins) == 0:
+        yield "if another node fails meanwhile, the cluster is unavailable"
+    elif margins and min(margins) < 0 and math.isfinite(impact.outage):
+        yield "the cluster temporarily loses its quorum"
 
 
 def _time(seconds: float) -> str:
     return f"{seconds:.0f} s" if seconds < 90 else f"{seconds / 60:.0f} min"
 
 
-def _impact_rows(harms: Sequence[PlannedFault]) -> Iterator[tuple[str, str, str, str]]:
-    """Yield a table row (time, nodes, fault, how it is undone) for each planned fault.
-
-    Consecutive faults of the same kind share a row.
-    """
-    for what, several in groupby(harms, key=lambda harm: harm.what.partition(" from ")[0]):
-        same = list(several)
-        first = same[0]
-        names = [*dict.fromkeys(harm.node for harm in same)]
-        nodes = ", ".join(names)
-        if cells(nodes) > _NODES and names[1:]:
-            nodes = f"{names[0]} and {len(names) - 1} more"
-        times = f"{what}, {len(same)} times" if len(same) > 1 else first.what
-        yield f"after {_time(first.after)}", nodes, times, _undo(same)
-
-
-def _undo(same: Sequence[PlannedFault]) -> str:
-    lasting = [harm.until - harm.after for harm in same if harm.until is not None]
-    if len(lasting) < len(same):
-        return same[0].undo.removeprefix("none: it ").partition(", or ")[0]
-    each = "each " if len(same) > 1 else ""
-    back = "up again" if same[0].what.startswith("upgrade") else "undone"
-    return f"{each}{back} {_time(max(lasting))} later"
+def _undo(actions: Sequence[PlanStep]) -> Iterator[str]:
+    faults = [action for action in actions if action.harm]
+    if not faults:
+        yield "there is no fault to undo"
+    if any(action.host_undoes for action in faults):
+        yield (
+            "automatic, also after Ctrl-C; if raftfleet is killed or loses its connection, "
+            "the hosts undo the faults after 15 s"
+        )
+    others: dict[tuple[str, str], dict[str, None]] = {}
+    for action in faults:
+        if not action.host_undoes:
+            others.setdefault((action.harm, action.undo), {})[action.host] = None
+    for (harm, undo), nodes in others.items():
+        yield f"{harm} ({', '.join(nodes)}): {undo.removeprefix('none: ')}"
+    if any(action.outage for action in faults):
+        yield "raftfleet does not move the leadership back"
 
 
 def step_table(plans: Sequence[DryRun], nodes: int) -> Iterator[str]:
@@ -143,7 +163,7 @@ def step_table(plans: Sequence[DryRun], nodes: int) -> Iterator[str]:
     for plan in plans:
         yield ""
         yield _title(plan)
-        rows = [("step", "host", "action", "at worst", "margin", "undo")]
+        rows = [("step", "host", "action", "timeout", "margin", "undo")]
         rows += [
             (
                 str(number),
@@ -175,6 +195,10 @@ def _caveats(plan: DryRun) -> Iterator[str]:
         yield f"  {one_line(effect)}"
     if plan.one_way:
         yield f"  {one_line(plan.one_way)}"
+    yield from _problems(plan)
+
+
+def _problems(plan: DryRun) -> Iterator[str]:
     for name, why in plan.skipped.items():
         yield f"  it would skip {one_line(name)!r}, and be inconclusive: {one_line(why)}"
     for failure in plan.failures:

@@ -9,19 +9,25 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from raftfleet.analysis.percentiles import values_needed
+from raftfleet.checks import judge
 from raftfleet.clock import SystemClock
 from raftfleet.commands.heal import nodes_left_down
 from raftfleet.commands.series import begin_series, continue_series, make_runs, read_series
+from raftfleet.drill_names import listed_name
 from raftfleet.errors import ExitCode, RaftfleetError
+from raftfleet.journal.reader import journal_of, read_journal
 from raftfleet.messages import warn
 from raftfleet.project.options import PROJECT
+from raftfleet.project.playbook_kinds import is_shipped
 from raftfleet.project.shipped_drills import restart_step
 from raftfleet.report.series import show_run_of_series, show_series
 from raftfleet.report.summary_json import series_json
+from raftfleet.report.verdict_cluster import cluster_rows
 from raftfleet.results.exports import Exports, write_series_junit
 from raftfleet.session import Session
 from raftfleet.session.ctrl_c import signals_as_ctrl_c
 
+from .drill_heading import run_title, show_heading
 from .json_option import print_json, wants_json
 from .run_and_show import run_live, show_notices
 
@@ -31,6 +37,7 @@ if TYPE_CHECKING:
 
     from raftfleet.checks.series import Series
     from raftfleet.commands.series import Request
+    from raftfleet.report.rows import ResultRow
     from raftfleet.session import RunOptions, RunResult, Step
 
     from .output import OutputOptions
@@ -53,11 +60,14 @@ def repeat_and_show(
     """
     show_notices(options)
     clock, terminal = SystemClock(), output.terminal()
+    title = listed_name(request.drills)
     if resume:
         folder = continue_series(options.runs, request)
     else:
-        _check_input(options, steps)
+        title = _check_input(options, steps) or title
         folder = begin_series(options.runs, request, clock)
+    if output.lines is None and not output.quiet:
+        show_heading(terminal, title, [step.path for step in steps])
     run_options = dataclasses.replace(options, runs=folder, keep=True, junit=None)
     shown = output if options.verbose else replace(output, quiet=True)
     codes: list[ExitCode] = []
@@ -86,7 +96,7 @@ def repeat_and_show(
         codes.append(ExitCode.INTERRUPTED)
         series = replace(series, stopped="interrupted")
     except RaftfleetError:
-        if series.runs:
+        if series.runs or not (output.lines or wants_json()):
             show_result(series, folder, output)
         elif output.junit is not None:
             write_series_junit(series, output.junit)
@@ -97,14 +107,17 @@ def repeat_and_show(
     return series.judgement().exit_code_after(codes)
 
 
-def _check_input(options: RunOptions, steps: Sequence[Step]) -> None:
-    """Report invalid input before the directory of the series is created."""
+def _check_input(options: RunOptions, steps: Sequence[Step]) -> str:
+    """Report invalid input before the series' directory is created. Return its title, or ""."""
     with Session(dataclasses.replace(options, keep=False, junit=None)) as session:
         try:
-            session.prepare(steps)
+            prepared = session.prepare(steps)
         except RaftfleetError:
             if not session.contacted_hosts:  # otherwise the first run records and exports it
                 raise
+            return ""
+        is_bundled = any(is_shipped(playbook) for _, playbook in prepared)
+        return run_title(session.fleet, prepared) if is_bundled else ""
 
 
 def _warn_before(series: Series) -> None:
@@ -119,13 +132,22 @@ def _warn_before(series: Series) -> None:
         )
 
 
+def _cluster_rows(folder: Path) -> list[ResultRow]:
+    """Return the line `cluster` of the last run of a series, even if that run was interrupted."""
+    try:
+        journal = read_journal(journal_of(folder / "latest"))
+    except (OSError, RaftfleetError):
+        return []
+    return cluster_rows(judge(journal), journal)
+
+
 def show_result(series: Series, folder: Path, output: OutputOptions) -> None:
     """Print the overall result of repeated runs, and write the `--junit` file if requested."""
     if output.lines is not None:
         verdict = series.judgement().verdict
         output.lines.more("series.ended", verdict=verdict, **series_json(series)["series"])
     else:
-        show_series(series, folder, output.terminal())
+        show_series(series, folder, output.terminal(), _cluster_rows(folder))
     if wants_json():
         print_json(series_json(series))
     if output.junit is not None:

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
 import click
 
-from raftfleet.project.playbook_kinds import is_drill
+from raftfleet.journal.events import DrillsRequested, RunStarted
+from raftfleet.project.playbook_kinds import is_drill, is_shipped
 from raftfleet.report import show_closing
+from raftfleet.report.drill_console import DrillConsole
 from raftfleet.session import Session
 
+from .drill_heading import run_title, show_heading
 from .json_option import print_json, wants_json
 from .remaining_time import RemainingTime
 
@@ -19,6 +22,7 @@ if TYPE_CHECKING:
 
     from raftfleet.playbook import Playbook
     from raftfleet.project.shipped_drills import Effort, Step
+    from raftfleet.report import LiveConsole, Terminal
     from raftfleet.session import RunOptions, RunResult
 
     from .output import OutputOptions
@@ -41,9 +45,16 @@ def run_and_show(
     ``remember`` to keep Ansible facts from one playbook to the next.
     """
     show_notices(options)
-    result = run_live(options, steps, output, installs=installs, remember=remember)
+    session, terminal = Session(options), output.terminal()
+    try:
+        result = _run(session, steps, output, terminal, installs=installs, remember=remember)
+    except Exception:
+        if output.lines is None:
+            with suppress(Exception):  # the first error is more important
+                _show_unfulfilled(session, terminal)
+        raise
     if output.lines is None:
-        _show_result(result, output, options.verbose)
+        _show_result(session, result, terminal)
     print_summary(result)
     return result.exit_code
 
@@ -72,11 +83,24 @@ def run_live(
     remember: bool = False,
 ) -> RunResult:
     """Run playbooks as a single run, and display events as they occur."""
-    with Session(options) as session:
+    session, terminal = Session(options), output.terminal()
+    return _run(session, steps, output, terminal, installs=installs, remember=remember)
+
+
+def _run(
+    session: Session,
+    steps: Sequence[Step] | Callable[[Session], Sequence[Step]],
+    output: OutputOptions,
+    terminal: Terminal,
+    *,
+    installs: bool,
+    remember: bool,
+) -> RunResult:
+    with session:
         subscribe_lines(session, output)
         wanted = steps(session) if callable(steps) else steps
         prepared = session.prepare(wanted, installs=installs)
-        with _live_console(session, output, _efforts(prepared)):
+        with _live_console(session, output, terminal, prepared):
             return session.run(prepared, remember=remember)
 
 
@@ -96,24 +120,54 @@ def _efforts(prepared: Sequence[tuple[Step, Playbook]]) -> list[Effort]:
 
 @contextmanager
 def _live_console(
-    session: Session, output: OutputOptions, efforts: Sequence[Effort]
+    session: Session,
+    output: OutputOptions,
+    terminal: Terminal,
+    prepared: Sequence[tuple[Step, Playbook]],
 ) -> Iterator[None]:
     if output.lines is not None:
         yield
         return
-    with output.console(session.options.verbose, nodes=True) as console:
+    verbose = session.options.verbose
+    bundled = [is_shipped(playbook) for _, playbook in prepared]
+    has_heading = output.timed_events and not output.quiet and any(bundled)
+    if has_heading:
+        show_heading(terminal, run_title(session.fleet, prepared), [s.path for s, _ in prepared])
+    console: DrillConsole | LiveConsole
+    if has_heading and not verbose and all(bundled):
+        console = DrillConsole(terminal, session.recorder.journal().of(RunStarted)[0])
+        session.leaves_ending_to_verdict = True
+    else:
+        console, terminal.printed = output.console(verbose, nodes=True), 0
+    with console:
         session.recorder.subscribe(console)
-        if efforts and not output.quiet:
+        if (efforts := _efforts(prepared)) and not output.quiet:
             session.recorder.subscribe(RemainingTime(console.terminal, efforts))
         yield
 
 
-def _show_result(result: RunResult, output: OutputOptions, verbose: int) -> None:
-    terminal = output.terminal()
+def _show_result(session: Session, result: RunResult, terminal: Terminal) -> None:
     if result.judgement is None:
         terminal.line()
         show_closing(terminal, result.journal, result.folder)
     else:
         from raftfleet.report import show_end  # it needs the checks
 
-        show_end(result.judgement, result.journal, result.folder, terminal, verbose=verbose)
+        show_end(
+            result.judgement,
+            result.journal,
+            result.folder,
+            terminal,
+            verbose=session.options.verbose,
+            progress=terminal.printed,
+            with_error=session.has_unprinted_error,
+        )
+
+
+def _show_unfulfilled(session: Session, terminal: Terminal) -> None:
+    """Print the verdict and the cluster's state if an exception ended the requested drills."""
+    if (journal := session.recorder.journal()).of(DrillsRequested):
+        from raftfleet.checks import judge
+        from raftfleet.report import show_end
+
+        show_end(judge(journal), journal, session.folder, terminal, with_error=False)

@@ -27,7 +27,7 @@ from raftfleet.journal.events import (
     WritesAdded,
     WritesSkipped,
 )
-from raftfleet.reasons import Cause, causes_of, no_steady_state, prefixed
+from raftfleet.reasons import Cause, Reason, causes_of, no_steady_state, prefixed
 from raftfleet.workload.participants import Participants
 
 from .convergence import observe_recovery, record_disagreement
@@ -216,7 +216,8 @@ class LiveSteps:
                 control.host_faults.record_undone_by_hosts()
                 if control.stopped:
                     control.cluster.find()
-            return prefixed(self._outcome_of_failed_undo(error), error.as_reason())
+            outcome = self._outcome_of_failed_undo(error)
+            return prefixed(outcome, error.as_reason(), *causes_of(outcome))
         self._has_healed = True
         return ""
 
@@ -227,13 +228,14 @@ class LiveSteps:
             residue, unreachable = self._control.cluster.find_residue()
             state = self._control.recorder.cluster_state
             if unreachable:
-                return (
+                return Reason(
                     f"the connection to {', '.join(unreachable)} is lost, so healing is unconfirmed. "
-                    "Hosts undo their faults by themselves, which `raftfleet heal` verifies"
+                    "Hosts undo their faults by themselves, which `raftfleet heal` verifies",
+                    Cause.UNDO_UNCONFIRMED,
                 )
             if not (residue or state.faults or state.nodes_in_state(ProcessState.DOWN)):
                 return "the nodes' hosts have undone the faults by themselves"
-        return "healing failed"
+        return Reason("healing failed", Cause.UNDO_UNCONFIRMED)
 
     def observe(self) -> None:
         """Keep the workload running for the drill's observation period."""

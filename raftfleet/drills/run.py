@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Protocol
 
 from raftfleet.errors import InterruptedRun, RaftfleetError
-from raftfleet.reasons import Cause, Reason, joined, prefixed
+from raftfleet.reasons import joined, prefixed
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -116,7 +116,7 @@ def _run_and_heal(steps: DrillSteps, features: Participants, tasks: Callable[[],
             features.before_undo()
         aborted = reason
     except InterruptedRun as error:
-        aborted = Reason(error.as_reason(), Cause.INTERRUPTED)
+        aborted = error.as_reason()
         raise
     finally:
         halted = features.after_tasks()

@@ -30,6 +30,7 @@ from raftfleet.errors import PrerequisiteError, TaskError, UnreachableError
 from raftfleet.faults import undo
 from raftfleet.journal.audit import Hazard
 from raftfleet.journal.cluster_state import ISOLATING
+from raftfleet.journal.fault_names import describe_fault
 from raftfleet.journal.values import MemberState, majority, reaction_of
 from raftfleet.playbook.module import Result, Status
 from raftfleet.reasons import FaultSkipped, joined
@@ -100,6 +101,9 @@ class PlanStep(Record, frozen=True):
         outage: How long clients may have to wait for a new leader.
         restores: Whether the step ends a fault, for example by restarting the node.
         host_undoes: Whether the host undoes the fault by itself if raftfleet is killed.
+        summary: The action in plain words, for the outline of the plan. The outline omits a step
+            without one, unless that step begins or ends a fault.
+        closing: Whether the step belongs to the verification after the drill's tasks.
     """
 
     host: str
@@ -112,6 +116,8 @@ class PlanStep(Record, frozen=True):
     outage: float = 0.0
     restores: bool = False
     host_undoes: bool = False
+    summary: str = ""
+    closing: bool = False
 
 
 def fresh_view(system: System, nodes: Sequence[Node]) -> RaftView:
@@ -214,9 +220,15 @@ class DryRunCluster:
         """Record one step of the dry run: its host, action, duration and how it is undone."""
         if self.moment and more.get("harm"):
             node, condition = self.moment
-            more["harm"] += f" while {condition if host == node else f'{node} is {condition}'}"
+            during = f" while {condition if host == node else f'{node} is {condition}'}"
+            more["harm"] += during
+            more["summary"] = more.get("summary", does) + during
         step = PlanStep(host, does, undo, worst, self.margin, min(worst, usual), **more)
         self.steps.append(step)
+
+    def _with_role(self, name: str) -> str:
+        is_leader = name in self.view.leaders.values() and "leaders" not in self.system.inapplicable
+        return f"the leader {name}" if is_leader else name
 
     @property
     def margin(self) -> int:
@@ -364,6 +376,8 @@ class DryRunCluster:
             self.hazards.add(Hazard.LEADER_CRASH, name)
         if signal != "KILL":
             self.hazards.add(Hazard.STOP, name)
+        target = self._with_role(name)
+        summary = f"kill {target} with SIGKILL" if signal == "KILL" else f"stop {target} gracefully"
         outage = self.end_process(name)
         undo = f"{name} is {_HEAL}" if undo_later else _STAYS
         if self.unassisted.is_active:
@@ -372,6 +386,7 @@ class DryRunCluster:
         does = self._external_command(name, "kill" if signal == "KILL" else "stop") or default
         if with_all:
             does = "kill the kubelet and all static pods of its host; with k3s, its server"
+            summary = f"kill the kubelet and all static pods on the host of {target}"
         if units:
             does += f" (also stops {', '.join(units)})"
             if not all(self.view.leaders.values()):  # one of these units may be the leader
@@ -379,8 +394,17 @@ class DryRunCluster:
         if outage and signal != "KILL":
             outage += self._exit_bound
         harm = self.upgrades.harm(name) or ("kill" if signal == "KILL" else "stop")
+        if self.upgrades.harm(name):
+            summary = f"stop {target} for its {harm}"
         self.note(
-            name, does, grace + _MARGIN, undo, harm=harm, outage=outage, host_undoes=undo_later
+            name,
+            does,
+            grace + _MARGIN,
+            undo,
+            summary=summary,
+            harm=harm,
+            outage=outage,
+            host_undoes=undo_later,
         )
         return Stopped(name, Ending.EXITED)
 
@@ -467,14 +491,24 @@ class DryRunCluster:
             supervision = self.supervision.nodes.get(name)
             killable = bool(supervision and supervision.killer)
             self.hazards.injected(plan, name, self.view, killable=killable)
+            target = self._with_role(name)
+            summary = f"inject a fault: {describe_fault(plan.shown, target)}{others}"
             outage = self.take_away(name) if plan.shown in ISOLATING else 0.0
             harm = f"{plan.shown}{others}"
             if plan.reboots:
                 harm = f"{plan.kind.removesuffix('-host')} of its whole host"
+                summary = f"{plan.kind.removesuffix('-host')} the whole host of {target}"
             does = plan.does.get(name, harm)
             undo = "none: its host boots again" if plan.reboots else f"at the end, {_BY_HOST}"
             self.note(
-                name, does, _MARGIN, undo, harm=harm, outage=outage, host_undoes=not plan.reboots
+                name,
+                does,
+                _MARGIN,
+                undo,
+                summary=summary,
+                harm=harm,
+                outage=outage,
+                host_undoes=not plan.reboots,
             )
         if not plan.reboots:
             self._isolated[plan.kind] = (*self._isolated.get(plan.kind, ()), *plan.targets)
@@ -495,7 +529,7 @@ class DryRunCluster:
         """Simulate undoing a fault of this kind, and mark the nodes as available again."""
         for name in set(self._isolated.get(kind, ())).intersection(nodes):
             self.bring_up(name)
-            self.note(name, f"undo the {kind}", _MARGIN, restores=True)
+            self.note(name, f"undo the {kind}", _MARGIN, restores=True, summary="remove the fault")
         self._isolated.pop(kind, None)
 
     def start(self, names: Sequence[str], *, timeout: float | None = None) -> tuple[str, ...]:
@@ -508,7 +542,7 @@ class DryRunCluster:
             if step and step.is_needed(self.node(name)):
                 does += f", then {step.name}"
             worst = default if timeout is None else timeout
-            self.note(name, does, worst, usual=_STARTS, restores=True)
+            self.note(name, does, worst, usual=_STARTS, restores=True, summary=f"start {name}")
         return tuple(names)
 
     def launch(self, name: str) -> None:
@@ -575,7 +609,9 @@ class DryRunCluster:
             paths = ", ".join(map(str, deploy.data_paths(self.node(name))))
             undo = "none: it recovers its data from the other nodes"
             does = f"empty {paths} (only if it contains raftfleet's marker file)"
-            self.note(name, does, _WIPE, undo, harm="empty its data")
+            self.note(
+                name, does, _WIPE, undo, harm="empty its data", summary=f"DELETE the data of {name}"
+            )
         return True
 
     def state(self, name: str) -> MemberState | None:
@@ -663,7 +699,9 @@ class DryRunCluster:
         past = room is not None and self.view.down and count > room
         does = f"write {count} of kind {kind}{', past the entry budget' if past else ''}"
         undo = "removed at the end, unless keep_data is set"
-        self.note(through, does, worst, undo, usual=count / _BURST)
+        self.note(
+            through, does, worst, undo, usual=count / _BURST, summary="write a burst of test keys"
+        )
         return count if self.margin >= 0 else 0
 
     def read_back(self, timeout: float | None) -> tuple[dict[str, int], str | None]:
@@ -689,7 +727,7 @@ class DryRunCluster:
         """
         self.inconclusive_reasons.append(reason)
         if isinstance(reason, FaultSkipped):
-            self.note("all", f"skip the {reason.fault}")
+            self.note("all", does := f"skip the {reason.fault}", summary=does)
         else:
             self.note("all", f"inconclusive: {reason}")
         return True
@@ -768,5 +806,6 @@ class _DryRunModule:
             f"{self.name} {shown}".strip(),
             seconds,
             usual=seconds if pauses else USUAL,
+            summary=f"wait {seconds:g} s" if pauses else f'run the task "{self._cluster.task}"',
         )
         return Result(Status.OK, values={"stdout": "", "stdout_lines": [], "rc": 0})

@@ -1,4 +1,4 @@
-"""Summarises what a drill would do to a cluster: its duration, faults and longest outage."""
+"""Summarises what a drill would do to a cluster: its duration and longest outage."""
 
 from __future__ import annotations
 
@@ -12,36 +12,21 @@ if TYPE_CHECKING:
 
     from .dry_run_cluster import PlanStep
 
-__all__ = ["Impact", "PlannedFault", "impact_of"]
-
-
-class PlannedFault(Record, frozen=True):
-    """A fault that a dry run predicts on one node, timed in seconds from the start of the dry run.
-
-    ``until`` is the end of the fault, or None if no step undoes it. ``undo`` explains to the user
-    whether and how the fault is undone.
-    """
-
-    node: str
-    what: str
-    after: float
-    until: float | None
-    undo: str
+__all__ = ["Impact", "impact_of"]
 
 
 class Impact(Record, frozen=True):
-    """The predicted impact of a drill: its typical duration, longest write outage and faults.
+    """The predicted impact of a drill: its typical duration and longest write outage.
 
     ``outage`` is infinite if the cluster would be left without a quorum.
     """
 
     seconds: float
     outage: float
-    harms: tuple[PlannedFault, ...]
 
 
 def impact_of(steps: Sequence[PlanStep]) -> Impact:
-    """Predict the duration, write outage and faults of a drill from its dry-run steps.
+    """Predict the duration and the write outage of a drill from its dry-run steps.
 
     Each step is assumed to take its typical time.
     """
@@ -49,16 +34,7 @@ def impact_of(steps: Sequence[PlanStep]) -> Impact:
     for step in steps:
         began.append(now)
         now += step.usual
-    harms = []
-    for number, step in enumerate(steps):
-        if step.harm:
-            later = range(number + 1, len(steps))
-            restored = next(
-                (n for n in later if steps[n].restores and steps[n].host == step.host), None
-            )
-            until = None if restored is None else began[restored] + steps[restored].usual
-            harms.append(PlannedFault(step.host, step.harm, began[number], until, step.undo))
-    return Impact(now, _outage(steps, began), tuple(harms))
+    return Impact(now, _outage(steps, began))
 
 
 def _outage(steps: Sequence[PlanStep], began: Sequence[float]) -> float:

@@ -97,7 +97,8 @@ class DryRunOperations:
             self._warn(f"`{operation.name}` irreversibly discards {operation.discards}")
         does = f"run `{operation.name}`, if the node permits and needs it, and if it is safe"
         outage = cluster.reaction if cluster.view.led_by(node) else 0.0
-        cluster.note(node, does, timeout, undo, harm=operation.name, outage=outage)
+        summary = f"run `{operation.name}` on {node}"
+        cluster.note(node, does, timeout, undo, summary=summary, harm=operation.name, outage=outage)
         return ""
 
     def skip(self, operation: MaintenanceOperation, node: str, reason: str) -> None:

@@ -40,6 +40,8 @@ class _OtherCluster(DryRunCluster):
         No write outage is predicted for it, because test writes go only to the cluster under test.
         """
         more.pop("outage", None)
+        if summary := more.get("summary"):  # its leader is only assumed
+            more["summary"] = f"{summary.replace('the leader ', '')} (cluster {self._name})"
         self._main.note(f"{host} ({self._name})", does, worst, undo, **more)
 
 

@@ -83,7 +83,9 @@ class PlannedSteps:
         cluster.remaining_budget = entries or None
         limit = f", at most {entries} entries while a node is down" if entries else ""
         does = f"write {rates.total:g} times a second through every node{limit}"
-        cluster.note("all", does, _FIRST_WRITES, "removed at the end, unless keep_data is set")
+        summary = f"start writing test keys, {rates.total:g} times a second"
+        undo = "removed at the end, unless keep_data is set"
+        cluster.note("all", does, _FIRST_WRITES, undo, summary=summary)
 
     def run_tasks(self, tasks: Callable[[], None]) -> str:
         """Describe the tasks. The plan continues even if they would make the drill inconclusive."""
@@ -103,7 +105,10 @@ class PlannedSteps:
     def observe(self) -> None:
         """Describe the observation period."""
         watch = self.drill.watch_seconds(self._cluster.reaction)
-        self._cluster.note("all", "observe the cluster for delayed effects", watch, usual=watch)
+        does, summary = "observe the cluster for delayed effects", f"observe for {watch:.0f} s"
+        self._cluster.note(
+            "all", does, watch, usual=watch, summary=summary * (watch >= 1), closing=True
+        )
 
     def stop_writes(self) -> None:
         """Describe the end of the direct writes."""
@@ -118,7 +123,10 @@ class PlannedSteps:
 
     def collect_logs(self) -> None:
         """Describe the collection of the logs."""
-        self._cluster.note("all", "collect the logs", _COLLECT)
+        summary = (
+            "check the logs" if self.drill.leaves == "down" else "verify the data and the logs"
+        )
+        self._cluster.note("all", "collect the logs", _COLLECT, summary=summary, closing=True)
 
     def end(self, aborted: str) -> None:
         """Do nothing: a dry run has no journal."""
@@ -128,7 +136,8 @@ class PlannedSteps:
         self._cluster.participants = Participants()
         self._cluster.remaining_budget = None
         if self._writes and not self.drill.keep_data:
-            self._cluster.note("all", "remove the test keys", WRITE_TIMEOUT)
+            does = "remove the test keys"
+            self._cluster.note("all", does, WRITE_TIMEOUT, summary=does, closing=True)
 
     def compare_replicas(self) -> None:
         """Do nothing, because the predicted nodes always agree."""

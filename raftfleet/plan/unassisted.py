@@ -73,6 +73,7 @@ class DryRunUnassisted:
                 worst,
                 usual=_USUAL_RESTART if kind == "crash" else _USUAL_BOOT * (cluster is main),
                 restores=True,
+                summary=f"wait for the unassisted return of {', '.join(its_nodes)}",
             )
         if allow_data_loss:
             events = main.hazards.events

@@ -22,7 +22,9 @@ class _Cluster(Protocol):
     wait_timeout: float
     reaction: float
 
-    def note(self, host: str, does: str, worst: float = 0.0, *, usual: float = USUAL) -> None: ...
+    def note(
+        self, host: str, does: str, worst: float = 0.0, *, usual: float = USUAL, summary: str = ""
+    ) -> None: ...
     def elect(self) -> None: ...
 
 
@@ -35,14 +37,22 @@ class DryRunWaits:
     def __init__(self, cluster: _Cluster) -> None:
         self._cluster = cluster
 
-    def until(self, what: str, timeout: float | None, *, usual: float = USUAL) -> None:
+    def until(
+        self, what: str, timeout: float | None, *, usual: float = USUAL, summary: str = ""
+    ) -> None:
         """Add the step "wait until ``what``" to the dry run's plan."""
         worst = self._cluster.wait_timeout if timeout is None else timeout
-        self._cluster.note("all", f"wait until {what}", worst, usual=usual)
+        self._cluster.note("all", f"wait until {what}", worst, usual=usual, summary=summary)
 
     def sleep_for(self, seconds: float, what: str) -> None:
         """Record a dry-run step that waits for a fixed number of seconds."""
-        self._cluster.note("all", f"wait for {what}", seconds, usual=seconds)
+        self._cluster.note(
+            "all",
+            f"wait for {what}",
+            seconds,
+            usual=seconds,
+            summary=f"wait {round(seconds, 1):g} s",
+        )
 
     def failover(self, victim: str, timeout: float | None = None) -> None:
         """Record a dry-run step that waits until another node replaces ``victim`` as leader.
@@ -55,7 +65,10 @@ class DryRunWaits:
         new = {leader for group in moving if (leader := cluster.view.leaders[group])}
         assumed = f" (assumed: {', '.join(sorted(new))})" if new else ""
         what = f"a new leader has replaced {victim}{assumed}"
-        self.until(what, timeout, usual=cluster.reaction if new else USUAL)
+        if new:
+            self.until(what, timeout, usual=cluster.reaction, summary="wait for the failover")
+        else:
+            self.until(what, timeout)
 
     def agreement(self, timeout: float | None = None) -> None:
         """Record a dry-run step that waits until all nodes agree on the leader."""

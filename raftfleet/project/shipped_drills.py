@@ -12,7 +12,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.drill_names import DRILL_ALIASES, drill_id
-from raftfleet.errors import UsageError, nearest_hint
+from raftfleet.errors import UsageError, nearest
 from raftfleet.shipped import shipped
 
 if TYPE_CHECKING:
@@ -24,12 +24,15 @@ __all__ = [
     "SEQUENCES",
     "BuildUse",
     "Effort",
+    "Risk",
     "Step",
     "accepted_names",
     "drills",
     "full_run",
     "playbook_of",
     "restart_step",
+    "risk_of",
+    "risks",
     "steps_of",
 ]
 
@@ -44,6 +47,25 @@ UPGRADE = "upgrade"
 _OBSERVATION = 30
 """The seconds after which RobustMQ unregisters a node that sends no heartbeats."""
 _DECLARES = re.compile(r"^  drill:", re.MULTILINE)
+_RISK = re.compile(r"^# Risk \((low|medium|high)\): (.+)\.$", re.MULTILINE)
+_SYNONYMS = {"kill": "crash", "failover": "crash", "partition": "isolate", "pause": "freeze"}
+_ROLES = {"leader", "primary", "master", "follower", "replica", "node"}
+
+
+@dataclass(frozen=True, slots=True)
+class Risk:
+    """The effect that a bundled playbook can have on a cluster. ``level`` is low, medium or high."""
+
+    level: str
+    effect: str
+
+    @property
+    def is_high(self) -> bool:
+        """Whether it can break the quorum, destroy data or affect other services."""
+        return self.level == "high"
+
+    def __str__(self) -> str:
+        return f"{self.level}: {self.effect}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,6 +102,19 @@ def drills() -> dict[str, str]:
     return dict(_drills_in(shipped("playbooks")))
 
 
+def risk_of(playbook: Path) -> Risk | None:
+    """Return the risk that the header of a bundled playbook declares. Other playbooks have none."""
+    is_bundled = playbook.parent == shipped("playbooks")
+    match = _RISK.search(playbook.read_text(encoding="utf-8")) if is_bundled else None
+    return Risk(match[1], match[2]) if match else None
+
+
+def risks() -> dict[str, Risk]:
+    """Return the risk of every built-in drill and sequence, by id."""
+    declared = {name: risk for name in drills() if (risk := risk_of(playbook_of(name)))}
+    return declared | dict.fromkeys(SEQUENCES, Risk("high", "stops the whole cluster for a while"))
+
+
 def accepted_names() -> list[str]:
     """Return the ids and aliases of the built-in drills, and the names of their sequences."""
     return [*drills(), *DRILL_ALIASES, *SEQUENCES]
@@ -107,14 +142,26 @@ def playbook_of(name: str) -> Path:
     Raises `UsageError` if there is no such drill. The error suggests a similar name.
     """
     path = Path(name)
-    if path.suffix in {".yml", ".yaml"}:
+    if path.suffix.lower() in {".yml", ".yaml"}:
         return path
     if drill_id(name) in drills():
         return shipped("playbooks", f"{drill_id(name)}.yml")
-    raise UsageError(
-        f"there is no drill {name!r}",
-        hint=nearest_hint(name, accepted_names(), "`raftfleet drill --list` shows the drills"),
-    )
+    hint = "`raftfleet drill --list` shows the drills"
+    if similar := _similar_name(name):
+        risk = risks().get(drill_id(similar), "not declared")
+        hint = f"did you mean {similar}? {hint}\nrisk: {risk}"
+    raise UsageError(f"there is no drill {name!r}", hint=hint)
+
+
+def _similar_name(name: str) -> str | None:
+    """Return the drill with the same action as a guessed name, or else with a similar spelling."""
+    words = [_SYNONYMS.get(word, word) for word in re.split(r"[-_ ]", name.lower())]
+    same = [
+        known for known in accepted_names() if {*known.split("-")} - _ROLES == {*words} - _ROLES
+    ]
+    if same:
+        return max(same, key=lambda known: len({*known.split("-")} & {*words}))
+    return nearest(name, accepted_names())
 
 
 def restart_step(left_down: Sequence[str] = ("all",)) -> Step:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.drill_names import listed_name
 from raftfleet.journal import events as ev
 
 from .quiet_console import QuietConsole
@@ -27,6 +28,7 @@ class CompactConsole(QuietConsole):
         self._drills = drills
         self._started = 0
         self._announced = 0
+        self._name = ""
         self._setup_task = ""
 
     def __call__(self, event: ev.Event) -> None:
@@ -34,11 +36,13 @@ class CompactConsole(QuietConsole):
         super().__call__(event)
         if isinstance(event, ev.DrillStarted):
             self._started += 1
+            self._name = listed_name(event.drill)
             self._setup_task = ""
         elif isinstance(event, ev.PlayStarted) and self._announced < self._started:
             self._announced = self._started  # a drill starts before its play, which has the title
             number = f"[{self._started}/{self._drills}] "
-            self._terminal.parts((number, "dim"), (one_line(event.play), ""))
+            title = f"{self._name}: {event.play.split(': ', 1)[-1]}"
+            self._terminal.parts((number, "dim"), (one_line(title), ""))
         elif isinstance(event, ev.TaskStarted) and not self._started:
             self._setup_task = one_line(event.name)
         if self._nodes is not None:

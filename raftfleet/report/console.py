@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final, Self
 
 from raftfleet.analysis.exits import describe_status
+from raftfleet.drill_names import listed_name
 from raftfleet.journal import events as ev
 from raftfleet.journal.cleanup_events import SetupReplaced
 from raftfleet.journal.feature_events import Alert
@@ -242,6 +243,7 @@ _VIEWS: dict[type[ev.Event], Callable[[LiveConsole, Any], None]] = {
     ev.SettingsDiffer: LiveConsole._event_warning,  # noqa: SLF001
     ev.MembershipCompared: LiveConsole._event_warning,  # noqa: SLF001
     ev.LockNotShared: LiveConsole._event_warning,  # noqa: SLF001
+    ev.StopDelayed: LiveConsole._event_warning,  # noqa: SLF001
     ev.UndoIncomplete: LiveConsole._event_warning,  # noqa: SLF001
     ev.ViolationSeen: LiveConsole._event_warning,  # noqa: SLF001
     SetupReplaced: LiveConsole._event_warning,  # noqa: SLF001
@@ -271,10 +273,21 @@ def recap_lines(hosts: Mapping[str, Mapping[str, int]]) -> Iterator[list[tuple[s
 
 
 class ClusterLines:
-    """Prints a line for notable events during a drill, such as a node's exit or a new leader."""
+    """Prints a line for notable events during a drill, such as a node's exit or a new leader.
 
-    def __init__(self, terminal: Terminal, *, verbose: int = 0) -> None:
-        self._terminal = terminal
+    If ``line`` is given, it receives the text and the style of each line, and nothing is printed.
+    """
+
+    def __init__(
+        self,
+        terminal: Terminal,
+        *,
+        verbose: int = 0,
+        line: Callable[[str, str], None] | None = None,
+    ) -> None:
+        self._terminal = None if line else terminal
+        self._line = line or terminal.line
+        self._most_elections = 1 if line else _MOST_ELECTIONS
         self._verbose = verbose
         self._terms: dict[str, int] = {}
         self._cluster: ev.ClusterDescribed | None = None
@@ -287,43 +300,41 @@ class ClusterLines:
         if show is not None:
             show(self, event)
         elif isinstance(event, Alert):
-            self._terminal.line(f"  {one_line(event.text)}", "red")
+            self._line(f"  {one_line(event.text)}", "red")
 
     def _described(self, event: ev.ClusterDescribed) -> None:
         self._cluster = event
 
     def _drill(self, event: ev.DrillStarted) -> None:
-        self._terminal.line(f"  drill {one_line(event.drill)} started", "bold")
+        self._line(f"  drill {one_line(listed_name(event.drill))} started", "bold")
 
     def _drill_ended(self, event: ev.DrillEnded) -> None:
         if event.aborted:
-            self._terminal.line(f"  drill {event.drill} was aborted: {event.aborted}", "red")
+            self._line(f"  drill {listed_name(event.drill)} was aborted: {event.aborted}", "red")
 
     def _after_start(self, event: ev.AfterStartEnded) -> None:
         outcome = f"failed: {one_line(event.error)}" if event.error else "succeeded"
         text = f"  {event.node}: the step `{event.step}` {outcome}"
-        self._terminal.line(text, "yellow" if event.error else "dim")
+        self._line(text, "yellow" if event.error else "dim")
 
     def _ready(self, event: ev.NodeReady) -> None:
         seen = f", seen by {', '.join(event.seen_by)}" if event.seen_by else ""
-        self._terminal.line(f"  {event.node} is up (pid {event.incarnation.pid}){seen}", "dim")
+        self._line(f"  {event.node} is up (pid {event.incarnation.pid}){seen}", "dim")
 
     def _exited(self, event: ev.NodeExited) -> None:
         status = describe_status(event.status)
         if event.latency is None:
-            self._terminal.line(f"  {event.node} exited unexpectedly with {status}", "red")
+            self._line(f"  {event.node} exited unexpectedly with {status}", "red")
             return
         if event.signal == REBOOT:
-            self._terminal.line(f"  the host of {event.node} has rebooted", "dim")
+            self._line(f"  the host of {event.node} has rebooted", "dim")
             return
         signal = f"SIG{event.signal.removeprefix('SIG')}"
         how = "" if status == signal else f" with {status},"
-        self._terminal.line(
-            f"  {event.node} exited{how} {seconds(event.latency)} after {signal}", "dim"
-        )
+        self._line(f"  {event.node} exited{how} {seconds(event.latency)} after {signal}", "dim")
 
     def _not_exited(self, event: ev.NodeNotExited) -> None:
-        self._terminal.line(f"  {event.node} is still running after {event.waited:.1f} s", "red")
+        self._line(f"  {event.node} is still running after {event.waited:.1f} s", "red")
 
     def _seen(self, event: ev.StatusSeen) -> None:
         """Print a line when a node's status shows a new leader. Initial leaders are not printed."""
@@ -336,7 +347,7 @@ class ClusterLines:
                     group, self._cluster.system if self._cluster else ""
                 )
                 text = f"{group}: " * is_named + f"{event.node} is leader in term {status.term}"
-                self._terminal.line(f"  {text}", "dim")
+                self._line(f"  {text}", "dim")
             self._terms[group] = max(status.term, known or 0)
 
     def _has_room(self, group: str) -> bool:
@@ -348,9 +359,9 @@ class ClusterLines:
         if not (self._cluster and self._cluster.dynamic_groups) or group in self._cluster.groups:
             return True
         self._dynamic_elections += 1
-        if self._dynamic_elections == _MOST_ELECTIONS + 1:
-            self._terminal.line("  more dynamic Raft groups have a new leader", "dim")
-        return self._dynamic_elections <= _MOST_ELECTIONS
+        if self._dynamic_elections == self._most_elections + 1:
+            self._line("  more dynamic Raft groups have a new leader", "dim")
+        return self._dynamic_elections <= self._most_elections
 
     def _acted(self, event: ev.NodeStopIntent | ev.FaultIntent) -> None:
         del event
@@ -358,7 +369,10 @@ class ClusterLines:
 
     def _began(self, event: ev.WaitBegan) -> None:
         self._waits[event.wait] = event
-        self._terminal.progress_line(f"  waiting for {event.what} (at most {event.timeout:.0f} s)")
+        if self._terminal is not None:
+            self._terminal.progress_line(
+                f"  waiting for {event.what} (at most {event.timeout:.0f} s)"
+            )
 
     def _ended(self, event: ev.WaitEnded) -> None:
         began = self._waits.pop(event.wait, None)
@@ -369,28 +383,28 @@ class ClusterLines:
             text = (
                 f"  waited {took:.1f} s for {began.what}; last seen: {event.last_seen or 'nothing'}"
             )
-            self._terminal.line(text, "yellow")
+            self._line(text, "yellow")
         elif self._verbose:
-            self._terminal.line(f"  waited {took:.2f} s for {began.what}", "dim")
+            self._line(f"  waited {took:.2f} s for {began.what}", "dim")
 
     def _lost(self, event: ev.HostLost) -> None:
-        self._terminal.line(f"  {event.host} is unreachable: {one_line(event.reason)}", "red")
+        self._line(f"  {event.host} is unreachable: {one_line(event.reason)}", "red")
 
     def _locked(self, event: ev.LockAcquired) -> None:
         if event.after:
             text = f"  took over the cluster lock of {one_line(event.after)}"
-            self._terminal.line(text, "yellow")
+            self._line(text, "yellow")
 
     def _healed(self, event: ev.LeftoverHealed) -> None:
-        self._terminal.line(f"  {one_line(event.text)}", "yellow")
+        self._line(f"  {one_line(event.text)}", "yellow")
 
     def _unlocked(self, event: ev.LockLost) -> None:
-        self._terminal.line(f"  {one_line(event.reason)}", "red")
+        self._line(f"  {one_line(event.reason)}", "red")
 
     def _missing(self, event: ev.LogMissing) -> None:
         state = "was truncated" if event.truncated else "is missing"
         text = f"  {event.node}: log {event.path} {state}: {one_line(event.reason)}"
-        self._terminal.line(text, "yellow")
+        self._line(text, "yellow")
 
 
 _CLUSTER_VIEWS: dict[type[ev.Event], Callable[[ClusterLines, Any], None]] = {

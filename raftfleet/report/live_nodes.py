@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.drill_names import listed_name
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ClusterState, ProcessState
 from raftfleet.journal.fold import advance
@@ -12,9 +13,11 @@ from raftfleet.journal.values import Role
 from .text import aligned, one_line
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from .terminal import Terminal
 
-__all__ = ["LiveNodes"]
+__all__ = ["LiveNodes", "OpenWaits"]
 
 _REDRAW_INTERVAL = 0.2
 """The minimum time between redraws, in seconds."""
@@ -22,36 +25,72 @@ _NAMES = 24
 _STATES = {ProcessState.ALIVE: "up", ProcessState.UNKNOWN: "no response"}
 
 
+class OpenWaits:
+    """Tracks the waits that have begun and not ended, including those for the exit of a node."""
+
+    def __init__(self) -> None:
+        self._waits: dict[int | str, ev.WaitBegan] = {}
+
+    def __call__(self, event: ev.Event) -> None:
+        """Update the waits from a journal event."""
+        match event:
+            case ev.WaitBegan():
+                self._waits[event.wait] = event
+            case ev.WaitEnded():
+                self._waits.pop(event.wait, None)
+            case ev.NodeStopIntent(node=node, grace=grace) if grace:
+                what = f"{node} to exit"
+                self._waits[node] = ev.WaitBegan(t=event.t, wait=0, what=what, timeout=grace)
+            case ev.NodeExited() | ev.NodeNotExited() | ev.NodeStartIntent():
+                self._waits.pop(event.node, None)
+            case ev.DrillEnded():
+                self._waits.clear()
+
+    @property
+    def latest(self) -> ev.WaitBegan | None:
+        """The wait that began last."""
+        return next(reversed(self._waits.values()), None)
+
+    def left(self, now: float) -> float:
+        """Return the seconds until the deadline of the latest wait."""
+        return max(0.0, wait.t + wait.timeout - now) if (wait := self.latest) else 0.0
+
+
 class LiveNodes:
     """Shows each node's state at the bottom of the terminal while a drill runs.
 
     The display is redrawn when a journal event arrives. It needs no timer, because a drill produces
-    several events per second.
+    several events per second. Its clock counts from ``origin``, or from the start of the drill.
     """
 
-    def __init__(self, terminal: Terminal) -> None:
-        self._terminal = terminal
+    def __init__(self, terminal: Terminal, origin: float | None = None) -> None:
+        self._terminal, self._origin = terminal, origin
         self._cluster_state = ClusterState()
         self._task: ev.TaskStarted | None = None
-        self._waits: dict[int, ev.WaitBegan] = {}
+        self._waits = OpenWaits()
         self._drawn = 0.0
 
-    def __call__(self, event: ev.Event) -> None:
-        """Update the live display of node states from a journal event, redrawing it if needed."""
+    def __call__(self, event: ev.Event, *, above: Sequence[str] | None = None) -> None:
+        """Update the live display of node states from a journal event, redrawing it if needed.
+
+        A bundled drill, which never prompts, passes the lines to show ``above`` the nodes. The
+        display then also covers the waits before and after the drill.
+        """
         self._cluster_state = advance(self._cluster_state, event)
         if isinstance(event, ev.TaskStarted):
             self._task = event
         elif isinstance(event, ev.TaskResult):
             self._task = None
-        elif isinstance(event, ev.WaitBegan):
-            self._waits[event.wait] = event
-        elif isinstance(event, ev.WaitEnded):
-            self._waits.pop(event.wait, None)
-        if self._cluster_state.drill is None or self._may_prompt():
+        self._waits(event)
+        if above is None:
+            is_hidden = self._cluster_state.drill is None or self._may_prompt()
+        else:
+            is_hidden = self._cluster_state.drill is None and self._waits.latest is None
+        if is_hidden:
             self._terminal.clear()
         elif self._terminal.needs_redraw or event.t - self._drawn > _REDRAW_INTERVAL:
             self._drawn = event.t
-            self._terminal.below([*self._nodes(event.t), self._step(event.t)])
+            self._terminal.below([*(above or ()), *self._nodes(event.t), self._step(event.t)])
 
     def _may_prompt(self) -> bool:
         """Return whether the current task is `pause`, whose prompt the display must not overwrite."""
@@ -103,9 +142,13 @@ class LiveNodes:
     def _step(self, now: float) -> str:
         """Return the display's last line, which shows the awaited condition or the running task."""
         drill = self._cluster_state.drill
-        head = f"{one_line(drill.drill)}, {now - drill.t:.0f} s" if drill else ""
-        if self._waits:
-            wait = list(self._waits.values())[-1]
-            left = max(0.0, wait.t + wait.timeout - now)
-            return f"{head}, at most {left:.0f} s more: waiting for {one_line(wait.what)}"
+        head = (
+            f"{one_line(listed_name(drill.drill))}, {now - (self._origin or drill.t):.0f} s"
+            if drill
+            else ""
+        )
+        if wait := self._waits.latest:
+            # The deadline comes first, because a long line is cut.
+            step = f"at most {self._waits.left(now):.0f} s more: waiting for {one_line(wait.what)}"
+            return f"{head}, {step}" if head else step
         return f"{head}: {one_line(self._task.name)}" if self._task else head

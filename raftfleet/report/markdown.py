@@ -11,7 +11,7 @@ from raftfleet.suggestions import runnable
 
 from .finding_labels import check_name
 from .text import one_line
-from .verdict_lines import headline, result_rows, table_cells
+from .verdict_lines import headline, result_rows, wide_table_cells
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -47,7 +47,7 @@ def _lines(summary: VerdictSummary) -> Iterator[str]:
         yield from (*remarks, "")
         remarks = []
     if len(summary.drills) > 1:
-        rows = [table_cells(drill) for drill in summary.drills]
+        rows = [wide_table_cells(drill) for drill in summary.drills]
         yield from _table([*rows[0]], [[*row.values()] for row in rows])
     marked = [(_MARKS[answer.verdict], answer) for answer in answers]
     yield from _table(

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from raftfleet.journal.events import TaskResult
 
-__all__ = ["STYLES", "failure_handling_lines", "outcome", "result_lines"]
+__all__ = ["STYLES", "failure_details", "failure_handling_lines", "outcome", "result_lines"]
 
 STYLES: Final = {
     "ok": "green",
@@ -79,6 +79,11 @@ def failure_handling_lines(result: TaskResult) -> Iterator[str]:
         yield "...ignoring"
     elif result.rescued:
         yield "...rescuing"
+
+
+def failure_details(result: TaskResult) -> str:
+    """Return the message of a failed task, followed by lines with its command and output."""
+    return "\n".join([_why(result.result), *_output(result.result, whole=False)])
 
 
 def _where(result: TaskResult) -> str:

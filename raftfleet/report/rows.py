@@ -11,9 +11,11 @@ from .text import duration_range
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from raftfleet.journal.values import Interval
+
     from .verdict_summary import Limit
 
-__all__ = ["ResultRow", "Rows", "limit_phrase", "with_limit"]
+__all__ = ["ResultRow", "Rows", "is_much_longer", "limit_phrase", "with_limit"]
 
 _ROUNDING = 0.05
 
@@ -55,6 +57,12 @@ class Rows(list[ResultRow]):
         """Change the text and the verdict of the line with the label ``about``."""
         index = [row.about for row in self].index(about)
         self[index] = self[index]._replace(text=text, verdict=verdict)
+
+
+def is_much_longer(outage: Interval | None, other: Interval | None) -> bool:
+    """Return whether an outage certainly exceeds another one by half, and by a second."""
+    shorter = other.hi if other else 0.0
+    return outage is not None and outage.lo > max(1.5 * shorter, shorter + 1)
 
 
 def limit_phrase(seconds: float, *, met: bool | None) -> str:

@@ -16,7 +16,9 @@ def scope_text(scope: Scope) -> str:
     Examples are "directly on the nodes" and "on the nodes and through the endpoint app".
     """
     endpoints, messaging = scope.endpoints, scope.messaging
-    through = f"through the endpoint{'s' * (len(endpoints) > 1)} {', '.join(endpoints)}"
+    named = [name for name in endpoints if name != scope.standard]
+    paths = [f"the endpoint{'s' * (len(named) > 1)} {', '.join(named)}"] if named else []
+    through = "through " + " and ".join(paths + ["the standard client"] * bool(scope.standard))
     writes = f"on the nodes and {through}" if endpoints else "directly on the nodes"
     if messaging.tested:
         text = f"with {' and '.join(messaging.tested)} producers and consumers"

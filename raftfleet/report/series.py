@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from raftfleet.analysis.percentiles import CERTAINTY, values_needed
 from raftfleet.checks import Severity, Verdict
 from raftfleet.checks.series import kind_of
+from raftfleet.drill_names import verdict_suffix
 from raftfleet.record import Record
 
 from .finding_labels import FINDING_LABELS, check_tag
@@ -16,13 +17,14 @@ from .series_results import series_rows
 from .text import aligned, one_line, seconds, wrapped
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
     from pathlib import Path
 
     from raftfleet.analysis.percentiles import Percentile
     from raftfleet.checks import Finding
     from raftfleet.checks.series import Series
 
+    from .rows import ResultRow
     from .terminal import Terminal
 
 __all__ = ["Spread", "headline", "problems", "show_run_of_series", "show_series", "spread"]
@@ -53,15 +55,22 @@ def show_run_of_series(series: Series, each: float, out: Terminal) -> None:
         out.line(f"  {run.judgement.run}")
 
 
-def show_series(series: Series, folder: Path, out: Terminal) -> None:
-    """Print the verdict of a repeated drill, with percentiles, result lines and findings."""
+def show_series(
+    series: Series, folder: Path, out: Terminal, cluster: Sequence[ResultRow] = ()
+) -> None:
+    """Print the verdict of a repeated drill, with percentiles, result lines and findings.
+
+    ``cluster`` is the result of `cluster_rows` for the last run.
+    """
     out.line()
     out.line(headline(series), f"bold {_COLOURS[series.judgement().verdict]}")
     for what in series.measures:
         rows = [(row.name, row.seconds, row.note) for row in spread(series, what)]
-        for number, line in enumerate(aligned(rows) or ["none was measured"]):
+        whose = ["(each run's longest, of the nodes or of any client)"] * (what == "outage")
+        for number, line in enumerate([*aligned(rows), *whose] if rows else ["none was measured"]):
             out.parts((f"{'' if number else what:<10}", "dim"), (line, ""))
-    for about, text, verdict, *_ in (row for row in series_rows(series) if not row.is_unremarkable):
+    notable = (row for row in series_rows(series) if not row.is_unremarkable)
+    for about, text, verdict, *_ in (*cluster, *notable):
         colour = "" if verdict is Verdict.PASS else _COLOURS[verdict]
         for more, line in enumerate(wrapped(one_line(text), _TEXT)):
             out.parts((f"{'' if more else about:<10}", "dim"), (line, colour))
@@ -76,14 +85,15 @@ def show_series(series: Series, folder: Path, out: Terminal) -> None:
 def headline(series: Series) -> str:
     """Return the `verdict:` line of a repeated drill, with the number of runs per verdict."""
     judgement = series.judgement()
-    drills = " ".join(dict.fromkeys(drill.drill for drill in judgement.drills)) or "no run"
+    ids = [*dict.fromkeys(drill.drill for drill in judgement.drills)]
+    drills = " ".join(ids) or "no run"
     cluster = next((run.cluster for run in series.runs if run.cluster), None)
     on = f" on {cluster.product}" if cluster else ""
     counts = Counter(run.judgement.verdict for run in series.runs)
     words = {Verdict.PASS: "passed", Verdict.FAIL: "failed", Verdict.INCONCLUSIVE: "inconclusive"}
     parts = [f"{counts[verdict]} {word}" for verdict, word in words.items() if counts[verdict]]
     counted = f"{len(series.runs)} of {series.wanted} runs"
-    runs = ": ".join(filter(None, [counted, ", ".join(parts)]))
+    runs = ": ".join(filter(None, [counted, ", ".join(parts)])) + verdict_suffix(ids)
     return f"verdict: {str(judgement.verdict).upper()}  {one_line(f'{drills}{on}')}, {runs}"
 
 

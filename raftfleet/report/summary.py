@@ -9,6 +9,7 @@ from raftfleet.analysis.exits import describe_status
 from raftfleet.checks import Outcome, Severity, Verdict, cause_first
 from raftfleet.checks.finding import count_of
 from raftfleet.claims import unknowns
+from raftfleet.drill_names import listed_name
 from raftfleet.journal.values import Interval
 from raftfleet.reasons import Cause
 from raftfleet.suggestions import program, runnable
@@ -88,7 +89,7 @@ def _show_drill(
     out: Terminal, drill: DrillJudgement, answers: DrillSummary, argv: Sequence[str]
 ) -> None:
     out.line()
-    head = f"DRILL [{one_line(drill.drill)}] {drill.end - drill.start:.1f} s: "
+    head = f"DRILL [{one_line(listed_name(drill.drill))}] {drill.end - drill.start:.1f} s: "
     out.line(f"{head}{format_verdict(answers)}", _COLOURS[drill.verdict])
     never_began = [
         finding for finding in drill.findings if Cause.NO_STEADY_STATE in finding.abort_causes

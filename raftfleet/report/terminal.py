@@ -35,6 +35,8 @@ class Terminal:
         self._coloured = self._wants_colour() if colour is None else colour
         self._shown = 0
         self._below = 0
+        self.printed = 0
+        """The number of permanent lines so far."""
 
     def _wants_colour(self) -> bool:
         if os.environ.get("NO_COLOR"):
@@ -83,6 +85,7 @@ class Terminal:
     def parts(self, *parts: tuple[str, str]) -> None:
         """Print one line that consists of several (text, style) pairs."""
         self.clear()
+        self.printed += 1
         self._write("".join(self._styled(plain(text), style) for text, style in parts) + "\n")
 
     def header(self, text: str) -> None:

@@ -14,11 +14,13 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 __all__ = [
+    "WIDTH",
     "aligned",
     "cells",
     "command_lines",
     "cut",
     "duration_range",
+    "labelled",
     "one_line",
     "plain",
     "precise_range",
@@ -27,6 +29,9 @@ __all__ = [
     "wrapped",
 ]
 
+WIDTH = 80
+"""The columns that the screens of a drill use."""
+_LABEL = 10
 _JOINED = {"Mn", "Me"}
 _WORD_OR_COMMAND = re.compile(r"[^\s`]*`[^\s`]*raftfleet [^`]*`\S*|\S+")
 _SHELL_WORD = re.compile(r"""(?:'[^']*'|"[^"]*"|\S)+""")
@@ -97,6 +102,12 @@ def wrapped(text: str, width: int, *, most: int | None = None) -> list[str]:
         if most is None or len(lines) <= most
         else [*lines[: most - 1], shortened(" ".join(lines[most - 1 :]), width)]
     )
+
+
+def labelled(label: str, text: str) -> list[str]:
+    """Wrap text to the right of a label, which only the first line shows."""
+    lines = wrapped(text, WIDTH - _LABEL)
+    return [f"{'' if number else label:<{_LABEL}}{line}" for number, line in enumerate(lines)]
 
 
 def _pieces(command: str, width: int) -> list[str]:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from raftfleet.claims import unknowns
+from raftfleet.drill_names import listed_name
 
 from .text import one_line
 
@@ -29,7 +30,7 @@ def unknowns_of_drills(drills: Sequence[DrillJudgement]) -> Iterator[Unknown]:
     for drill in drills:
         for claim in unknowns(drill.claims):
             if not claim.minor:
-                affected.setdefault(claim, {})[drill.drill] = None
+                affected.setdefault(claim, {})[listed_name(drill.drill)] = None
     total = len({drill.drill for drill in drills})
     for claim, names in affected.items():
         where = " and ".join(names) if len(names) <= _NAMED_DRILLS else f"{len(names)} drills"

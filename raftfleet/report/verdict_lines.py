@@ -12,12 +12,13 @@ from raftfleet.checks import ExitClass, Outcome, Severity, Verdict
 from raftfleet.checks.finding import count_of
 from raftfleet.checks.request import ERRORS
 from raftfleet.claims import Violated, unknowns
+from raftfleet.drill_names import listed_name, verdict_suffix
 from raftfleet.journal.product_terms import is_whole_cluster
 from raftfleet.journal.values import Interval
 
 from .feature_report import feature_reports
 from .many_failovers import describe_groups
-from .rows import ResultRow, Rows, with_limit
+from .rows import ResultRow, Rows, is_much_longer, with_limit
 from .scope_text import scope_text
 from .text import duration_range, one_line, precise_range, seconds
 from .unknown_claims import UNKNOWN, describe_unknowns
@@ -31,7 +32,16 @@ if TYPE_CHECKING:
 
     from .verdict_summary import DrillSummary, VerdictSummary
 
-__all__ = ["HANDOVER", "format_verdict", "headline", "not_run_rows", "result_rows", "table_cells"]
+__all__ = [
+    "HANDOVER",
+    "format_verdict",
+    "headline",
+    "not_run_rows",
+    "outage_owner",
+    "result_rows",
+    "table_cells",
+    "wide_table_cells",
+]
 
 HANDOVER = "handover"
 """What tables show for a failover that ended before the old leader exited, and so took no time."""
@@ -80,7 +90,7 @@ def headline(summary: VerdictSummary) -> str:
         text += "; refused"
     elif summary.exit_code and summary.exit_code in ERRORS:
         text += f"; {ERRORS[summary.exit_code]}"
-    return text
+    return text if names[1:] else text + verdict_suffix(names)
 
 
 def result_rows(summary: VerdictSummary) -> list[ResultRow]:
@@ -116,7 +126,9 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
 
 def not_run_rows(summary: VerdictSummary) -> list[ResultRow]:
     """Return the line that lists the requested drills that never started, if there are any."""
-    names = dict.fromkeys(drill.drill + " (refused)" * drill.refused for drill in summary.not_run)
+    names = dict.fromkeys(
+        listed_name(drill.drill) + " (refused)" * drill.refused for drill in summary.not_run
+    )
     return [ResultRow("not run", one_line(", ".join(names)), Verdict.INCONCLUSIVE)] if names else []
 
 
@@ -202,9 +214,7 @@ def _failover(summary: VerdictSummary) -> Iterator[ResultRow]:
     group = "" if is_whole_cluster(slowest.group, summary.system) else f"group {slowest.group}, "
     text += f" ({group}{cause}"
     if len(summary.drills) > 1:
-        text += (
-            f", drill: {next(drill.drill for drill in summary.drills if drill.slowest is slowest)}"
-        )
+        text += f", drill: {next(listed_name(drill.drill) for drill in summary.drills if drill.slowest is slowest)}"
     yield ResultRow("failover", f"{text})")
     is_routine = slowest.predicted is not None and whole.failover_limit is None
     yield ResultRow("expected", *_expected(whole), routine=is_routine)
@@ -304,9 +314,10 @@ def _outage(drill: DrillSummary) -> tuple[str, Verdict]:
     if drill.outage and (store := drill.outage.dcs_remark):
         text += f": {store}"
     text, verdict = with_limit(text, verdict, drill.outage_limit)
-    if drill.outage_of_one:
-        alone = duration_range(drill.outage_of_one.bounds)
-        text += f"; {alone} for clients of {drill.outage_of_one.via}"
+    if (alone := drill.outage_of_one) and is_much_longer(alone.bounds, bounds):
+        was_down = any(exit_.node == alone.via and exit_.signal for exit_ in drill.exits)
+        if not (was_down and drill.verdict is Verdict.PASS):  # that only times the drill's restart
+            text += f"; {duration_range(alone.bounds)} for clients of {alone.via}"
     return text, verdict
 
 
@@ -427,6 +438,18 @@ def _outage_cell(drill: DrillSummary) -> str:
     return duration_range(Interval(0.0, drill.shortest_outage)) if drill.shortest_outage else "none"
 
 
+def outage_owner(drill: DrillSummary) -> str:
+    """Return whose outage `table_cells` shows for a drill: "nodes" or "client"."""
+    is_replaced = table_cells(drill)["outage"] != _outage_cell(drill)
+    return "client" if is_replaced or drill.features.scope.messaging.only_messages else "nodes"
+
+
+def wide_table_cells(drill: DrillSummary) -> dict[str, str]:
+    """Return `table_cells` for a table that has room to state whose outage each row shows."""
+    cells = table_cells(drill)
+    return cells | {"outage": f"{cells['outage']} ({outage_owner(drill)})"}
+
+
 def _lost_cell(drill: DrillSummary) -> str:
     if any(drill.lost.values()):
         return str(max(drill.lost.values()))
@@ -455,7 +478,7 @@ def table_cells(drill: DrillSummary) -> dict[str, str]:
     elif _untimed_change(drill):
         failover = "not timed"
     cells = {
-        "drill": one_line(drill.drill),
+        "drill": one_line(listed_name(drill.drill)),
         "target": drill.target or "-",
         "verdict": str(drill.verdict),
         "failover": failover,

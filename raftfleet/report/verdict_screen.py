@@ -9,7 +9,6 @@ from __future__ import annotations
 import math
 import re
 import shlex
-import textwrap
 from itertools import groupby
 from typing import TYPE_CHECKING
 
@@ -18,6 +17,7 @@ from msgspec.structs import replace
 from raftfleet.checks import Severity, Verdict
 from raftfleet.checks.logs_clean import LOGS_CLEAN
 from raftfleet.checks.request import REQUEST
+from raftfleet.journal.events import RunError
 from raftfleet.suggestions import program, runnable
 
 from .feature_report import feature_reports
@@ -28,7 +28,8 @@ from .targets import without_role
 from .terminal import Terminal
 from .text import aligned, cells, command_lines, one_line, shortened, wrapped
 from .unknown_claims import UNKNOWN
-from .verdict_lines import headline, not_run_rows, result_rows, table_cells
+from .verdict_cluster import CLUSTER, cluster_rows
+from .verdict_lines import headline, not_run_rows, outage_owner, result_rows, table_cells
 from .verdict_summary import summarize_verdict
 
 if TYPE_CHECKING:
@@ -59,10 +60,13 @@ _TABLE = 4
 _FINDINGS = 3
 _PER_LABEL = 2
 _ALWAYS_SHOWN = (
-    *("failover", "outage", "lost"),
+    *(CLUSTER, "failover", "outage", "lost"),
     *("procedure", "simulated", "stopped", "assisted", "measured"),
 )
 """The labels of the main results, and of the lines that state the scope of a verdict."""
+_KEPT_WHOLE = ("expected", "outage", "measured")
+_SECONDARY = ("groups", "latency", "state", "topics")
+"""The results that a pass leaves to the report if space is short, in this order."""
 _LINES_PER_RESULT = (4, 3, 2, 1)
 """The lengths above which a result is abridged. The first with which all results fit is used."""
 _LONGEST_MESSAGE = 8
@@ -77,8 +81,14 @@ def show_end(
     terminal: Terminal | None = None,
     *,
     verbose: int = 0,
+    progress: int = 0,
+    with_error: bool = True,
 ) -> None:
-    """Print the verdict screen of a run. With ``verbose``, print the detailed report before it."""
+    """Print the verdict screen of a run. With ``verbose``, print the detailed report before it.
+
+    ``progress`` is the number of lines above it that a pass keeps on the screen. Without
+    ``with_error``, the error that prevented all drills is left to the caller.
+    """
     if verbose or not judgement.has_verdict:
         show_judgement(judgement, journal, folder, terminal)
     if not judgement.has_verdict:
@@ -88,52 +98,56 @@ def show_end(
             (terminal or Terminal()).line(line)
     summary = summarize_verdict(judgement, journal)
     is_damaged = any(finding.check != REQUEST for finding in judgement.findings)
+    out, cluster = terminal or Terminal(), cluster_rows(judgement, journal)
     if is_damaged or any(drill.started for drill in judgement.drills):
-        show_verdict_screen(terminal or Terminal(), summary, folder)
-    else:
-        findings = judgement.drills[0].findings if judgement.drills else judgement.findings
-        _show_refusal(terminal or Terminal(), summary, findings[0])
-
-
-def _headline(summary: VerdictSummary) -> list[str]:
-    indent = " " * _LABEL
-    return textwrap.wrap(
-        headline(summary), _WIDTH, subsequent_indent=indent, break_on_hyphens=False
-    )
+        show_verdict_screen(out, summary, folder, cluster, progress)
+        return
+    _show_headline(out, summary)
+    _show_rows(out, [line for row in cluster for line in _lines(row)])
+    errors = () if judgement.drills else journal.of(RunError)
+    findings = judgement.drills[0].findings if judgement.drills else judgement.findings
+    if with_error or not errors:
+        reason = errors[0] if errors else findings[0]
+        _show_rows(out, _paragraph("reason", reason.message))
+        _show_rows(out, _paragraph("next", runnable(reason.hint, summary.argv)))
+    if summary.drills or summary.not_run[1:]:
+        _show_rows(out, [line for row in not_run_rows(summary) for line in _lines(row)])
 
 
 def _show_headline(out: Terminal, summary: VerdictSummary) -> None:
     out.line()
-    for line in _headline(summary):
-        out.line(line, f"bold {_COLOURS[summary.whole.verdict]}")
+    out.line(headline(summary), f"bold {_COLOURS[summary.whole.verdict]}")
 
 
-def _show_refusal(out: Terminal, summary: VerdictSummary, reason: Finding) -> None:
-    """Print the verdict of a run in which no drill could start, together with the reason."""
-    _show_headline(out, summary)
-    if summary.drills:
-        lines = _lines(ResultRow("reason", reason.message))
-        lines += (
-            _lines(ResultRow("next", runnable(reason.hint, summary.argv))) if reason.hint else []
-        )
-        lines += [line for row in not_run_rows(summary) for line in _lines(row)]
-    else:  # the complete error precedes the verdict
-        lines = _lines(ResultRow("reason", reason.message), most=2)
-    for about, text, *_ in lines:
-        out.parts((f"{about:<{_LABEL}}", "dim"), (text, ""))
+def _paragraph(label: str, text: str) -> list[ResultRow]:
+    """Wrap the first line of a message. Further lines, such as sudoers rules, stay as they are."""
+    if not text:
+        return []
+    first, *others = text.splitlines()
+    return [*_lines(ResultRow(label, first)), *(ResultRow("", line) for line in others)]
 
 
-def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | None) -> None:
-    """Print the verdict, the measurements and the most important findings of a run with drills."""
+def show_verdict_screen(
+    out: Terminal,
+    summary: VerdictSummary,
+    folder: Path | None,
+    cluster: Sequence[ResultRow] = (),
+    progress: int = 0,
+) -> None:
+    """Print the verdict, the measurements and the most important findings of a run with drills.
+
+    ``cluster`` is the result of `cluster_rows`, and ``progress`` is that of `show_end`.
+    """
     several = len(summary.drills) > 1
     notable = [row for row in result_rows(summary) if not row.is_unremarkable]
-    answers = list(_with_few_per_label(notable))
+    answers = [*cluster, *_with_few_per_label(notable)]
     details = runnable("`raftfleet report --details`", summary.argv).strip("`")
     if several or summary.failed_fast:  # the table or the cause needs the space
         answers = [answer for answer in answers if not answer.minor]
     report = [ResultRow("report", str(_report(folder)))] if folder else []
-    again = _again(summary.argv, details, _COMMAND)
-    room = _HEIGHT - 1 - len(_headline(summary)) - _height([*report, *again])
+    shares_screen = progress and not several and summary.whole.verdict is Verdict.PASS
+    again = [] if shares_screen else _again(summary.argv, details, _COMMAND)
+    room = _HEIGHT - 1 - math.ceil(cells(headline(summary)) / _WIDTH) - _height([*report, *again])
     cause = next((finding for finding in summary.whole.look_at[:2] if finding.explains), None)
     quoted = _lines(ResultRow("log", cause.message), most=3) if cause else []
     for_advice = len(_recommended(summary.recommendations, 0, details))
@@ -147,6 +161,9 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
     has_defect = summary.whole.has_failed or any(f.effects for f in summary.whole.look_at[:1])
     reserved = max(wanted, _LOOK_AT_FAILURE if has_defect or cause else _LOOK_AT)
     above = _result_lines(answers, room - reserved, can_omit=summary.whole.has_failed)
+    left = room - progress - 1  # the command takes a line
+    if shares_screen and (brief := _lines_of_pass(answers, left - wanted)):
+        above, room = brief, left
     room -= len(above)
     if cause:  # the quotation gives way to the failure that it explains
         room += len(quoted)
@@ -163,7 +180,7 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
     _show_headline(out, summary)
     leading, trailing = (findings, []) if summary.whole.has_failed else ([], findings)
     _show_rows(out, [*(line for line in above if line.urgent), *leading])
-    for line, verdict in table[-1:] + table[:-1] if leading else table:  # the empty line separates
+    for line, verdict in table:
         out.line(line, _style(verdict))
     _show_rows(
         out, [*(line for line in above if not line.urgent), *trailing, *advice, *report, *again]
@@ -195,6 +212,16 @@ def _result_lines(rows: Sequence[ResultRow], room: int, *, can_omit: bool) -> li
         return lines
     omitted = max(reversed(optional), key=lambda row: row.minor)
     return _result_lines([row for row in rows if row is not omitted], room, can_omit=True)
+
+
+def _lines_of_pass(rows: Sequence[ResultRow], room: int) -> list[ResultRow]:
+    """Return the results of a pass in ``room`` lines, or [] if they cannot be that short."""
+    rows = [row._replace(brief=row.text) if row.about in _KEPT_WHOLE else row for row in rows]
+    for label in ("", *_SECONDARY):
+        rows = [row for row in rows if row.about != label or row.verdict is not Verdict.PASS]
+        if len(lines := _result_lines(rows, room, can_omit=False)) <= room:
+            return lines
+    return []
 
 
 def _abridged(row: ResultRow, most: int) -> ResultRow:
@@ -356,7 +383,13 @@ def _table(drills: Sequence[DrillSummary], room: int, details: str) -> list[tupl
     most = len(drills) if len(drills) <= room else room - 1
     ranks = [(order.index(drill.verdict), not any(drill.lost.values())) for drill in drills]
     chosen = sorted(range(len(drills)), key=ranks.__getitem__)[:most]
-    rows = _with_fitting_columns([table_cells(drills[number]) for number in sorted(chosen)])
+    rows = [table_cells(drills[number]) for number in sorted(chosen)]
+    owners = [outage_owner(drills[number]) for number in sorted(chosen)]
+    marks = {owner: "*" * number for number, owner in enumerate(sorted({*owners}, reverse=True))}
+    for row, owner in zip(rows, owners, strict=True):
+        row["outage"] += marks[owner]
+    legend = ";".join(f"{mark and ' '}{mark} of the {owner}" for owner, mark in marks.items())
+    rows = _with_fitting_columns(rows)
     cut = [list(row.values()) for row in rows]
     others = max(map(cells, aligned([["", *row[1:]] for row in [list(rows[0]), *cut]])))
     cut = [[shortened(name, max(_MIN_NAME, _WIDTH - others)), *rest] for name, *rest in cut]
@@ -364,7 +397,7 @@ def _table(drills: Sequence[DrillSummary], room: int, details: str) -> list[tupl
     table = list(zip(aligned([list(rows[0]), *cut]), verdicts, strict=True))
     if len(drills) > most:
         table.append((f"and {len(drills) - most} more: {details}", Verdict.PASS))
-    return [*table, ("", Verdict.PASS)]
+    return [*table, (f"(outage{legend})", Verdict.PASS)]
 
 
 def _with_fitting_columns(rows: list[dict[str, str]]) -> list[dict[str, str]]:

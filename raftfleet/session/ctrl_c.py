@@ -94,13 +94,13 @@ class SignalHandler:
             raise KeyboardInterrupt(name)
         drill = self._recorder.cluster_state.drill
         heals = drill is not None and drill.leaves == "running" and drill.run_kind.controls_faults
-        more = "; restarting the nodes that the drill stopped" if heals else ""
+        more = " and undoing its faults" if heals else ""
         say(f"{name}: stopping the run{more} (repeat to exit immediately)")
         # The handler runs on the main thread, which may hold the journal's lock right now.
         threading.Thread(target=self._recorder.wake, daemon=True).start()
 
     def _exit_now(self, name: str) -> None:
-        """Print which nodes remain stopped or removed, and exit the process without cleanup."""
+        """Print which faults remain, and exit the process without cleanup."""
         cluster_state = self._recorder.cluster_state
         stopped = cluster_state.stopped_by_us
         down = [node for node in stopped if cluster_state.node(node).process is ProcessState.DOWN]
@@ -109,7 +109,15 @@ class SignalHandler:
         stays += [f"stop requested, but possibly still up: {', '.join(rest)}"] if rest else []
         if cluster_state.removed:
             stays += [f"removed from the cluster: {', '.join(cluster_state.removed)}"]
+        stays += [
+            f"still active: {fault.kind} of {', '.join(fault.targets)}"
+            for fault in cluster_state.faults.values()
+        ]
+        if sys.stdout.isatty() and sys.stderr.isatty():
+            sys.stderr.write("\x1b[J")  # the live display of the nodes
         say(f"{name} again: exiting immediately; {'; '.join(stays) or 'nothing was left stopped'}")
-        if stopped or cluster_state.removed:
+        if cluster_state.cluster is not None:
+            say("the cluster's health is unknown" + ("" if stays else "; no fault is active"))
+        if stays:
             say(runnable("hint: run raftfleet heal -i INVENTORY to restore them", sys.argv))
         os._exit(ExitCode.INTERRUPTED)

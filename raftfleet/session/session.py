@@ -143,6 +143,9 @@ class Session:
         self._playbook_folders: set[Path] = set()
         self._playing: tuple[Step, Playbook] | None = None
         self._upgrades = False
+        self.leaves_ending_to_verdict = False
+        """Whether only the verdict reports an interruption, or the refusal of the first drill."""
+        self.has_unprinted_error = False
         self._owes_results = False
         self._loaded_drills: tuple[str, ...] = ()
         self._cleanup = ExitStack()
@@ -350,9 +353,13 @@ class Session:
 
     def _report(self, error: RaftfleetError) -> ExitCode:
         if isinstance(error, InterruptedRun):
-            say(f"interrupted: {error.message}")
+            if not self.leaves_ending_to_verdict:
+                say(f"interrupted: {error.message}")
         else:
-            say(f"error: {error}")
+            is_refusal = isinstance(error, TaskError) and not self.recorder.journal().spans
+            self.has_unprinted_error = is_refusal and self.leaves_ending_to_verdict
+            if not self.has_unprinted_error:
+                say(f"error: {error}")
             self.recorder.record(as_event(error))
         return error.exit_code
 

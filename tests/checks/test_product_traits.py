@@ -8,6 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from raftfleet.checks import Severity, judge
+from raftfleet.claims import unknowns
 from raftfleet.journal import events as ev
 from raftfleet.report.verdict_lines import result_rows
 from raftfleet.report.verdict_summary import summarize_verdict
@@ -72,7 +73,8 @@ def test_forwarded_reads_are_not_reported_as_reads_of_replicas() -> None:
     assert "verified only in the leader's data" in notes
     assert "stores-equal" in notes.partition("do not apply to")[2]
     rows = {row.about: row.text for row in result_rows(summarize_verdict(judgement, journal))}
-    assert "not compared: replicas (followers forward reads to the leader)" in rows["unknown"]
+    assert "unknown" not in rows, "no drill on this product could compare them"
+    assert "replicas" in [claim.subject for claim in unknowns(drill.claims)]
 
 
 def test_a_loss_behind_forwarded_reads_is_found_in_the_leaders_data(ask: Ask) -> None:

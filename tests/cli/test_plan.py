@@ -114,12 +114,17 @@ def short(hosts: Path, capsys: pytest.CaptureFixture[str], *words: str) -> list[
 def test_the_summary_shows_targets_timing_and_expected_outage(
     hosts: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    _, _, title, stop, undone, more = short(hosts, capsys, "a-remove", "-e", "victim=leader")
+    lines = short(hosts, capsys, "a-remove", "-e", "victim=leader")
+    assert lines[0] == "Plan: stop-node on cluster raft (robustmq; n1, n2, n3)"
+    assert lines[1].startswith("risk      medium: stops one node")
+    assert lines[3:5] == [
+        "  2. Stop the leader n1 gracefully.",
+        "  3. Wait for the failover, then start n1.",
+    ]
+    text = " ".join(" ".join(lines).split())
     # With this configuration an election takes up to 41 s, and a graceful exit up to 2 s.
-    assert re.fullmatch(r"PLAN \[a-remove\]: about \d+ s, at worst 4\d s without a write", title)
-    assert re.fullmatch(r"  after 1 s  n1  stop  undone \d+ s later", stop)
-    assert undone == "If this run is killed, the hosts undo its faults after 15 s."
-    assert "-v" in more
+    assert re.search(r"duration about \d+ s \(estimate\) impact .* 4\d s \(estimate\)", text)
+    assert "the hosts undo the faults after 15 s" in text
 
 
 def test_the_summary_shows_nodes_that_stay_down(
@@ -128,23 +133,18 @@ def test_the_summary_shows_nodes_that_stay_down(
     printed = "\n".join(short(hosts, capsys, "c-shutdown"))
     assert "no quorum is left" in printed
     assert "stays down until raftfleet up" in printed
-    assert "If this run is killed" not in printed
+    assert "automatic" not in printed
 
 
-@pytest.mark.parametrize(
-    ("names", "nodes"), [(["full"], 7), (["mix", "quorum-loss"], 7), (["crash"] * 25, 3)]
-)
-def test_a_short_plan_fits_on_the_screen(
-    hosts: Path, capsys: pytest.CaptureFixture[str], names: list[str], nodes: int
+@pytest.mark.parametrize("name", ["restart-stress", "quorum-loss"])
+def test_the_plan_of_a_long_drill_fits_on_the_screen(
+    hosts: Path, capsys: pytest.CaptureFixture[str], name: str
 ) -> None:
-    inventory = INVENTORY[: INVENTORY.index("        n1:")]
-    for number in range(nodes):
-        name = f"n{number}-{'replica' * 8}"
-        inventory += (
-            f"        {name}: {{ansible_host: 198.51.100.{number}, raft_node_id: {number + 1}}}\n"
-        )
-    hosts.write_text(inventory)
-    assert short(hosts, capsys, *names)
+    more = (
+        f"        n{n}: {{ansible_host: 198.51.100.{n}, raft_node_id: {n}}}\n" for n in range(4, 8)
+    )
+    hosts.write_text(INVENTORY + "".join(more))
+    assert short(hosts, capsys, name)
 
 
 @pytest.mark.parametrize("name", DRILLS)
@@ -208,7 +208,7 @@ def test_a_plan_queries_the_election_timing_if_the_inventory_omits_it(
     assert asked == ["all"]
     printed = capsys.readouterr().out
     assert "warning: say robustmq_era" in printed
-    assert "at worst 45 s without a write" in printed
+    assert "stall for about 45 s" in printed
 
 
 def test_a_plan_reads_the_settings_of_externally_managed_nodes_once() -> None:
@@ -231,7 +231,7 @@ def test_a_plan_names_the_steps_that_a_host_cannot_do_and_what_to_install(
     monkeypatch.setattr("raftfleet.session.session.unsupported_faults", lambda *_: lacks)
     words = ["drill", "isolate-leader", "--plan", "-i", str(hosts)]
     assert run(words) == 6
-    printed = capsys.readouterr().out
+    printed = " ".join(capsys.readouterr().out.split())
     assert re.search(r"warning: n1, n2: .*nft: apt-get install", printed)
     assert re.search(r"skip 'Partition leader from the other nodes'.* inconclusive", printed)
     assert run([*words, "-e", "victim=n3"]) == 0
@@ -297,7 +297,7 @@ def test_a_dry_run_shows_what_the_drill_would_refuse(
         f"  tasks: {tasks}\n"
     )
     assert run(["drill", str(play), "--plan", "-i", str(hosts)]) == 2
-    assert refused in capsys.readouterr().out
+    assert refused in " ".join(capsys.readouterr().out.split())
 
 
 def test_a_rolling_restart_stops_each_node_and_starts_it_before_the_next(
@@ -337,7 +337,8 @@ def test_a_dry_run_shows_that_a_node_outside_of_the_limit_would_be_changed(
     planned(hosts, capsys, "d-rolling", "-l", "n2", code=2)
     assert run(["drill", "d-rolling", "--plan", "-i", str(hosts), "-l", "n2,n3"]) == 2
     assert re.search(
-        r"would fail: raft_stop: .* n1, which `--limit` excludes", capsys.readouterr().out
+        r"would fail: raft_stop: .* n1, which `--limit` excludes",
+        " ".join(capsys.readouterr().out.split()),
     )
 
 
@@ -400,8 +401,8 @@ def test_a_plan_warns_before_history_is_discarded(
 ) -> None:
     variables = ["-e", "raft_system=etcd", "-e", f"discard_history={discards}"]
     assert run(["drill", "switchover", "maintenance", "--plan", "-i", str(hosts), *variables]) == 0
-    plan = capsys.readouterr().out
-    assert "n1  switchover" in plan
+    plan = " ".join(capsys.readouterr().out.split())
+    assert "Transfer leadership" in plan
     assert "defragment, 3 times" in plan
     assert ("`compact` irreversibly discards" in plan) is discards
 
@@ -426,9 +427,9 @@ def test_a_plan_names_the_pod_and_all_that_a_control_plane_loses(
 @pytest.mark.parametrize(
     ("variables", "line"),
     [
-        ([], "Hash one node's data at a time, if at most 100 MB (compare_data_max_size)."),
+        ([], "hash one node's data at a time, if at most 100 MB (compare_data_max_size)"),
         (["-e", "compare_data_max_size=2GB"], "if at most 2 GB"),
-        (["-e", "compare_data=false"], "Do not hash the nodes' data"),
+        (["-e", "compare_data=false"], "do not hash the nodes' data"),
     ],
 )
 @pytest.mark.needs("ssh")
@@ -441,7 +442,7 @@ def test_a_plan_shows_whether_the_data_is_hashed(
         address = rf"127.0.0.1, ansible_port: {closed.getsockname()[1]}, raft_port_offset: \g<1>000"
         hosts.write_text(re.sub(r"198\.51\.100\.(\d)", address, INVENTORY))
         run(["drill", "crash", "--plan", "-i", str(hosts), *etcd, *variables])
-    assert line in capsys.readouterr().out
+    assert line in " ".join(capsys.readouterr().out.split())
 
 
 def test_a_clean_build_check_kills_wipes_and_deploys(

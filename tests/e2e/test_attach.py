@@ -13,9 +13,11 @@ import yaml
 
 from raftfleet import sandbox
 from raftfleet.errors import SandboxError
+from raftfleet.journal import events as ev
 from raftfleet.sandbox.tools import require_systemd
 from tests.e2e.conftest import REPOSITORY, Fleet, need_hosts, only_in_soak
 from tests.e2e.links import nft
+from tests.e2e.results import latest_journal, plan_notes, recorded_errors
 from tests.e2e.test_cut_deploy import eventually
 from tests.e2e.test_drills import events
 from tests.e2e.test_existing_cluster import SETTINGS, on
@@ -183,9 +185,9 @@ def test_a_missing_privilege_is_reported_by_the_plan_and_blocks_the_drill(attach
         "unable to start n1 again"
     )
     for words in ((*drill, "--plan"), (*drill, "--rehearse"), drill):
-        output = attached.run(*words)
+        output = attached.run(*words, "--json")
         assert output.code == 2, output.text
-        assert message in output.text
+        assert message in (recorded_errors(attached) if words == drill else plan_notes(output))
     assert on(attached, "n1", "systemctl show -P MainPID etcd") == before
     ping = attached.run("ping", "-i", attached.inventory)
     assert ping.code == 2
@@ -233,11 +235,10 @@ def test_a_fault_without_its_sudoers_line_is_reported_by_the_plan_and_skipped(
     for words in ((*drill, "--plan"), drill):
         output = attached.run(*words)
         assert output.code == 6, output.text
-        assert "n1, n2, n3: its host lacks the sudo privilege for a partition: " in output.text
-        assert "They grant full control of the host's firewall" in output.text
+        assert "n1, n2, n3: its host lacks the sudo privilege for a partition: " in output.unwrapped
+        assert "They grant full control of the host's firewall" in output.unwrapped
         assert missing not in output.text
-    assert "partition of n" in output.text
-    assert " was skipped: n" in output.text
+    assert "fault-skipped" in latest_journal(attached).of(ev.DrillEnded)[0].causes
     assert not [event for event in events(attached.runs / "latest") if "write" in event["event"]]
 
 
@@ -269,7 +270,7 @@ def test_clean_is_refused_before_a_node_is_stopped(attached: Fleet) -> None:
     assert output.code == 2, output.text
     assert (
         "n1 is externally managed (the unit etcd.service), so its data is never emptied"
-        in output.text
+        in recorded_errors(attached)
     )
     assert [on(attached, host, "systemctl show -P MainPID etcd") for host in HOSTS] == before
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.e2e.conftest import only_in_soak
+from tests.e2e.results import recorded_errors
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -49,8 +50,8 @@ def test_only_a_drill_that_restarts_the_affected_node_is_refused(
 ) -> None:
     refused = cluster.run("drill", "d-rolling", *with_rules)
     assert refused.code == 2, refused.text
-    assert "its key is missing" in refused.text
-    assert "--ignore-finding cannot-start" in refused.text
+    assert "its key is missing" in recorded_errors(cluster)
+    assert "--ignore-finding cannot-start" in recorded_errors(cluster)
     journal = (cluster.runs / "latest/journal.jsonl").read_text()
     assert '"drill.started"' not in journal
     assert '"causes":["audit-refusal"]' in journal
@@ -70,4 +71,4 @@ def test_a_finding_that_is_new_after_a_failover_fails_the_drill(
 ) -> None:
     drilled = cluster.run("drill", "crash", "--ignore-finding", "cannot-start", *with_rules)
     assert drilled.code == 3, drilled.text
-    assert "the finding leader-changed" in drilled.text
+    assert any("leader-changed" in finding["message"] for finding in cluster.summary()["findings"])

@@ -6,7 +6,6 @@ Only `make soak` runs these tests. test_tutorial.py runs the demo on etcd.
 from __future__ import annotations
 
 import os
-import re
 import signal
 from typing import TYPE_CHECKING
 
@@ -37,7 +36,7 @@ def folder(tmp_path: Path) -> Iterator[Fleet]:
 def test_the_demo_reports_its_results_and_leaves_a_usable_cluster_with_keep(folder: Fleet) -> None:
     output = folder.run("demo", "--keep", "--name", folder.name)
     assert output.code == 0, output.text
-    assert re.findall(r"^(\S+) .* pass ", output.text, re.MULTILINE) == [
+    assert [drill["drill"] for drill in folder.summary()["drills"]] == [
         "a-remove",
         "a-remove",
         "b-rejoin",

@@ -57,7 +57,7 @@ def test_no_fault_is_injected_if_its_result_could_not_be_recorded(
     output = cluster.run(*command.split(), "-i", cluster.inventory, "--runs", small / "runs")
     assert output.code == 5, output.text
     assert "MB free, and a drill needs 50 MB" in output.unwrapped
-    assert "TASK [" not in output.text
+    assert not any(b"task.started" in path.read_bytes() for path in small.rglob("journal.jsonl"))
 
 
 def test_serve_keeps_running_and_logs_why_it_cannot_drill(cluster: Fleet, small: Path) -> None:

@@ -11,7 +11,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.journal import events as ev
 from raftfleet.sandbox import state
+from tests.e2e.results import latest_journal, recorded_errors
 from tests.e2e.test_cut_deploy import eventually, processes
 from tests.e2e.test_drills import DRILL, WITHOUT_WRITES, events, new_run, run_names, until_event
 
@@ -138,15 +140,16 @@ def test_the_next_drill_takes_over_an_expired_lock_and_heals_first(cluster: Flee
     drill = ("drill", "a-remove", "-i", cluster.inventory, "-e", f"victim={victim}")
     refused = cluster.run(*drill)
     assert refused.code == 2, refused.text
-    assert "another controller holds the cluster lock: " in refused.text
+    assert "another controller holds the cluster lock: " in recorded_errors(cluster)
     expire_lock(cluster)
     output = cluster.run(*drill)
     assert output.code == 0, output.text
-    healed, _, drilled = output.text.partition("drill a-remove started")
-    assert "took over the cluster lock of " in healed
-    assert f"{victim} was temporarily stopped by" in healed
-    assert f"{victim} started" in healed
-    assert f"{victim} exited" in drilled
+    journal = latest_journal(cluster)
+    assert journal.of(ev.LockAcquired)[0].after
+    (started,) = journal.of(ev.DrillStarted)
+    assert journal.of(ev.LeftoverHealed)
+    assert [start.node for start in journal.of(ev.NodeStarted) if start.t < started.t] == [victim]
+    assert [end.node for end in journal.of(ev.NodeExited) if end.t > started.t] == [victim]
     assert cluster.run("heal", "-i", cluster.inventory).text == "nothing to heal\n"
 
 

@@ -16,6 +16,7 @@ from raftfleet.project.options import RunOptions
 from raftfleet.session.session import Session
 from raftfleet.systems import MARKER
 from raftfleet.transport import Command
+from tests.e2e.results import plan_notes, printed_json
 
 from .conftest import only_in_soak
 from .test_drills import DRILL, WITHOUT_WRITES, events, new_run, run_names, until_event
@@ -187,13 +188,15 @@ def test_a_rehearsal_shows_the_leaders_and_changes_nothing(
 ) -> None:
     before, known = tenants(looking), run_names(cluster)
     lives = looking.control().look()
-    output = cluster.run("drill", "full", "--rehearse", "--rounds", "1", "-i", cluster.inventory)
+    output = cluster.run(
+        "drill", "full", "--rehearse", "--json", "--rounds", "1", "-i", cluster.inventory
+    )
     assert output.code == 0, output.text
     for node in ("n1", "n2", "n3"):
         led = ", ".join(lives.led_by(node)) or "-"
-        assert f"{node}: up, leads {led}" in output.text
+        assert f"{node}: up, leads {led}" in plan_notes(output)
     for drill in ("a-remove", "b-rejoin", "d-rolling", "e-stress", "f-state-machine", "c-shutdown"):
-        assert f"PLAN [{drill}]" in output.text
+        assert drill in [plan["drill"] for plan in printed_json(output)["drills"]]
     assert tenants(looking) == before
     assert run_names(cluster) == known
     assert looking.control().look() == lives

@@ -16,6 +16,7 @@ from cryptography import x509
 
 from raftfleet import sandbox
 from tests.cluster.api.test_routes import certificate
+from tests.e2e.results import recorded_errors
 
 from .conftest import REPOSITORY, Fleet, need_hosts, only_in_soak
 from .test_become import RULE, SETUP
@@ -180,7 +181,7 @@ def test_token_authentication_works_and_leaks_no_secret(
 
     output.append(wrong.run("drill", "a-remove", "-i", wrong.inventory))
     assert output[2].code not in {0, 250}, output[2].text
-    assert "admin API rejected the user name or password of 'keeper'" in output[2].text
+    assert "admin API rejected the user name or password of 'keeper'" in recorded_errors(wrong)
 
     for result in output:
         assert SECRET not in result.text

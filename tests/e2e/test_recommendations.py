@@ -16,6 +16,7 @@ import requests
 import yaml
 
 from raftfleet import sandbox
+from tests.e2e.results import plan_notes
 from tests.products.patroni.cluster import patroni_fleet
 from tests.products.vault.cluster import vault_hosts
 from tests.published.releases import go_installed
@@ -141,8 +142,8 @@ def test_etcd_pre_vote(etcd: Fleet) -> None:
         pytest.skip("pre-vote is off by default only in etcd 3.4")
     if "etcd_config" in etcd.inventory.read_text():  # another test has changed the cluster
         restart_with(etcd, etcd_config={}, etcd_election_timeout=1000)
-    plan = etcd.run("drill", "crash", "--plan", "-i", etcd.inventory)
-    assert "`--pre-vote` is false. Fix: set it to true" in plan.unwrapped, plan.text
+    plan = etcd.run("drill", "crash", "--plan", "--json", "-i", etcd.inventory)
+    assert "pre-vote" in plan_notes(plan), plan.text
     for _ in range(3):  # on an overloaded machine, an observation gap can hide the evidence
         before = Drill(etcd, "isolate-follower -e seconds=6")
         if before.recommended or before.summary["verdict"] == "fail":

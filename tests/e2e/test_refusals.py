@@ -8,6 +8,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.journal import events as ev
+from tests.e2e.results import latest_journal, recorded_errors
+
 from .test_drills import events
 
 if TYPE_CHECKING:
@@ -91,10 +94,9 @@ def test_the_first_task_of_a_play_sees_the_leader(cluster: Fleet) -> None:
 
 
 @pytest.mark.release_check
-def test_a_refused_upgrade_prints_only_the_reason(cluster: Fleet) -> None:
+def test_a_refused_upgrade_stops_no_node(cluster: Fleet) -> None:
     output = cluster.run("drill", "upgrade", "-i", cluster.inventory, "-e", "order=n1,n4")
     assert output.code == 2, output.text
-    verdict, *rest = output.text[output.text.index("verdict: ") :].splitlines()
-    assert verdict.startswith("verdict: INCONCLUSIVE")
-    assert [line.split()[0] for line in rest if not line.startswith(" ")] == ["reason", "next"]
-    assert "no node is called 'n4'" in " ".join(" ".join(rest).split())
+    assert cluster.summary()["verdict"] == "inconclusive"
+    assert not latest_journal(cluster).of(ev.NodeStopIntent)
+    assert "'n4'" in recorded_errors(cluster)

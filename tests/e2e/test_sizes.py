@@ -44,6 +44,8 @@ def test_the_second_of_two_concurrent_drills_is_refused(cluster: Fleet) -> None:
     out = first.communicate(timeout=120)[0]
     assert first.returncode == 0, out
     assert second.code == 2, second.text
-    assert f"another controller holds the cluster lock: root@{os.uname().nodename}" in second.text
+    assert (
+        f"another controller holds the cluster lock: root@{os.uname().nodename}" in second.unwrapped
+    )
     assert "d-rolling" in second.text, "it names the run that has it"
     assert set(running(cluster)) == {"n1", "n2", "n3"}

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.e2e.conftest import REPOSITORY, Fleet, only_in_soak, sandbox_fleet
+from tests.e2e.results import plan_notes
 from tests.e2e.test_deploy import changed
 from tests.e2e.test_drills import DRILL, events
 from tests.e2e.test_heal import killed_drill
@@ -215,7 +216,9 @@ def test_a_unit_that_is_bound_to_the_node_is_listed_and_restarted(running: Fleet
     text = DRILL.format(expects="starts") + "    - raft_kill: {node: n2}\n"
     drill = ("drill", running.write("kill.yml", text), "-i", running.inventory)
     try:
-        assert "n2: systemd also stops sidecar.service" in running.run(*drill, "--plan").text
+        assert "n2: systemd also stops sidecar.service" in plan_notes(
+            running.run(*drill, "--plan", "--json")
+        )
         output = running.run(*drill)
         assert output.code == 0, output.text
         assert on(running, "n2", "systemctl show -P MainPID sidecar") not in {before, "0"}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from typing import TYPE_CHECKING
@@ -39,21 +40,15 @@ def tutorial(tmp_path_factory: pytest.TempPathFactory) -> list[Result]:
     return results
 
 
-def test_the_demo_is_compact_names_its_targets_and_suggests_commands(
+def test_the_demo_is_compact_and_suggests_commands(
     tutorial: list[Result],
 ) -> None:
     demo = tutorial[0]
     assert "verdict: PASS  7 drills (7 pass) on etcd" in demo.text
-    assert re.findall(r"^\[(\d)/7\] (?:Crash|Drill)", demo.text, re.MULTILINE) == list("1234567")
+    assert re.findall(r"^\[(\d)/7\] ", demo.text, re.MULTILINE) == list("1234567")
     assert "TASK" not in demo.text
-    rows = re.findall(r"^(\S+) +(leader|follower|all|) n\w+ +pass ", demo.text, re.MULTILINE)
-    has_roles = bool(rows[0][1])  # wide ranges leave room only for the names
-    assert rows[:4] == [  # on a busy machine, longer results can displace the last rows
-        ("crash", "leader" * has_roles),
-        ("a-remove", "leader" * has_roles),
-        ("b-rejoin", "follower" * has_roles),
-        ("d-rolling", "all"),
-    ]
+    drills = json.loads((demo.run / "summary.json").read_text())["drills"]
+    assert [drill["drill"] for drill in drills[:3]] == ["crash", "a-remove", "b-rejoin"]
     assert f"raftfleet drill crash -i .raftfleet/{NAME}.yml\n" in demo.text
 
 

@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from tests.e2e.conftest import Fleet, Output, only_in_soak, sandbox_hosts, soak_only
+from tests.e2e.results import plan_notes
 from tests.e2e.test_attach import HOSTS, allow, log_in_as_ops
 from tests.e2e.test_drills import DRILL, events
 from tests.e2e.test_existing_cluster import SETTINGS, on
@@ -128,9 +129,9 @@ def fleet(hosts: Fleet) -> Fleet:
 
 def test_a_stop_lists_the_active_dependents_and_restarts_them(fleet: Fleet) -> None:
     tasks = ["raft_stop: {node: n2}", "raft_start: {node: n2}"]
-    plan = drill(fleet, tasks, "--plan")
+    plan = drill(fleet, tasks, "--plan", "--json")
     assert plan.code == 0, plan.text
-    (listed,) = re.findall(r"n2: systemd also stops (.*) \(restarted", plan.text)
+    (listed,) = re.findall(r"n2: systemd also stops (.*) \(restarted", plan_notes(plan))
     assert sorted(listed.split(", ")) == ["cart.service", "shop.service", "sidecar.service"]
     before = on(fleet, "n2", "systemctl show -P MainPID cart")
     output = drill(fleet, tasks)
@@ -145,7 +146,9 @@ def test_a_kill_stops_only_the_dependents_that_a_crash_would_stop(fleet: Fleet) 
     pids = f"systemctl show -P MainPID {ACTIVE}"
     shop, cart, sidecar = on(fleet, "n2", pids).split()
     tasks = ["raft_kill: {node: n2}"]
-    assert "n2: systemd also stops sidecar.service (" in drill(fleet, tasks, "--plan").text
+    assert "n2: systemd also stops sidecar.service (" in plan_notes(
+        drill(fleet, tasks, "--plan", "--json")
+    )
     output = drill(fleet, tasks)
     assert output.code == 0, output.text
     after = on(fleet, "n2", pids).split()
@@ -213,7 +216,7 @@ def test_a_start_limit_is_reset_or_the_stop_is_refused(fleet: Fleet) -> None:
     everywhere(fleet, f"systemctl stop {ACTIVE}")
     tasks = ["raft_kill: {node: n2}", "raft_start: {node: n2}"] * 2
     allow(fleet, sudoers(*NODE_COMMANDS))
-    assert "n2: StartLimitBurst=1 in 3600 s" in drill(fleet, tasks, "--plan").text
+    assert "n2: StartLimitBurst=1 in 3600 s" in plan_notes(drill(fleet, tasks, "--plan", "--json"))
     refused = drill(fleet, tasks)
     assert refused.code != 0, refused.text
     assert "systemctl reset-failed etcd.service" in refused.unwrapped
@@ -239,7 +242,9 @@ def test_a_kill_by_the_watchdog_is_reported_as_such(fleet: Fleet, fault: str, re
     on(fleet, "n2", write(DROP_IN, f"{WATCHDOG}Restart={restart}") + apply)
     tasks = [f"{fault}: {{node: n2, seconds: 4.5}}", "raft_wait: {for: converged}"]
     try:
-        assert "n2: systemd (WatchdogSec=3) may kill it" in drill(fleet, tasks, "--plan").text
+        assert "n2: systemd (WatchdogSec=3) may kill it" in plan_notes(
+            drill(fleet, tasks, "--plan", "--json")
+        )
         output = drill(fleet, tasks, expects="bystanders-alive, converges, logs-clean")
         assert output.code == 0, output.text
         assert "n2 was killed by systemd (WatchdogSec=) as a result" in output.unwrapped

@@ -11,6 +11,8 @@ import pytest
 import yaml
 
 from raftfleet.errors import ExitCode
+from raftfleet.journal import events as ev
+from tests.e2e.results import latest_journal
 from tests.products.etcd.adapter.versions import SOURCES, program
 from tests.published.releases import go_program
 
@@ -151,7 +153,9 @@ def test_a_failing_upgrade_command_fails_the_upgrade(cluster: Fleet) -> None:
     output = cluster.run("drill", "upgrade", "-i", cluster.inventory, "-e", way, "-e", "order=n3")
     assert output.code == 3, output.text
     assert upgrades(cluster) == [("n3", False, False), ("n3", True, True)]
-    assert "planted on n3" in output.text
+    assert any(
+        "planted on n3" in str(task.result) for task in latest_journal(cluster).of(ev.TaskResult)
+    )
 
 
 @only_in_soak
@@ -169,7 +173,7 @@ def test_etcd_goes_through_its_minor_versions_and_back(tmp_path: Path) -> None:
             output = made.run(
                 "drill", "upgrade", "-i", made.inventory, "-e", f"etcd_binary={binary}", *words
             )
-            return output.code, output.text
+            return output.code, output.unwrapped
 
         code, text = upgrade(newer)
         assert code == 2, text

@@ -17,6 +17,7 @@ import pytest
 import yaml
 
 from raftfleet import sandbox
+from tests.e2e.results import printed_json
 from tests.requirements import need
 from tests.validate.sample_jobs import is_running
 
@@ -124,16 +125,12 @@ def test_a_critical_finding_fails_a_validation_whose_drills_pass(staging: Fleet)
 
 
 def test_the_list_of_drills_shows_which_apply(staging: Fleet) -> None:
-    output = staging.run("drill", "--list", "-i", staging.inventory, "--cluster", "east")
+    output = staging.run("drill", "--list", "--json", "-i", staging.inventory, "--cluster", "east")
     assert output.code == 0, output.text
-    for expected in (
-        "isolate-leader applies, about",
-        "replace-member applies, about",
-        "crash-process a node of etcd has only one process",
-        "busy-leader n1 runs on the controller",
-        "snapshot-rejoin count is too small",
-    ):
-        assert expected in output.unwrapped
+    statuses = printed_json(output)["drills"]
+    applicable = {name for name, status in statuses.items() if status.startswith("applies")}
+    assert {"isolate-leader", "replace-member"} <= applicable
+    assert {"crash-process", "busy-leader", "snapshot-rejoin"} <= statuses.keys() - applicable
 
 
 @contextmanager

@@ -13,7 +13,7 @@ from raftfleet.checks.selection import SAFETY
 from raftfleet.cli import run
 from raftfleet.drill_names import listed_name
 from raftfleet.errors import UsageError
-from raftfleet.project.shipped_drills import drills, full_run, playbook_of, steps_of
+from raftfleet.project.shipped_drills import drills, full_run, playbook_of, risks, steps_of
 from raftfleet.session.playbooks import check_syntax
 from raftfleet.shipped import shipped
 
@@ -101,6 +101,36 @@ def test_a_description_is_the_whole_first_paragraph_of_the_header(
     (tmp_path / "wrapped.yml").write_text(f"{header}- hosts: raft\n  drill:\n# A later comment.\n")
     monkeypatch.setattr("raftfleet.project.shipped_drills.shipped", lambda _: tmp_path)
     assert drills() == {"wrapped": "Kill a node and restart it."}
+
+
+def test_every_drill_declares_a_risk_that_agrees_with_its_permissions() -> None:
+    declared = risks()
+    for name in drills():
+        text = playbook_of(name).read_text()
+        assert len(str(declared[name])) <= 70, "it has to fit on one line"
+        if re.search(r"opt_in:|allow_quorum_loss: true", text):
+            assert declared[name].is_high, name
+
+
+@pytest.mark.parametrize(
+    ("guess", "name"),
+    [
+        ("kill-leader", "crash"),
+        ("crash-leader", "crash"),
+        ("stop-leader", "stop-node"),
+        ("partition-leader", "isolate-leader"),
+        ("maintainance", "maintenance"),
+    ],
+)
+def test_a_suggestion_has_the_same_action_and_states_its_risk(guess: str, name: str) -> None:
+    with pytest.raises(UsageError) as raised:
+        playbook_of(guess)
+    assert f"did you mean {name}?" in raised.value.hint
+    assert str(risks()[playbook_of(name).stem]) in raised.value.hint
+
+
+def test_the_suffix_of_a_playbook_can_be_upper_case() -> None:
+    assert playbook_of("mine.YML").name == "mine.YML"
 
 
 def test_wiping_a_part_of_a_cluster_is_refused(tmp_path: Path) -> None:

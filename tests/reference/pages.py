@@ -217,9 +217,17 @@ def drills() -> Iterator[str]:
     yield "Run a drill with `raftfleet drill NAME`, and set its variables with `-e`. Every drill also reads the [limits](inventory-variables.md#limits) and the [workload variables](inventory-variables.md#the-workload-of-every-drill). `raftfleet drill --list -i INVENTORY` shows which drills apply to a cluster."
     steps = dict.fromkeys(listed_name(step.path.stem) for step in shipped_drills.full_run())
     yield f"`raftfleet drill full` runs {names(step for step in steps if step in summaries)} in this order. [`build-check`](../guides/robustmq.md#check-a-build) runs four of them and `snapshot-rejoin`, with stricter checks."
-    yield _index(
-        "drill",
-        {name: sentence(text.partition(": ")[2] or text) for name, text in summaries.items()},
+    risks = {listed_name(drill): risk for drill, risk in shipped_drills.risks().items()}
+    index = (
+        f"| {_link(name)} | {inline(sentence(text.partition(': ')[2]))} | {risks[name]} |"
+        for name, text in summaries.items()
+    )
+    yield "\n".join(
+        (
+            "| drill | summary | [risk](../concepts/safety.md#know-the-risk-of-each-drill) |",
+            "|---|---|---|",
+            *index,
+        )
     )
     for name in summaries:
         path = shipped_drills.playbook_of(name)

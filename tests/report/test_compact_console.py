@@ -15,8 +15,8 @@ if TYPE_CHECKING:
 
 def test_only_the_plays_of_drills_are_numbered(paper: io.StringIO, terminal: Terminal) -> None:
     with CompactConsole(terminal, drills=2) as console:
-        for title in ("Crash: kill leader", "Drill A: stop leader"):
+        for title in ("Crash: kill leader", "Crash: stop leader"):
             console(ev.PlayStarted(play="Start", hosts=("n1",)))
-            console(ev.DrillStarted(drill="any", expects=()))
+            console(ev.DrillStarted(drill="a-remove", expects=()))
             console(ev.PlayStarted(play=title, hosts=("n1",)))
-    assert paper.getvalue() == "[1/2] Crash: kill leader\n[2/2] Drill A: stop leader\n"
+    assert paper.getvalue() == "[1/2] stop-node: kill leader\n[2/2] stop-node: stop leader\n"

@@ -98,7 +98,7 @@ def test_the_verdict_of_a_drill_that_passed(show: Show) -> None:
         "3.75-6.75 s from the configuration: within range; your limit of 9 s is met"
     )
     assert answer(screen, "outage") == (
-        "5.3 s without an acknowledged write on the nodes; your limit of 8 s is met; > 7.3 s for clients of n1"
+        "5.3 s without an acknowledged write on the nodes; your limit of 8 s is met"
     )
     assert answer(screen, "lost") == "none of 30 acknowledged writes"
     assert answer(screen, "report") == str(FOLDER)
@@ -112,7 +112,16 @@ def test_results_that_show_no_problem_are_left_to_the_report(show: Show) -> None
     assert rows["exits"] == "n1 exited cleanly in 199-201 ms"
     screen = show(journal)
     labels = [line.split()[0] for line in screen.splitlines()[2:] if line[0] != " "]
-    assert labels == ["failover", "outage", "lost", "exits", "measured", "report", "again"]
+    assert labels == [
+        "cluster",
+        "failover",
+        "outage",
+        "lost",
+        "exits",
+        "measured",
+        "report",
+        "again",
+    ]
 
 
 def test_a_raft_group_that_stands_for_the_cluster_is_not_named(show: Show) -> None:
@@ -201,7 +210,7 @@ def test_the_table_names_the_targets_and_omits_a_column_to_fit(show: Show) -> No
     head, *rows = screen.splitlines()[2:6]
     assert head.split()[:2] == ["drill", "target"]
     assert "expected" not in head
-    assert [row[17:28].strip() for row in rows] == ["follower n3", "-", "2 nodes"]
+    assert [row[20:31].strip() for row in rows] == ["follower n3", "-", "2 nodes"]
 
 
 @pytest.mark.parametrize("drills", [1, 2, 15])
@@ -219,8 +228,8 @@ def test_long_names_seven_nodes_and_many_groups_fit(show: Show, drills: int) -> 
     extra = [word for n in range(9) for word in ("-e", f"variable_{n}={'value' * 5}")]
     folder = Path("runs") / ("20261220T045747Z-" + "drill-" * 10 + "2378")
     for argv in ((), ("raftfleet", "drill", *extra), ("raftfleet", "drill", "x" * 150)):
-        # A single drill has five results that name a node, and each name exceeds a line.
-        screen = show(story, *argv, folder=folder, height=33 if drills == 1 else 23)
+        # A single drill has six results that name a node, and each name exceeds a line.
+        screen = show(story, *argv, folder=folder, height=35 if drills == 1 else 27)
         assert str(folder) in screen
         assert "[check: writes-survive]" in answer(screen, "failed")
         assert ("prints it" in screen) == (len(argv) > 3)

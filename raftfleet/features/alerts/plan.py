@@ -43,7 +43,7 @@ class PlannedAlerts(Participant):
         if not self._held and any(step.harm for step in self._plan.steps[self._first_step :]):
             self._held = True
             does = f"hold the fault until these alerts fire: {self._names}"
-            self._plan.note("all", does, self._deadline, usual=self._deadline)
+            self._plan.note("all", does, self._deadline, usual=self._deadline, summary=does)
 
     def end(self) -> None:
         """Describe the wait for the alerts to resolve."""

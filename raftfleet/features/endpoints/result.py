@@ -68,7 +68,9 @@ class Endpoints(WorkloadResult, frozen=True):
             reason = "it was still failing when the drill stopped waiting"
             claims.append(Unknown("the standard client's recovery during a lasting fault", reason))
         if self.standard and self.standard.write_only:
-            claims.append(Unknown("loss of the standard client's messages", "it only publishes"))
+            claims.append(
+                Unknown("loss of the standard client's messages", "it only publishes", minor=True)
+            )
         return claims
 
     def measurements(self, drill: DrillFacts) -> Iterator[Measurement]:
@@ -113,7 +115,9 @@ class Endpoints(WorkloadResult, frozen=True):
     def scope(self) -> Scope:
         """The names of the endpoints."""
         return Scope(
-            endpoints=tuple(endpoint.name for endpoint in self.endpoints), unmeasured=self.unusable
+            endpoints=tuple(endpoint.name for endpoint in self.endpoints),
+            unmeasured=self.unusable,
+            standard=self.standard.name if self.standard else "",
         )
 
     def paths(self, drill: DrillFacts) -> Iterator[WritePath]:

@@ -39,7 +39,9 @@ class PlannedMessaging(Producer):
         self._running = bool(names) and self._selection.runs_in(self._drill, self._plan.system)
         if self.is_running:
             does = f"create topics or queues, and produce and consume messages with {names}"
-            self._plan.note("all", does, _SET_UP, "removed at the end, unless keep_data is set")
+            undo = "removed at the end, unless keep_data is set"
+            summary = f"start sending {names} messages through temporary topics or queues"
+            self._plan.note("all", does, _SET_UP, undo, summary=summary)
         return ""
 
     def workload(self, name: str) -> Workload:
@@ -60,7 +62,13 @@ class PlannedMessaging(Producer):
         is estimated.
         """
         does = f"send and receive {count} {workload.name} messages"
-        self._plan.note(node, does, _SET_UP + count * limit, "their topics are removed afterwards")
+        self._plan.note(
+            node,
+            does,
+            _SET_UP + count * limit,
+            "their topics are removed afterwards",
+            summary="send test messages",
+        )
         return ""
 
     def await_recovery(self, without: str = "") -> str:

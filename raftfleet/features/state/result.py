@@ -51,7 +51,8 @@ class StateChanges(FeatureResult, frozen=True):
         """Compare the states of one drill."""
         if not (states := first_and_last(drill)):
             if drill.of(StateRecorded):
-                return cls(outcomes=(_not_compared("it was not recorded at the end"),))
+                claim = _not_compared("it was not recorded at the end")
+                return cls(outcomes=(replace(claim, minor=drill.drill.leaves == "down"),))
             # The drill did not begin, or its release recorded no states.
             return cls(outcomes=(replace(_not_compared("it was not recorded"), minor=True),))
         (before, after), kind = states, drill.drill.run_kind

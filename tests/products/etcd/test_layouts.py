@@ -9,6 +9,7 @@ import pytest
 
 from tests.audit.helpers import findings_of
 from tests.e2e.by_hand.hosts import empty_hosts
+from tests.e2e.results import recorded_errors
 from tests.products.audited_hosts import audit
 from tests.products.etcd.adapter.versions import VERSIONS
 from tests.products.etcd.cluster import (
@@ -125,7 +126,7 @@ def test_a_restricted_etcd_user_can_run_drills(secured: Fleet) -> None:
     assert secured.summary()["drills"][0]["watches"]["resumed"], "the hosts relay the watches"
 
     output = secured.run(*drills, "-e", "etcd_user=drills", "-e", "etcd_password=wrong")
-    assert "etcd rejected the user name or password of 'drills'" in output.text
+    assert "etcd rejected the user name or password of 'drills'" in recorded_errors(secured)
     assert output.code != 0
 
 

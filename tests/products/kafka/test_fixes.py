@@ -15,6 +15,7 @@ from confluent_kafka.admin import (
 
 from tests.audit.helpers import findings_of, run_audit
 from tests.e2e.by_hand.hosts import hosts_in
+from tests.e2e.results import plan_notes
 from tests.e2e.test_recommendations import Drill, apply_recommendation
 from tests.products.advice import quoted_with
 from tests.products.kafka.cluster import (
@@ -191,9 +192,9 @@ def test_messages_survive_the_fixes(tmp_path: Path) -> None:
 
 
 def plan(kafka: Fleet) -> str:
-    output = kafka.run("drill", "crash", "--plan", "--live", "-i", kafka.inventory)
+    output = kafka.run("drill", "crash", "--plan", "--live", "--json", "-i", kafka.inventory)
     assert output.code == 0, output.text
-    return output.unwrapped
+    return plan_notes(output)
 
 
 def lost_with_the_last_replica(kafka: Fleet) -> int:

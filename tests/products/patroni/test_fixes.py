@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.e2e.results import recorded_errors
 from tests.products.advice import quoted, recommended
 from tests.products.no_mark import assert_audits_leave_no_mark
 from tests.products.patroni.cluster import (
@@ -60,7 +61,7 @@ def test_audits_leave_no_mark_and_run_no_code_of_other_roles(cluster: Cluster) -
     refused = findings["peer-login-fails"].evidence
     assert ["the password of replicator is wrong" in login.text for login in refused] == [True] * 2
     output = cluster.drill("switchover", "--ignore-finding", "unlogged-tables")
-    assert "belongs to another role" in output.text, output.text
+    assert "belongs to another role" in recorded_errors(cluster.fleet), output.text
     assert snapshot() == before
     cluster.sql(primary, "SELECT current_database()")
     hosts.until(primary, f"({MARKS}) | grep borrowed")  # the log would have shown a call

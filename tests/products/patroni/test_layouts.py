@@ -21,6 +21,7 @@ from tests.e2e.many_kills import check_many_kills
 from tests.e2e.observe.independent_client import check_outage, longest_gap, writing
 from tests.e2e.observe.workstation import FILES as FILES_OF_MANUAL
 from tests.e2e.observe.workstation import Workstation, example
+from tests.e2e.results import plan_notes
 from tests.e2e.test_existing_cluster import on
 from tests.products.audited_hosts import assert_fit_for_production
 from tests.products.etcd.cluster import start_etcd
@@ -109,7 +110,7 @@ class TestBundledInventory:
             on(fleet, host, f"{CREATE_WATCHDOG}; {enable}")
         try:
             refusals = [fleet.run(*command) for command in ((*crash, "--plan"), crash, freeze)]
-            allowed = fleet.run(*crash, "--plan", "-e", "allow_host_reset=true")
+            allowed = fleet.run(*crash, "--plan", "--json", "-e", "allow_host_reset=true")
         finally:
             for host in MEMBERS:
                 on(fleet, host, f"mv {CONFIG}.original {CONFIG}")
@@ -119,7 +120,7 @@ class TestBundledInventory:
             assert "-e allow_host_reset=true" in output.unwrapped
         assert not read_journal(fleet.runs / "latest").of(ev.DrillStarted)
         assert allowed.code == 0, allowed.text
-        assert "the kernel resets its host" in allowed.text
+        assert "the kernel resets its host" in plan_notes(allowed)
 
     def test_the_dcs_can_be_drilled_as_a_separate_cluster(self, fleet: Fleet) -> None:
         output = fleet.run(
@@ -190,7 +191,7 @@ class TestPairWithSeparateDcs:
             output = fleet.run("drill", "crash", "-i", fleet.inventory)
             assert output.code == 2, output.text
             assert "would not fail over: paused" in output.unwrapped
-            assert "Kill leader" not in output.text
+            assert not read_journal(fleet.runs / "latest").of(ev.NodeStopIntent)
             for run in {*fleet.runs.glob("2*")} - earlier_runs:
                 assert not read_journal(run).of(ev.WriteEnded)
         finally:

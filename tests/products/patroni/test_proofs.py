@@ -19,7 +19,7 @@ WRITE = "INSERT INTO visits DEFAULT VALUES"
 def drill_switchover(cluster: Cluster, candidate: str, *options: str, code: int) -> str:
     output = cluster.drill("switchover", "-e", f"to={cluster.hosts.addresses[candidate]}", *options)
     assert output.code == code, output.text
-    return output.text
+    return output.unwrapped
 
 
 def check_no_promotion(cluster: Cluster, *replicas: str) -> None:

@@ -15,6 +15,7 @@ from raftfleet.products.vault.driver import VaultClient
 from raftfleet.systems import Ack, Refused
 from raftfleet.systems.client import Target
 from tests.e2e.operations import maintain, switch_over
+from tests.e2e.test_drills import new_run, run_names, until_event
 from tests.e2e.unassisted.helpers import fails
 from tests.products.vault.cluster import PORT, Cluster
 from tests.products.waiting import eventually
@@ -86,7 +87,10 @@ def test_drills_agree_with_the_cli(cluster: Cluster, drill: str) -> None:
     if drill == "crash":  # `init` has read the performance_multiplier of 2
         assert failovers[0]["predicted"] == [pytest.approx(1.4), 13]
     assert cluster.cli("n1", "vault list cubbyhole", cluster.token)
-    assert "not compared: replicas" in output.unwrapped
+    assert any(
+        (claim["subject"], claim["outcome"]) == ("replicas", "unknown")
+        for claim in cluster.fleet.summary()["drills"][0]["claims"]
+    )
     assert (WARNING in output.unwrapped) == (drill != "isolate-leader")
     cluster.check_user_data()
 
@@ -138,8 +142,9 @@ def test_no_node_is_stopped_without_enough_key_shares(cluster: Cluster) -> None:
 
 def test_heal_unseals_a_node_that_its_host_restarted(cluster: Cluster) -> None:
     fleet, active = cluster.fleet, cluster.leader()
+    before = run_names(fleet)
     with fleet.start("drill", "crash", "-i", fleet.inventory, "-e", "victim=leader") as drill:
-        assert any(" exited " in line and " after SIG" in line for line in drill.stdout)
+        until_event(new_run(fleet, before), "node.exited", drill, 180)
         drill.send_signal(signal.SIGKILL)
     cluster.hosts.until(active, "systemctl is-active vault", 90)
     assert cluster.is_sealed(active)

@@ -11,7 +11,7 @@ from raftfleet.features.endpoints.result import Endpoints
 from raftfleet.report.feature_report import FeatureReport
 from raftfleet.report.json_values import Seconds, json_interval, json_number
 from raftfleet.report.junit_cases import NOT_PASSED, Case
-from raftfleet.report.rows import ResultRow, with_limit
+from raftfleet.report.rows import ResultRow, is_much_longer, with_limit
 from raftfleet.report.text import duration_range
 
 from .lanes import EndpointLanes
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from raftfleet.checks import DrillJudgement, Judgement
+    from raftfleet.features.endpoints.analysis import EndpointResult
     from raftfleet.journal import Journal
     from raftfleet.report.marks import Lane
     from raftfleet.report.rows import Rows
@@ -35,6 +36,16 @@ __all__ = [
     "json_number",
     "with_limit",
 ]
+
+
+def _outage_text(client: EndpointResult, drill: DrillSummary, nodes: ResultRow) -> str:
+    """Describe the standard client's outage, and that on the nodes if it differs materially."""
+    on_nodes, *others = nodes.text.replace(" without an acknowledged write", "").split("; ")
+    ours, theirs = client.outage, drill.outage_bounds
+    differs = is_much_longer(ours, theirs) or is_much_longer(theirs, ours)
+    if differs or nodes.verdict is not Verdict.PASS or (drill.outage and drill.outage.dcs_remark):
+        others.insert(0, on_nodes)
+    return "; ".join([f"{standard_outage(client)} for the standard client", *others])
 
 
 class EndpointsReport(FeatureReport):
@@ -57,12 +68,8 @@ class EndpointsReport(FeatureReport):
         rows.add(lines)
         if (client := drill.features[Endpoints].standard) and client.outage:
             nodes = next(row for row in rows if row.about == "outage")
-            on_nodes = nodes.text.replace(" without an acknowledged write", "")
-            rows.replace(
-                "outage",
-                f"{standard_outage(client)} for the standard client; {on_nodes}",
-                nodes.verdict,
-            )
+            text = _outage_text(client, drill, nodes)
+            rows.replace("outage", text, nodes.verdict)
             is_explained = any(finding.hint == client.advice for finding in drill.look_at[:1])
             if client.usual_error and lags_behind(client, drill.outage_bounds) and not is_explained:
                 text = ". ".join(filter(None, (client.advice, f"Its error: {client.usual_error}")))
