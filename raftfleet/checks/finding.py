@@ -48,6 +48,7 @@ class Finding(Record, frozen=True):
         is_effect: Whether another violation probably caused it. Only `cause_first` sets this.
         broken: The nodes that cannot recover from it by themselves.
         loses_writes: Whether it reports lost writes, in a check that also examines other things.
+        urgent: Whether the user has to act now, so that the verdict screen never omits it.
         rule: The name of the log rule that matched the quoted line.
         known_defect: The entry of `known_defects` or `accepted_defects` that explains it.
         untested: If it is a note or warning that the check could not examine everything, the
@@ -75,6 +76,7 @@ class Finding(Record, frozen=True):
     known_defect: str = ""
     untested: str = ""
     loses_writes: bool = False
+    urgent: bool = False
 
     @property
     def endpoint(self) -> str:

@@ -279,7 +279,9 @@ def _look_at(
 ) -> list[ResultRow]:
     """Return the lines that show the most important finding, and others that fit into ``room``.
 
-    The label of a finding states its effect on the verdict. At most one finding per check is shown.
+    The label of a finding states its effect on the verdict. At most one finding per check is shown,
+    but every urgent finding is.
+
     ``details`` is the command that shows all of them. The ``quoted`` log line follows the first
     finding, and does not count towards ``room``.
     """
@@ -293,15 +295,19 @@ def _look_at(
             quoted and finding.check == LOGS_CLEAN.name and finding.severity is Severity.WARNING
         )
     ]
-    for finding in _one_per_check(wanted)[:_FINDINGS]:
+    chosen, is_full = _one_per_check(wanted)[:_FINDINGS], False
+    messages = {finding.message for finding in chosen}
+    chosen += {f.message: f for f in wanted if f.urgent and f.message not in messages}.values()
+    for finding in chosen:
         left = room - len(lines) - (len(findings) > shown + 1)
         verdict = Verdict.FAIL if finding.severity is Severity.VIOLATION else Verdict.INCONCLUSIVE
         label = "  effect" if finding.is_effect else FINDING_LABELS[finding.severity]
         more = _lines(ResultRow(label, _shorten_finding(finding, _LONGEST_MESSAGE), verdict))
         if finding.hint and not finding.is_effect:
             more += _lines(ResultRow("", f"next: {finding.hint}"))
-        if shown and len(more) > left:
-            break
+        is_full = is_full or bool(shown and len(more) > left)
+        if is_full and not finding.urgent:
+            continue
         lines += more
         if not shown:
             lines += quoted

@@ -447,7 +447,7 @@ def _by_severity(findings: Iterable[Finding]) -> tuple[Finding, ...]:
     """
 
     def weight(finding: Finding) -> tuple[int, bool]:
-        is_prominent = finding.check == REGRESSION_CHECK or bool(finding.effects)
+        is_prominent = finding.check == REGRESSION_CHECK or finding.urgent or bool(finding.effects)
         is_warning = finding.severity is Severity.WARNING
         is_minor = not is_prominent if is_warning else bool(finding.known_defect)
         return _WEIGHT.index(finding.severity), is_minor

@@ -27,11 +27,11 @@ def triggered_findings(drill: DrillFacts, check: str) -> Iterator[Finding]:
     for finding in _earlier_findings(drill):
         if event := _triggering_event(drill, finding):
             text = (
-                f"{event}, which triggered the audit finding {finding.rule}: "
+                f"{event}, which triggered the audit finding {finding.rule}. The audit had reported: "
                 f"{finding.observations[0]}. Effect: {finding.consequence}"
             )
             hint = finding.triggered_action or _DEFAULT_ACTION
-            yield Finding(check, Severity.WARNING, text, hint=hint, effects=("cluster-restored",))
+            yield Finding(check, Severity.WARNING, text, hint=hint, urgent=True)
 
 
 def _earlier_findings(drill: DrillFacts) -> list[AuditFinding]:

@@ -173,6 +173,15 @@ def test_a_long_outage_or_a_missing_recovery_fails(ask, failing):
     assert (finding.severity, finding.hint) == (Severity.VIOLATION, ADVICE)
 
 
+@pytest.mark.parametrize(("error", "hints"), [(ERROR, [ADVICE]), ("another error", [])])
+def test_the_report_states_how_the_client_differs_from_the_library(ask, error, hints):
+    story = Story().running().drill("writes-survive")
+    client = EndpointStory(story, standard=True, assumes="it retries", caveats=((error, ADVICE),))
+    journal = client.run(5, *BOTH).wait().end()
+    assert [finding.hint for finding in ask("endpoints", journal)] == hints
+    assert rows(journal)["assumes"] == "it retries"
+
+
 def test_a_client_that_stays_on_a_partitioned_node_is_a_warning(ask):
     journal = started().run(5, *BOTH).record(ev.EndpointStalled, without="n1").wait().end()
     assert [finding.severity for finding in ask("endpoints", journal)] == [Severity.WARNING]

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from raftfleet.checks import Severity, judge
+from raftfleet.checks import Finding, Severity, judge
 from raftfleet.journal.audit import AuditFinding, Evidence, Trigger
 from raftfleet.journal.history_events import RisksFound
 from raftfleet.journal.values import Role
+from raftfleet.report.verdict_screen import _look_at
 from raftfleet.testing.journal import Story
 
 
@@ -41,6 +42,13 @@ def test_a_finding_is_reported_after_its_event(trigger, affected, stopped, event
     leader, term = ("n2", 2) if stopped == "n1" else ("n1", 1)
     story.elect(leader, term=term).start(stopped, role=Role.FOLLOWER, leader=leader, term=term)
     (drill,) = judge(story.let(1).end().journal()).drills
-    reported = [f for f in drill.of(Severity.WARNING) if f.check == "no-new-findings"]
+    reported = [f for f in drill.of(Severity.WARNING) if f.urgent]
     expected = [(event, "correct the file")] if event else []
     assert [(f.message.partition(",")[0], f.hint) for f in reported] == expected
+
+
+def test_a_full_screen_omits_no_triggered_finding() -> None:
+    failures = [Finding(check, Severity.VIOLATION, check) for check in ("starts", "rejoins")]
+    triggered = [Finding("no-new-findings", Severity.WARNING, text, urgent=True) for text in "ab"]
+    lines = _look_at([*failures, *triggered], 0, "")
+    assert [line.text.split()[0] for line in lines] == ["starts", "a", "b", "and"]

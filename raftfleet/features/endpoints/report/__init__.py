@@ -70,6 +70,8 @@ class EndpointsReport(FeatureReport):
             nodes = next(row for row in rows if row.about == "outage")
             text = _outage_text(client, drill, nodes)
             rows.replace("outage", text, nodes.verdict)
+            if client.assumes:
+                rows.add([ResultRow("assumes", client.assumes, routine=True)], before="lost")
             is_explained = any(finding.hint == client.advice for finding in drill.look_at[:1])
             if client.usual_error and lags_behind(client, drill.outage_bounds) and not is_explained:
                 text = ". ".join(filter(None, (client.advice, f"Its error: {client.usual_error}")))
@@ -88,7 +90,13 @@ class EndpointsReport(FeatureReport):
 
     def details(self, drill: DrillJudgement) -> list[str]:
         """Return a line for each client endpoint."""
-        return [f"endpoint {endpoint_text(each)}" for each in drill.features[Endpoints].clients]
+        clients = drill.features[Endpoints].clients
+        lines = [f"endpoint {endpoint_text(each)}" for each in clients]
+        return lines + [
+            f"the standard client's outage assumes that {each.assumes}"
+            for each in clients
+            if each.assumes
+        ]
 
     def json(self, drill: DrillJudgement) -> EndpointKeys:
         """Return the key `endpoints`."""
