@@ -52,10 +52,12 @@ _SHORTEST: Final = 3
 _RESULT_KEYS: Final = frozenset(
     {"msg", "start", "end", "delta", "skip_reason", "ansible_loop_var", "state", "mode", "owner", "group"}
 )  # fmt: skip
-_NO_VALUES: Final = frozenset({"true", "false", "none", "null", "yes", "no", "off"})
+_NO_VALUES: Final = frozenset({"true", "false", "none", "null", "yes", "no", "off", "nopass"})
 _WHOLE_WORD: Final = 8  # a shorter concealed value is masked only where it is a whole word
 # Keys that are not secret although they are inside a value with a name such as `credentials`.
-_PUBLIC_KEYS: Final = frozenset({"user", "username", "name", "host", "port", "type", "method"})
+_PUBLIC_KEY: Final = re.compile(
+    r"(?i)(pg|master)?(user|role)(_?name)?|(pg)?(host|port|sslmode|gssencmode)|name|type|kind|method"
+)
 # Words that verdicts, task results and products' logs use. Masking a password that equals one of
 # them would make those texts unreadable, and the gaps would reveal the password.
 _ORDINARY_WORDS: Final = frozenset(
@@ -123,9 +125,15 @@ def _is_fact(key: str, value: Any) -> bool:
 
 
 def _without_public_keys(value: Any) -> Any:
+    if isinstance(value, list | tuple):
+        return [*map(_without_public_keys, value)]
     if not isinstance(value, dict):
         return value
-    return {key: part for key, part in value.items() if key not in _PUBLIC_KEYS}
+    return {
+        key: _without_public_keys(part)
+        for key, part in value.items()
+        if isinstance(part, dict | list) or not _PUBLIC_KEY.fullmatch(str(key))
+    }
 
 
 def _parts(secret: str) -> Iterator[str]:

@@ -72,6 +72,14 @@ facts:
   runtime_paths:
     about: The absolute paths that the node uses only after its start or in another role, each mapped to `write` or `execute`.
     value: "{}"
+  own_cluster:
+    about: A text that identifies the running cluster for which the node accepts writes, or none. Two different texts show a split cluster.
+    applies: running
+    value: node if leader else none
+  seeds_in_configuration:
+    about: >-
+      The addresses through which the node is configured to join its cluster. Discovery treats nodes with a common entry as one cluster.
+    value: Peers.seeds(peer_addresses)
   identities:
     about: The settings of the next start whose values have to be unique in the cluster, by name.
     value: none
@@ -222,6 +230,21 @@ rules:
       spread the voters over at least three zones, so that no zone holds half of them. Move one node at a time, and remove it only
       after its replacement has caught up. Latency between the zones can slow down writes
 
+  cluster-split:
+    about: Nodes that are configured as one cluster run as several, each with its own leader or history.
+    kind: placement
+    applies: cluster_size > 1
+    when: nodes | map(attribute='own_cluster') | select | unique | list | length > 1
+    critical: true
+    evidence: >-
+      the nodes run as {{ separate_clusters | length }} separate clusters, led by {{ separate_clusters | join(' and ') }}. {{
+      Identities.describe_shared(nodes, 'identities') }}
+    consequence: the parts do not replicate each other's writes, and no part takes over if another fails
+    fix: >-
+      {{ Replicas.split_precautions() }} stop it, rename its data directory, and add it to the chosen part as a new member
+    refuses: [node-loss, failover]
+    transient: true
+
   replicas-differ:
     about: Nodes at the same position persistently report different counts or digests, so at least one replica has wrong data.
     kind: data
@@ -236,6 +259,7 @@ rules:
       and add it again without its data. Then repeat the audit{% endif %}
     refuses: [node-loss, failover]
     fix_restarts: Replicas.can_replace(items, keeps_quorum)
+    follows_from: [cluster-split]
 
   node-down:
     about: A node is not running, so the cluster has less redundancy than it was given.
@@ -260,6 +284,7 @@ rules:
     evidence: "{{ unlisted_members.problem }}"
     consequence: its host and configuration are not audited, and drills cannot observe it
     fix: if the member is in use, {{ unlisted_members.advice }}
+    follows_from: [cluster-split]
 
   absent-voter:
     about: The stored membership has a voter that is neither connected nor in the inventory. It still counts towards the quorum.
@@ -276,6 +301,7 @@ rules:
       other nodes. Then remove it from the membership while all other nodes are running
     refuses:
       node-loss: stored_membership.needs_majority | default(true) and General.spare_voters(stored_membership) < 1
+    follows_from: [cluster-split]
 
   client-address-unreachable:
     about: The cluster advertises an address to its clients at which nothing listens, or to which neither a client nor another node can connect.
@@ -284,26 +310,41 @@ rules:
     nodes: items | map(attribute='nodes') | flatten
     evidence: "{{ item.name }} is advertised to clients ({{ item.setting }}), but {{ item.problem }}"
     consequence: a client that is sent to this address, for example after a failover, cannot connect although the cluster is healthy
+    causes:
+      loopback:
+        when: item.problem is search('loopback')
+        fix: set {{ item.setting }} to an address that clients can reach, on the node that the address stands for, and restart that node
+      no-listener:
+        when: item.problem is match('nothing listens')
+        fix: make {{ item.setting }} and the listener agree on the node that {{ item.name }} stands for, and restart that node
+      name:
+        when: item.problem is search('resolve')
+        fix: >-
+          test the name from a host of the application. If it resolves there, name that host as `via` in `raft_endpoints`. Otherwise add
+          it to DNS, or correct {{ item.setting }} and restart that node
     fix: >-
-      test the address from a host of the application. If it works there, name that host as `via` in `raft_endpoints`. Otherwise correct the
-      firewall, the route or the name. If the address itself is wrong, correct the setting on the node that it stands for, and restart that node
+      test the address from a host of the application. If it works there, name that host as `via` in `raft_endpoints`. Otherwise correct
+      the firewall or the route. If the address itself is wrong, correct the setting on the node that it stands for, and restart that node
     fix_restarts: true
 
   peer-unreachable:
-    about: A node cannot resolve or connect to an address that an election, a rejoin or a resynchronization would use. That is critical if no quorum can connect.
+    about: >-
+      A node cannot resolve or connect to an address that an election, a rejoin or a resynchronization would use. That is critical if no
+      quorum can connect, or could follow a newly elected leader.
     kind: restart
     applies: broken_links is not none
     for_each: broken_links
-    nodes: items | map(attribute='source')
-    critical: General.vital_links(items) and General.connected_voters(General.vital_links(items), voters, voters_out + voters_at_risk) < quorum
+    nodes: items | map(attribute='culprit')
+    critical: Links.cost_quorum(items, voters, quorum, voters_out + voters_at_risk)
     evidence: "from {{ item.source }} to {{ item.name }} ({{ item.purpose }}): {{ item.problem }}"
     consequence: >-
-      open connections keep working, but these cannot be opened again. {{ General.describe_margin(items, voters, quorum, voters_out + voters_at_risk) }}
-    fix: &open_path >-
-      correct the firewall, the route, the name or the certificate, and repeat the audit. Allow only the cluster's own hosts, and do not flush the
-      firewall's connection table meanwhile. If the address is wrong or obsolete, correct the configuration that names it. If a node has
-      stopped listening, find the cause in its log and its other findings before you restart it, because it can have data that the others do not
-    fix_restarts: &no_listener not broken_links | rejectattr('unbound') | list
+      {% if Links.unable_to_lead(items, voters, quorum) %}if a node fails and
+      {{ Links.unable_to_lead(items, voters, quorum) | join(' or ') }} wins the election,
+      no quorum can connect to it, and the cluster stays without a leader{% else %}open connections keep working,
+      but these cannot be opened again. {{ General.describe_margin(items, voters, quorum, voters_out + voters_at_risk) }}{% endif %}
+    fix: >-
+      {{ Links.fix(items) }}
+    fix_restarts: Links.fix_restarts(items)
     refuses:
       node-loss: General.vital_links(items)
       failover: General.vital_links(items)
@@ -319,8 +360,9 @@ rules:
     consequence: >-
       the node does not rejoin after a crash, a restart or a reboot. {{ voters | difference(affected) | length }} of
       {{ voters | length }} voters could rejoin, and {{ quorum }} are needed
-    fix: *open_path
-    fix_restarts: *no_listener
+    fix: >-
+      {{ Links.fix(items | map(attribute='links') | flatten) }}
+    fix_restarts: Links.fix_restarts(items | map(attribute='links') | flatten)
     refuses: [restart, partition]
     out_after_restart: true
 
@@ -490,6 +532,13 @@ rules:
     critical: loses_quorum
     evidence: "{{ item }}"
     consequence: the node cannot start again after a crash, a restart or a reboot
+    causes:
+      masked:
+        when: item is search('masked$')
+        fix: unless it was masked on purpose, run `systemctl unmask {{ item.split()[0] | quote }}`, which does not stop the node
+      not-executable:
+        when: item is search('not executable$')
+        fix: make the file executable for the node's user, and check that its file system is not mounted with `noexec`
     fix: restore the file or correct the unit, and run `systemctl daemon-reload`
     refuses: [restart]
     out_after_restart: true
@@ -529,11 +578,26 @@ rules:
     for_each: start_problems | selectattr('effect', 'eq', 'reboot')
     evidence: "{{ item.text }}"
     consequence: after a reboot, the node does not return unless something else restores that state
-    fix: >-
-      make the current state persistent, which needs no restart. Add a directory to /etc/tmpfiles.d with its current owner and mode,
-      install a binary or a drop-in in a persistent directory, or write the current host name to /etc/hostname. Disable a competing unit if it is not
-      meant to run. Add a missing rule for the cluster's hosts to the saved firewall rules. Correct /etc/fstab, and check it with
-      `findmnt --verify`
+    causes:
+      firewall:
+        when: item.name is match('port ')
+        fix: add a rule for {{ item.name }} and the cluster's hosts to the saved firewall rules
+      host-name:
+        when: item.name == 'host name'
+        fix: write the current host name to /etc/hostname
+      device:
+        when: item.text is match('/etc/fstab')
+        fix: correct the entry for {{ item.name }} in /etc/fstab, and check it with `findmnt --verify`
+      competing-unit:
+        when: item.name is not match('/')
+        fix: disable {{ item.name }}, unless it is meant to run
+      directory:
+        when: item.text is search('tmpfiles')
+        fix: add {{ item.name }} to /etc/tmpfiles.d with its current owner and mode
+      drop-in:
+        when: item.name is match('/run/systemd/')
+        fix: copy {{ item.name }} to the same place under /etc/systemd
+    fix: copy the file to a persistent directory with `cp -a`, and configure the new path for the next start
     refuses: [reboot]
 
   start-conflicts-with-state:
@@ -549,17 +613,21 @@ rules:
     out_after_restart: true
 
   duplicate-identity:
-    about: The next starts of several nodes would use the same name, ID or address, as after cloning a machine or copying its configuration.
+    about: >-
+      The next starts of several nodes would use the same name, ID or address, as after cloning a machine or copying its configuration.
+      That is critical if there is no quorum without the copies.
     kind: restart
     applies: nodes | selectattr('identities') | list | length > 1
     for_each: Identities.shared_by_nodes(nodes, 'identities')
     nodes: items | map(attribute='nodes') | flatten
+    critical: voters | length - Identities.copies(items, voters) < quorum
     evidence: "{{ item.nodes | join(' and ') }} have the same {{ item.name }} ({{ item.value }}), as if one were cloned from another"
     consequence: after a crash, a restart or a reboot, the copy can fail to rejoin, or displace the original node
     fix: >-
       keep the nodes running. In the configuration of the copy, restore the value with which that node joined the cluster. If its data
       directory was copied too, verify that the other nodes have all data, and replace it with a new node that starts without data
     refuses: [restart]
+    follows_from: [cluster-split]
 
   cloned-host:
     about: Different hosts have the same /etc/machine-id, so they were cloned from one machine or image.
@@ -632,6 +700,12 @@ rules:
     critical: loses_quorum
     evidence: "{{ item.path }} {{ 'is not readable for ' ~ user if item.exists else 'does not exist' }}"
     consequence: the node cannot start again after a crash, a restart or a reboot
+    causes:
+      permissions:
+        when: item.exists
+        fix: >-
+          give {{ user }} permission to read {{ item.path }} and to enter its directories. Do not make a private key readable for other
+          users
     fix: restore the file and its permissions, or correct the configuration that names it
     refuses: [restart]
     out_after_restart: true
@@ -675,6 +749,12 @@ rules:
     critical: items | map(attribute='expires') | min - now < 14 * 86400
     evidence: "the certificate {{ item.subject }} ({{ item.source }}) {{ 'expired' if item.expires < now else 'expires' }} on {{ item.date }}"
     consequence: from then on, new connections of clients and peers fail, and a restarted node cannot rejoin
+    causes:
+      not-reloaded:
+        when: Tls.is_renewed(item, certificates, now)
+        fix: >-
+          the certificate on disk has been renewed, but the node still serves the old one. Reload one node at a time, and restart only if
+          the product cannot reload certificates
     fix: >-
       renew the certificate with the same names. If its CA changes, first make all nodes and clients trust both CAs. Then reload one
       node at a time, and restart only if the product cannot reload certificates. Remove an old CA only after nothing uses its certificates

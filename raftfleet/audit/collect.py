@@ -47,6 +47,7 @@ _PARALLEL: Final = 64
 _LONGEST_SAMPLING: Final = 90.0
 _SAMPLING_PERIODS: Final = (0.1, 2.0)
 _ALWAYS_STORED: Final = keys.CLUSTER_FACTS.keys() - {"in_drill", "in_procedure", "own_key_names"}
+_OWN: Final = "own_cluster"
 _STATE_BYTES: Final = 970_000
 _MOST_OWN_KEYS: Final = 5000
 
@@ -111,6 +112,7 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
         return {name: node.outcome(name) for name in per_node}
 
     values = _on_each(nodes, read)
+    _confirm_split(values, lambda: _readers(target, rules, cluster.nodes, shared))
     if "machine" in needed:
         _merge_machines(nodes, values)
         for facts in values:  # `raft_zone` takes precedence, so the product's zone is not needed
@@ -248,6 +250,16 @@ def _sample(target: Target, rules: RuleSet, nodes: Sequence[NodeFacts]) -> None:
         period = min(2 * period, longest)
 
 
+def _confirm_split(
+    values: Sequence[dict[str, Any]], readers: Callable[[], Sequence[NodeFacts]]
+) -> None:
+    """Read `own_cluster` again if it differs, because an election can show two leaders briefly."""
+    if len({name for facts in values if isinstance(name := facts.get(_OWN), str)}) > 1:
+        again = _on_each(readers(), lambda node: node.outcome(_OWN))
+        for facts, value in zip(values, again, strict=True):
+            facts[_OWN] = value
+
+
 def _replicas(
     target: Target, rules: RuleSet, nodes: Sequence[NodeFacts], shared: Mapping[str, Any]
 ) -> ReplicaReadings | None:
@@ -314,6 +326,8 @@ def _quorum(cluster: Cluster, nodes: Sequence[NodeFacts]) -> dict[str, Any]:
     votes = cluster.system.votes(nodes[0].node)
     names = {node.identity.id: node.name for node in cluster.nodes}
     reported = (_known(nodes[0], "state") or {}).get("voters")
+    if sum(_known(node, "leader") is True for node in nodes) > 1:
+        reported = None  # each part of a split cluster reports only its own voters
     roles = {n.node.name: (_known(n, "state") or {}).get("role") for n in nodes}
     voting = [name for name in cluster.names if votes.elsewhere or roles[name] != Role.LEARNER]
     voters = voting or [*cluster.names]

@@ -27,6 +27,7 @@ def with_derived(facts: ClusterFacts) -> Facts:
     if (unlisted := facts.unlisted) is not None:
         texts = {"problem": unlisted.problem, "advice": unlisted.advice}
         values["unlisted_members"] = {"names": [*unlisted.names], **texts}
+    values["separate_clusters"] = _separate_clusters(facts)
     values["drift"] = _drift(facts)
     if not values["drift"] and (why := _first_unknown(facts, "shared_settings")):
         unknown["drift"] = why
@@ -53,6 +54,14 @@ def _single_points(facts: ClusterFacts) -> list[dict[str, Any]]:
         for (kind, name), nodes in domains.items()
         if (n := len({*voters} - {*nodes})) < quorum
     ]
+
+
+def _separate_clusters(facts: ClusterFacts) -> list[str]:
+    leaders: dict[str, list[str]] = {}
+    for name, node in facts.nodes.items():
+        if cluster := node.values.get("own_cluster"):
+            leaders.setdefault(str(cluster), []).append(name)
+    return [*map(" with ".join, leaders.values())]
 
 
 def _drift(facts: ClusterFacts) -> list[dict[str, Any]]:

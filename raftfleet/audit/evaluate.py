@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from raftfleet import claims
 from raftfleet.analysis.data_changes import matches
 from raftfleet.checks.accepted import suggested_entry
-from raftfleet.journal.audit import Audit, AuditFinding, Evidence, Gap, Unchecked
+from raftfleet.journal.audit import Audit, AuditFinding, Evidence, Gap, Hazard, Unchecked
 
 from .advice import with_safe_restarts
 from .derived import with_derived
@@ -31,9 +31,12 @@ def evaluate(facts: ClusterFacts, rules: RuleSet) -> Audit:
     """Return the findings for a cluster, and the outcome of every rule."""
     shared = with_derived(facts)
     checks = {n: RuleCheck(rule, rules, shared, facts.nodes) for n, rule in rules.rules.items()}
-    findings = _findings(
-        facts, rules, {name: check for name, check in checks.items() if check.run()}
-    )
+    matched = {name: check for name, check in checks.items() if check.run()}
+    findings = _findings(facts, rules, matched)
+    if explained := dict(_explained(findings, rules)):
+        for name, cause in explained.items():
+            matched.pop(name).defer_to(cause)
+        findings = _findings(facts, rules, matched)
     unchecked = [entry for check in checks.values() for entry in check.unchecked]
     evidence = {name: check.evidence for name, check in checks.items() if check.evidence.count}
     recommended = shared.values.get("recommendations", ())
@@ -74,6 +77,14 @@ def _findings(
     return [check.finding(margin) for check in matched.values()]
 
 
+def _explained(findings: Sequence[AuditFinding], rules: RuleSet) -> Iterator[tuple[str, str]]:
+    """Yield each rule whose finding follows from another, with that rule. No refusal gets lost."""
+    for finding in findings:
+        for cause in (f for f in findings if f.rule in rules.rules[finding.rule].follows_from):
+            if Hazard.NODE_LOSS in cause.refuses or {*finding.refuses} <= {*cause.refuses}:
+                yield finding.rule, cause.rule
+
+
 def _claims(
     evidence: Mapping[str, claims.Evidence],
     findings: Sequence[AuditFinding],
@@ -103,7 +114,7 @@ def _from_recommendations(
     for name in dict.fromkeys(r["name"] for r in recommendations if r["name"] not in rules.rules):
         entries = [entry for entry in recommendations if entry["name"] == name]
         first = entries[0]
-        how = f": {first['how']}" if first["how"] else ""
+        how = f". To do so, {first['how']}" if first["how"] else ""
         yield AuditFinding(
             rule=name,
             kind="setting",
@@ -113,7 +124,7 @@ def _from_recommendations(
                 Evidence((*e["nodes"],), f"`{e['setting']}` is {e['current']}") for e in entries
             ),
             consequence=first["evidence"],
-            fix=f"set it to {first['proposed']}{how}. Trade-off: {first['trade_off']}",
+            fix=f"change `{first['setting']}` to {first['proposed']}{how}. Trade-off: {first['trade_off']}",
             fix_restarts=name in rules.recommendations_with_restart,
         )
 

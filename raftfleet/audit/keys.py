@@ -161,7 +161,9 @@ RULE: Final = {
     "critical": "`true`, or a condition under which the finding is critical. It can also use `items` (the affected objects), `affected` (the names of the affected nodes) and `keeps_quorum` (whether the other nodes have a quorum). This key and `consequence` can use the margin of all findings together: `voters_out` (see `out_now`), `voters_at_risk` (the other voters with `out_after_restart`) and `loses_quorum` (whether there is no quorum without all those and the affected nodes).",
     "evidence": "A template for the observation. Required.",
     "consequence": "A template that describes what would happen. Required.",
-    "fix": "A template that describes the fix. Required.",
+    "causes": "The causes that need different fixes, by name. Each has the condition `when` and the template `fix`, which can use `item`, and optionally its own `fix_restarts`. Each affected object or node gets the fix of the first cause that is known to apply.",
+    "fix": "A template that describes the fix if none of the `causes` applies. With `extends`, it also replaces the earlier `causes`. Required.",
+    "follows_from": "The names of rules whose finding explains this one. While one of them has a finding that refuses `node-loss` or the same events, this rule is listed as not checked instead of being reported too.",
     "fix_restarts": "`true`, or a condition under which the fix stops or restarts nodes. The fix then refers to `restart_procedure`, or ends with it in JSON and JUnit. It is withheld while another finding blocks restarts.",
     "blocks_restarts": "A condition under which no other fix is allowed to restart a node. It refuses no drill, so prefer `refuses`. By default it is true if the finding refuses `stop`, `restart`, `quick-restart`, `failover` or `node-loss`.",
     "extends": "`true` to replace only the given keys of the earlier rule with this name.",
@@ -220,10 +222,11 @@ CLUSTER_FACTS: Final = {
 DERIVED_FACTS: Final = {
     "single_points": "Each host or zone whose loss alone would cost the cluster its quorum, with `kind`, `name`, `nodes` and `remaining`.",
     "unlisted_members": "The `names` of the members that are not in the inventory, with the texts `problem` and `advice`. It is none if no node reports the membership.",
-    "broken_links": "Each address in `peer_addresses` that a node cannot use, with `name`, `purpose`, `problem`, `unbound` (the target does not listen), and the nodes `source` and `target`. It is none if no address was tested.",
-    "stranded_nodes": "Each node whose links for one purpose all fail, with `name` and `text`. It is none if no address was tested.",
+    "broken_links": "Each address in `peer_addresses` that a node cannot use, with `name`, `purpose`, `problem`, `cause`, `culprit` (the node to correct), `unbound` (the target does not listen), and the nodes `source` and `target`. It is none if no address was tested.",
+    "stranded_nodes": "Each node whose links for one purpose all fail, with `name`, `text` and those `links`. It is none if no address was tested.",
     "diverged_replicas": "Each scope of `replica_data` whose replicas persistently differ at the same position, with `name`, `text`, `nodes` and `replaceable` (one node differs, and has no more items than the others). It is none if no node reports a scope.",
     "unreachable_client_addresses": "Each entry of `client_addresses` that no client can use, with `name`, `setting`, `problem` and `nodes`. It is none if no address is advertised.",
+    "separate_clusters": "For each value of `own_cluster`, a text with the names of its nodes.",
     "drift": "Each entry of `shared_settings` that differs between nodes, with `name` and `values` (pairs of a value and its nodes).",
 }
 """The facts that are computed from other facts when the rules are evaluated."""
@@ -252,7 +255,7 @@ NODE_FACTS: Final = {
     "restart_delay": "The seconds that the supervisor waits before a restart.",
     "start_errors": "The reasons why systemd could not start the node's unit again, such as a missing `EnvironmentFile=`.",
     "start_problems": "The unmet requirements of the next start, with `name`, `text` and `effect` (`fails`, `risk` or `reboot`). It is none for a node that is down or that raftfleet deployed.",
-    "peer_probes": "The node's `probes` of `peer_addresses`, and the `listening` ports of its network namespace. It is none in the same cases.",
+    "peer_probes": "The node's `probes` of `peer_addresses`, the `listening` ports of its network namespace, and the addresses to which its peer ports are `bound`. It is none in the same cases.",
     "unit_access": "For each of the `runtime_paths` that the node's unit mounts or restricts: the setting or mount that denies its use, or an empty string.",
     "needs_reload": "Whether the files of the node's unit have changed since systemd loaded them.",
     "replaced_binary": "The path of the running binary if it was replaced or deleted since the start, or an empty string.",

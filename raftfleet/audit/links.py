@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from raftfleet.journal.audit import Facts, Gap, Unknown
+from raftfleet.systems.facts.links import AT_LISTENER, LinkCause
+from raftfleet.systems.facts.peers import WILDCARDS
 
 from .handshake import handshake_problem, tls_gaps
 
@@ -19,6 +21,16 @@ __all__ = ["link_facts"]
 Json: TypeAlias = "Mapping[str, Any]"
 
 _NAMES: Final = ("broken_links", "stranded_nodes")
+_OF_PROBE: Final = (
+    "host",
+    "port",
+    "purpose",
+    "needed",
+    "service",
+    "result",
+    "dropped",
+    "on_demand",
+)
 _PROBLEMS: Final = {
     "timeout": "new connections time out",
     "rejected": "a firewall rejects new connections, or there is no route",
@@ -51,7 +63,7 @@ def link_facts(facts: ClusterFacts) -> Facts:
     # A node that was not probed can still be reachable, unless it is down.
     voters = [v for v in facts.shared.values["voters"] if nodes.get(v, {}).get("running", True)]
     values = {
-        "broken_links": [link for link in links if link["problem"]],
+        "broken_links": [*_with_culprits([link for link in links if link["problem"]])],
         "stranded_nodes": [entry for name in networks for entry in _stranded(name, links, voters)],
     }
     # Only a link that is marked as needed can show that a node is stranded.
@@ -107,18 +119,17 @@ def _links(nodes: Mapping[str, Json], networks: Mapping[str, Json]) -> Iterator[
                 and not is_listening
                 and not _is_reset(probe, networks.get(target, {}))
             )
+            cause, problem = _diagnosis(
+                probe, nodes[source], nodes.get(target), nodes.values(), is_unbound=is_unbound
+            )
             yield {
                 "name": f"[{host}]:{port}" if ":" in host else f"{host}:{port}",
                 "source": source,
                 "target": target,
                 "unbound": is_unbound and bool(target),
-                "problem": _problem(
-                    probe, nodes[source], nodes.get(target), nodes.values(), is_unbound=is_unbound
-                ),
-                **{
-                    key: probe.get(key)
-                    for key in ("port", "purpose", "needed", "service", "result", "dropped")
-                },
+                "cause": cause.value,
+                "problem": problem,
+                **{key: probe.get(key) for key in _OF_PROBE},
             }
 
 
@@ -135,21 +146,57 @@ def _owner(
     return ""
 
 
-def _problem(
+def _diagnosis(
     probe: Json, source: Json, target: Json | None, nodes: Collection[Json], *, is_unbound: bool
-) -> str:
+) -> tuple[LinkCause, str]:
+    """Return why a link fails, and the evidence. The evidence is "" if the link works."""
     is_remote = target and target["machine"] != source["machine"]
     if is_remote and probe["local"] and probe["port"] in source["ports"].values():
-        return "the address leads to the connecting node itself"
-    if probe["result"] == "closed" and target and _is_reset(probe, target["peer_probes"]):
-        return f"the firewall of {target['node']} rejects new connections with a TCP reset"
+        return LinkCause.NAME, "the address leads to the connecting node itself"
+    if probe["result"] == "closed" and target and (refusal := _refusal(probe, target)):
+        return refusal
     if is_unbound and probe.get("on_demand"):
-        return ""  # the reset shows that packets pass in both directions
+        return LinkCause.PATH, ""  # the reset shows that packets pass in both directions
     if is_unbound and target:
-        return f"new connections are refused, because {target['node']} does not listen on that port"
+        text = f"new connections are refused, because {target['node']} does not listen on that port"
+        return LinkCause.NO_LISTENER, text
     if probe["result"] == "open" and target:
-        return handshake_problem(probe, source, target, nodes)
-    return _PROBLEMS.get(probe["result"], "")
+        return LinkCause.CERTIFICATE, handshake_problem(probe, source, target, nodes)
+    causes = dict.fromkeys(("unresolved", "lookup-failed"), LinkCause.NAME)
+    cause = causes.get(probe["result"], LinkCause.PATH if target else LinkCause.OTHER_HOST)
+    return cause, _PROBLEMS.get(probe["result"], "")
+
+
+def _refusal(probe: Json, target: Json) -> tuple[LinkCause, str] | None:
+    """Return the cause of a refused connection, if the target's firewall or sockets show it."""
+    network, node, host = target["peer_probes"], target["node"], probe["host"]
+    if _is_reset(probe, network):
+        return LinkCause.PATH, f"the firewall of {node} rejects new connections with a TCP reset"
+    own = [entry for entry in network["probes"] if entry["host"] == host]
+    resolved = {address for entry in own for address in entry["addresses"]}
+
+    def bound(entry: Json) -> set[str]:
+        addresses = {*network.get("bound", {}).get(str(entry["port"]), ())}
+        return set() if addresses & {*WILDCARDS, *probe["addresses"]} else addresses
+
+    # A port that opens on demand gets the same address as the node's other ports.
+    addresses = bound(probe)
+    expected = addresses or set[str]().union(*map(bound, own if probe.get("on_demand") else ()))
+    text = (
+        f"{node} {'listens' if addresses else 'would listen'} only on {', '.join(sorted(expected))}"
+    )
+    if expected and expected <= resolved:
+        return LinkCause.OWN_NAME, f"{text}, because its host resolves {host} to that address"
+    return (LinkCause.LISTEN_ADDRESS, text) if addresses else None
+
+
+def _with_culprits(broken: Sequence[Json]) -> Iterator[Json]:
+    """Add the node at which each link has to be corrected: the end that has more broken links."""
+    ends = Counter(link[end] for link in broken for end in ("source", "target"))
+    for link in broken:
+        source, target, cause = link["source"], link["target"], link["cause"]
+        is_common = target and cause != LinkCause.NAME and ends[target] > ends[source]
+        yield {**link, "culprit": target if cause in AT_LISTENER or is_common else source}
 
 
 def _stranded(node: str, links: Sequence[Json], voters: Collection[str]) -> Iterator[Json]:
@@ -169,10 +216,12 @@ def _stranded(node: str, links: Sequence[Json], voters: Collection[str]) -> Iter
         }
         if usable[0]["service"]:
             addresses = ", ".join(link["name"] for link in usable)
-            yield {"name": node, "text": f"{node} cannot connect to its {purpose} ({addresses})"}
+            text = f"{node} cannot connect to its {purpose} ({addresses})"
+            yield {"name": node, "text": text, "links": kept}
         elif peers and wanted <= pairs:
             ports = ", ".join(sorted({str(link["port"]) for link in usable}))
             yield {
                 "name": node,
                 "text": _DIRECTIONS[needed].format(node=node, purpose=purpose, ports=ports),
+                "links": kept,
             }

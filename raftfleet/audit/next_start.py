@@ -206,7 +206,7 @@ def _network(reply: Reply, addresses: Sequence[Mapping[str, Any]], source: objec
         return _unknown(reply, result.get("error", ""))
     probes = [{**entry, **probe} for entry, probe in zip(addresses, result["probes"], strict=True)]
     network = {"probes": probes, "listening": result["listening"], "has_fault": "fault" in reply}
-    return network | {"resets": result["resets"]} if result.get("resets") else network
+    return network | {key: result[key] for key in ("resets", "bound") if result.get(key)}
 
 
 def _unit_access(reply: Reply, paths: object) -> object:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from itertools import zip_longest
 from typing import TYPE_CHECKING, Any, Final
 
@@ -22,12 +23,13 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from .margin import QuorumMargin
-    from .rules import Rule, RuleSet
+    from .rules import CauseFix, Rule, RuleSet
 
 __all__ = ["RuleCheck"]
 
 _DESCRIBED_ITEMS: Final = 5
 _MOST_EVIDENCE: Final = 8
+_DIAGNOSED_ITEMS: Final = 50
 _NOT_COLLECTED: Final = Unknown("the stored audit does not have the facts for this rule")
 _STOPPED: Final = Unknown("the node is not running", gap=Gap.OUT_OF_SCOPE)
 _NOT_LISTED: Final = Unknown("the voter is not in the inventory", gap=Gap.OUT_OF_SCOPE)
@@ -86,6 +88,10 @@ class RuleCheck:
         self._note_out_of_scope()
         self._note_missing_nodes()
         return bool(matches)
+
+    def defer_to(self, rule: str) -> None:
+        """List the rule as not checked, because the finding of another rule explains its own."""
+        self._note("", Unknown(f"{rule} has to be resolved first", gap=Gap.OUT_OF_SCOPE))
 
     def _places(self, names: Iterable[str]) -> Iterable[str]:
         return self._nodes if any(map(self._is_of_node, names)) else [""]
@@ -225,6 +231,7 @@ class RuleCheck:
             if not condition or self._is_possible(matches, condition, general)
         )
         triggers = (Trigger(name) for name in (rule.triggered_by, *refuses) if name in {*Trigger})
+        fix, fix_restarts = self._fix(worst, general)
         return AuditFinding(
             rule=rule.name,
             kind=rule.kind,
@@ -233,15 +240,44 @@ class RuleCheck:
             items=tuple(dict.fromkeys(names)),
             evidence=self._evidence(matches),
             consequence=consequence,
-            fix=_text(self._optional(worst, rule.fix, general) or "see the rule's reference"),
+            fix=fix,
             refuses=refuses,
             triggered_by=next(triggers, None),
             triggered_action=_text(self._optional(worst, rule.triggered_action, general) or ""),
-            fix_restarts=self._is_possible(matches, rule.fix_restarts, general),
+            fix_restarts=fix_restarts,
             blocks_restarts=self._is_possible(matches, rule.blocks_restarts, general)
             if rule.blocks_restarts
             else any(event.is_in_rolling_restart for event in refuses),
         )
+
+    def _fix(self, worst: _Match, general: Mapping[str, Any]) -> tuple[str, bool]:
+        """Return the fixes for all causes that the evidence shows, and whether any restarts a node."""
+        rule, fixes = self._rule, dict[str, list[str]]()
+        undiagnosed, restarts = dict[str, _Match](), False
+        for match in self._matches:
+            for item in match.items[:_DIAGNOSED_ITEMS] or [None]:
+                more = {**general, "item": item}
+                cause = self._cause(match, more)
+                if cause and (fix := self._optional(match, cause.fix, more)):
+                    fixes.setdefault(_text(fix), []).append(match.node)
+                    condition = cause.fix_restarts or rule.fix_restarts
+                    restarts |= self._is_possible([match], condition, more)
+                else:
+                    undiagnosed[match.node] = match
+        if others := [*undiagnosed.values()]:
+            fix = self._optional(undiagnosed.get(worst.node, others[0]), rule.fix, general)
+            fixes.setdefault(_text(fix or "see the rule's reference"), []).extend(undiagnosed)
+            restarts |= self._is_possible(others, rule.fix_restarts, general)
+        return _joined(fixes), restarts
+
+    def _cause(self, match: _Match, more: Mapping[str, Any]) -> CauseFix | None:
+        """Return the first cause that applies. An unknown cause does not leave the rule unchecked."""
+        for cause in self._rule.causes:
+            with suppress(UnknownFactError):
+                self._scope(match.node, cause.when)
+                if self._optional(match, cause.when, more):
+                    return cause
+        return None
 
     def _is_possible(
         self, matches: Sequence[_Match], condition: str, more: Mapping[str, Any]
@@ -287,6 +323,14 @@ class RuleCheck:
         for item in match.items[:_DESCRIBED_ITEMS] or [None]:
             text = self._optional(match, self._rule.evidence, {"item": item})
             yield match.node, _text(text or self._rule.about)
+
+
+def _joined(fixes: Mapping[str, Sequence[str]]) -> str:
+    """Join several fixes. Each names its nodes, unless all have the same nodes."""
+    places = {fix: ", ".join(dict.fromkeys(nodes)) for fix, nodes in fixes.items()}
+    if len({*places.values()}) == 1:
+        return ". Also, ".join(places)
+    return "on " + ". On ".join(f"{nodes}: {fix}" for fix, nodes in places.items())
 
 
 def _is_stopped(node: Facts) -> bool:

@@ -32,12 +32,13 @@ if TYPE_CHECKING:
 
     from raftfleet.systems import System
 
-__all__ = ["GENERAL_RULES", "Rule", "RuleSet", "load_rules"]
+__all__ = ["GENERAL_RULES", "CauseFix", "Rule", "RuleSet", "load_rules"]
 
 GENERAL_RULES: Final = Path(__file__).with_name("all.yml")
 _RULE_NAME: Final = re.compile(r"[a-z][a-z0-9]*(-[a-z0-9]+)*")
 _DERIVED_FROM: Final = {
     "single_points": ("machine", "declared_zone", "zone"),
+    "separate_clusters": ("own_cluster",),
     "drift": ("shared_settings",),
     "unreachable_client_addresses": ("machine",),
     "diverged_replicas": (),
@@ -62,6 +63,14 @@ class OutOfScope(Record, frozen=True):
 
     when: str = ""
     reason: str = ""
+
+
+class CauseFix(Record, frozen=True):
+    """One cause of a rule's finding: the condition that identifies it, and its fix."""
+
+    when: str
+    fix: str
+    fix_restarts: str
 
 
 class Rule(Record, frozen=True, kw_only=True):
@@ -91,6 +100,8 @@ class Rule(Record, frozen=True, kw_only=True):
     transient: bool = False
     acceptable: bool = False
     out_of_scope: OutOfScope = OutOfScope()
+    causes: tuple[CauseFix, ...] = ()
+    follows_from: tuple[str, ...] = ()
 
     @property
     def refuses_restarts(self) -> bool:
@@ -111,7 +122,8 @@ class Rule(Record, frozen=True, kw_only=True):
     def texts(self) -> tuple[str, ...]:
         """All expressions and templates of the rule."""
         parts = (self.applies, *self.conditions, self.item, self.nodes, self.critical)
-        advice = (self.fix, self.fix_restarts, self.blocks_restarts, self.triggered_action)
+        causes = (text for c in self.causes for text in (c.when, c.fix, c.fix_restarts))
+        advice = (*causes, self.fix, self.fix_restarts, self.blocks_restarts, self.triggered_action)
         harms = (*self.refuses.values(), self.out_now, self.out_after_restart)
         return (*parts, self.out_of_scope.when, self.evidence, self.consequence, *advice, *harms)
 
@@ -242,6 +254,7 @@ def _load_rules(system: System, folders: Iterable[Path]) -> RuleSet:
         for_rules -= {name for name, fact in facts.items() if fact.secret}
         for name in (section := top.names("rules")):
             rules[name] = _rule(section, name, for_rules, rules.get(name))
+        _check_references(section, rules)
     check_cycles(facts)
     advice = description.recommendations if description else ()
     recommends = (*(rule.name for rule in advice if rule.risk), *_shipped_advice(system))
@@ -252,6 +265,16 @@ def _load_rules(system: System, folders: Iterable[Path]) -> RuleSet:
     return RuleSet(
         facts, rules, variables, syntax, recommends, defects, procedure, (*with_restart,), undefined
     )
+
+
+def _check_references(section: Section, rules: Mapping[str, Rule]) -> None:
+    for name in section:
+        for other in rules[name].follows_from:
+            if other not in rules or rules[other].follows_from:
+                hint = (
+                    "`follows_from` takes the names of rules that do not have that key themselves"
+                )
+                raise section.error(name, f"cannot follow from {other!r}", hint)
 
 
 def _undefined(system: System, facts: Mapping[str, Fact]) -> Iterator[tuple[str, Unknown]]:
@@ -310,6 +333,8 @@ def _rule(rules: Section, name: str, names: Collection[str], earlier: Rule | Non
         evidence=rule.template("evidence", of_item),
         consequence=rule.template("consequence", (*of_finding, *keys.OF_MARGIN)),
         fix=rule.template("fix", of_finding),
+        causes=(*_causes(rule.names("causes"), (*of_item, *keys.OF_FINDING)),),
+        follows_from=(*map(str, rule.texts("follows_from")),),
         refuses=_refuses(rule, of_finding),
         out_now=rule.expression("out_now", of_finding),
         out_after_restart=rule.expression("out_after_restart", of_finding),
@@ -325,8 +350,20 @@ def _rule(rules: Section, name: str, names: Collection[str], earlier: Rule | Non
         ),
     )
     if earlier:
+        earlier = replace(earlier, causes=()) if "fix" in rule else earlier
         return replace(earlier, **{key: getattr(parsed, key) for key in rule if key != "extends"})
     return parsed
+
+
+def _causes(causes: Section, names: Collection[str]) -> Iterator[CauseFix]:
+    for name in causes:
+        cause = causes.section(name, ("when", "fix", "fix_restarts"))
+        cause.need("when", "fix")
+        yield CauseFix(
+            cause.expression("when", names),
+            cause.template("fix", names),
+            cause.expression("fix_restarts", names),
+        )
 
 
 def _refuses(rule: Section, names: Collection[str]) -> dict[Hazard, str]:

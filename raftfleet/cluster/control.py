@@ -371,12 +371,16 @@ class Control:
             )
         check_fault_allowed(self.recorder.cluster_state, nodes)
 
-    def check_failover(self) -> None:
-        """Raise `TaskError` if the cluster reports that no node could replace the leader now."""
+    def check_failover(self, advice: Callable[[], str] = str) -> None:
+        """Raise `TaskError` if the cluster reports that no node could replace the leader now.
+
+        ``advice`` returns the fix for the cause, or "" if that is unknown.
+        """
         if reason := no_failover(self.recorder.cluster_state):
             raise TaskError(
                 f"no fault was injected, because {self.cluster.display_name} would not fail over: {reason}",
-                hint="if the leader failed now, no node would replace it. Restore automatic failover with the product's own tools, and run the drill again",
+                hint=advice()
+                or "if the leader failed now, no node would replace it. Restore automatic failover with the product's own tools, and run the drill again",
             )
 
     def check_restart(self) -> None:

@@ -8,7 +8,7 @@ cluster of this size carries out all its tasks.
 
 from __future__ import annotations
 
-from functools import partial
+from functools import cache, partial
 from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
@@ -18,8 +18,9 @@ from raftfleet.checks.evidence import NEEDS
 from raftfleet.checks.selection import requires_listings, requires_logs
 from raftfleet.cluster import is_externally_managed
 from raftfleet.cluster.membership.operations import why_unsupported
+from raftfleet.drill_names import listed_name
 from raftfleet.drills.declaration import Declaration
-from raftfleet.errors import TaskError
+from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.faults import FillDisk, RemoveMember, injected_by, stalls_nodes
 from raftfleet.faults.link_ends import runs_on_controller
 from raftfleet.journal.audit import Hazard
@@ -28,7 +29,9 @@ from raftfleet.plan.dry_run_cluster import fresh_view
 from raftfleet.plan.impact import impact_of
 from raftfleet.portability import boot_id
 from raftfleet.preflight.privileges import by_reason
+from raftfleet.project import shipped_drills
 from raftfleet.project.playbook_kinds import is_drill
+from raftfleet.project.shipped_drills import Step, playbook_of
 from raftfleet.reasons import Cause, FaultSkipped, Reason, causes_of
 from raftfleet.record import Record
 from raftfleet.systems.protocol import PARTS
@@ -41,15 +44,26 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
     from raftfleet.cluster import Control
+    from raftfleet.journal.audit import Audit
     from raftfleet.plan.dry_run import DryRun
     from raftfleet.playbook import Playbook
-    from raftfleet.project.shipped_drills import Step
     from raftfleet.session.session import Session
     from raftfleet.systems.protocol import System
 
-__all__ = ["Applicability", "assess", "declarations", "refusal_of", "why_fault_inapplicable"]
+__all__ = [
+    "Applicability",
+    "assess",
+    "declarations",
+    "refusal_of",
+    "refused_drills",
+    "why_fault_inapplicable",
+]
 
 _TIMEOUT: Final = 10.0
+_OFFLINE: Final = frozenset(
+    {"data-leaders", "known-log-size", "several-processes", "shared-hosts", "zones"}
+)
+"""The requirements that follow from the product and the inventory."""
 _RARE_SYNCS: Final = 10.0
 """A disk fault of a few seconds has no effect on a node that syncs less often than this."""
 
@@ -124,6 +138,44 @@ def refusal_of(session: Session, step: Step, playbook: Playbook) -> TaskError | 
     except TaskError as error:
         return error
     return None
+
+
+def refused_drills(session: Session, audit: Audit) -> tuple[str, ...] | None:
+    """Return the built-in drills that an audit refuses with their default options, or None if unknown.
+
+    No host is contacted, so the result can include a drill that the hosts do not support anyway.
+    """
+    control = session.control()
+    view = fresh_view(control.system, control.nodes)
+    for name, node in audit.facts.nodes.items():
+        if node.values.get("own_cluster"):
+            view = replace(view, leaders=dict.fromkeys(view.groups, name))
+            break
+
+    def is_refused(step: Step, playbook: Playbook) -> bool:
+        required = {name for drill in declarations(playbook) for name in drill.requires}
+        if "dcs-hosts" in required and not audit.facts.shared.values["coordinators"]:
+            return False
+        unverifiable = (
+            _why_unverifiable(control.system, d, playbook) for d in declarations(playbook)
+        )
+        if any(unverifiable) or _why_unmet(control, required & _OFFLINE):
+            return False
+        predict = cache(lambda: next(dry_run(session, [step], view)))
+        refusals = (feature.would_refuse(audit, playbook, predict) for feature in session.features)
+        return any(refusals) and not _is_inherent(_why_incomplete(predict()))
+
+    try:
+        prepared = session.prepare(
+            [
+                Step(playbook_of(name))
+                for name in shipped_drills.drills()
+                if name != shipped_drills.UPGRADE
+            ]
+        )
+        return (*sorted(listed_name(s.path.stem) for s, book in prepared if is_refused(s, book)),)
+    except RaftfleetError:  # an invalid setting for drills must not fail an audit
+        return None
 
 
 def why_fault_inapplicable(control: Control, module: str, requirements: Iterable[str]) -> str:

@@ -120,18 +120,23 @@ def selected_clusters(options: RunOptions) -> list[str | None]:
 
 
 def audit_clusters(
-    options: RunOptions, missing: Mapping[str, Sequence[str]] | None = None
+    options: RunOptions,
+    missing: Mapping[str, Sequence[str]] | None = None,
+    *,
+    names_drills: bool = True,
 ) -> list[Audit]:
     """Audit all clusters of an inventory in parallel, or the one that ``options`` selects.
 
     If ``missing`` is given, its keys name the clusters to audit, and `audit` explains its values.
+    With ``names_drills``, each audit has the drills that it refuses.
     """
     options = for_audit(options)
     names: Sequence[str | None] = [*missing] if missing else selected_clusters(options)
 
     def audit_one(name: str | None) -> Audit:
         with Session(replace(options, cluster=name)) as session:
-            return audit(session, missing=(missing or {}).get(name or "", ()))
+            result = audit(session, missing=(missing or {}).get(name or "", ()))
+            return _with_refused_drills(session, result) if names_drills else result
 
     if len(names) == 1:
         return [audit_one(names[0])]
@@ -139,7 +144,18 @@ def audit_clusters(
         return list(pool.map(audit_one, names))
 
 
+def _with_refused_drills(session: Session, result: Audit) -> Audit:
+    if not result.refusing:
+        return msgspec.structs.replace(result, refused_drills=())
+    from .applicability import refused_drills  # noqa: PLC0415 - it imports all faults
+
+    return msgspec.structs.replace(result, refused_drills=refused_drills(session, result))
+
+
 def audit_again(stored: Audit, options: RunOptions) -> Audit:
     """Apply the current rules to the facts of an earlier audit, without contacting any host."""
     folders = system_folders(options)
-    return evaluate(stored.facts, load_rules(system_named(stored.facts.system, folders), folders))
+    result = evaluate(stored.facts, load_rules(system_named(stored.facts.system, folders), folders))
+    before, now = ({(f.rule, f.nodes, f.refuses) for f in a.refusing} for a in (stored, result))
+    drills = stored.refused_drills if before == now else None
+    return msgspec.structs.replace(result, refused_drills=drills)

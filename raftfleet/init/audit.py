@@ -68,7 +68,8 @@ def _not_found(cluster: FoundCluster) -> Iterator[str]:
     """Yield a message for each reason why the cluster can have more nodes than were discovered."""
     yield from (error.message for error in cluster.silent)
     try:
-        check_one_cluster(cluster)
+        if not cluster.is_split:  # that is a finding
+            check_one_cluster(cluster)
     except UnreachableError:
         pass
     except TaskError as error:

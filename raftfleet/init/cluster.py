@@ -16,6 +16,7 @@ from .grouping import divide_into_clusters
 from .node import found_node, query_node
 from .proxies.endpoints import Proposal
 from .search import in_parallel, search, unreachable
+from .split import join_split_clusters, read_seeds
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -38,7 +39,8 @@ class FoundCluster(Record, frozen=True):
 
     ``without`` names the hosts on which no node runs. ``silent`` holds the connection error of each
     unreachable host, and ``searched`` has the connection to each other host. ``proposal`` holds the
-    client endpoints that proxies on those hosts provide.
+    client endpoints that proxies on those hosts provide. ``is_split`` is true if the nodes are
+    configured as one cluster, but run as several.
     """
 
     system: System
@@ -47,6 +49,7 @@ class FoundCluster(Record, frozen=True):
     silent: tuple[UnreachableError, ...] = ()
     searched: Mapping[str, Transport] = {}
     proposal: Proposal = Proposal()
+    is_split: bool = False
 
     def accesses(self) -> dict[str, tuple[NodeAccess, Transport]]:
         """Return (API connection, connection for shell commands) for each node, by node name."""
@@ -85,7 +88,7 @@ def find_clusters(
     Returns the clusters, and a message for each cluster whose discovery failed. If such failures
     leave no cluster to drill, the first error is raised instead. If the hosts set `raft_system`,
     only clusters of that product are returned. With ``partial``, a cluster is returned even if some
-    of its members were not found.
+    of its members were not found, or if it is split.
     """
     found = search(session, hosts)
     systems = list({system.name: system for system in found.systems.values()}.values())
@@ -100,10 +103,17 @@ def find_clusters(
         except RaftfleetError as error:
             errors.append((system.name, error))
             continue
-        for nodes in divide_into_clusters(system, every.nodes):
-            cluster = replace(every, nodes=tuple(nodes))
+        parts = configured = divide_into_clusters(system, every.nodes)
+        if len(parts) > 1:
+            seeds = read_seeds(session, system, group, every.nodes)
+            configured = join_split_clusters(system, parts, seeds)
+        for nodes in configured:
+            cluster = replace(every, nodes=tuple(nodes), is_split=nodes not in parts)
             try:
-                (_check_same_voters if partial else check_one_cluster)(cluster)
+                if not partial:
+                    check_one_cluster(cluster)
+                elif not cluster.is_split:
+                    _check_same_voters(cluster)
                 clusters.append(cluster)
             except RaftfleetError as error:
                 errors.append((system.name, error))
@@ -207,6 +217,11 @@ def _check_same_voters(cluster: FoundCluster) -> None:
 
 def check_one_cluster(cluster: FoundCluster) -> None:
     """Raise an error unless all nodes report the same voters and every voter was discovered."""
+    if cluster.is_split:
+        raise TaskError(
+            f"{', '.join(member.name for member in cluster.nodes)} are configured as one cluster, but run as several",
+            hint="run `raftfleet audit` with the same hosts for the fix. If they are meant to be separate, pass only the hosts of one cluster",
+        )
     _check_same_voters(cluster)
     known = {member.node.identity.id for member in cluster.nodes}
     voters = frozenset().union(*(member.voters for member in cluster.nodes))

@@ -383,6 +383,8 @@ class Audit(msgspec.Struct, frozen=True, kw_only=True):
         passed: The rules whose claim holds on every node to which they apply.
         claims: The outcome of each rule that applies. Releases before 1.3 did not store it.
         not_applicable: The rules whose subject the cluster does not have, such as zones.
+        refused_drills: The built-in drills that the findings refuse, or None if they were not
+            determined. Only `raftfleet audit` determines them, because that takes their dry runs.
     """
 
     facts: ClusterFacts
@@ -391,6 +393,14 @@ class Audit(msgspec.Struct, frozen=True, kw_only=True):
     passed: tuple[str, ...]
     claims: tuple[Claim, ...] = ()
     not_applicable: tuple[str, ...] = ()
+    refused_drills: tuple[str, ...] | None = None
+
+    @property
+    def refusing(self) -> list[AuditFinding]:
+        """The findings that refuse drills, unless a run ignores them."""
+        return [
+            finding for finding in self.findings if finding.refuses and not finding.is_permitted
+        ]
 
     @property
     def unchecked_in_scope(self) -> tuple[Unchecked, ...]:

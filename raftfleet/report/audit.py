@@ -39,6 +39,7 @@ __all__ = [
 _WIDEST: Final = 120
 _LABEL: Final = 10
 _LISTED: Final = 6
+_SEE_RESTARTS: Final = 'Before you restart a node, read "restarts" below'
 
 
 def _listed(names: Sequence[str]) -> str:
@@ -48,6 +49,16 @@ def _listed(names: Sequence[str]) -> str:
 
 def _label(finding: AuditFinding) -> str:
     return "accepted" if finding.accepted else finding.severity
+
+
+def _result(audit: Audit) -> str:
+    """Return the tally, with the drills that the findings refuse, or else with their faults."""
+    if drills := audit.refused_drills:
+        return f"{audit.tally}. These drills would be refused: {', '.join(drills)}"
+    actions = {event.action(f.nodes): None for f in audit.refusing for event in f.refuses}
+    if actions:
+        return f"{audit.tally}. Drills would be refused if they {', or '.join(actions)}"
+    return audit.tally
 
 
 def _title(finding: AuditFinding) -> str:
@@ -66,9 +77,7 @@ def finding_rows(finding: AuditFinding) -> list[tuple[str, str]]:
     """Return a finding's (label, text) rows for a report that prints `restart_advice` below them."""
     if not finding.restart_advice:
         return finding.details
-    # The reference precedes the steps, because a reader may carry them out while reading.
-    fix = f'FIRST read "restarts" below, because this fix can restart nodes. Steps: {finding.steps}'
-    return replace(finding, fix=fix).details
+    return replace(finding, fix=f"{finding.steps}. {_SEE_RESTARTS}").details
 
 
 def restart_advice(findings: Iterable[AuditFinding]) -> str:
@@ -138,7 +147,7 @@ def show_audit(terminal: Terminal, audit: Audit, *, verbose: bool = False) -> No
         _show_row(terminal, "passed", ", ".join(audit.passed), 0, "green")
     if verbose and audit.not_applicable:
         _show_row(terminal, "n/a", ", ".join(audit.not_applicable), 0, "dim")
-    _show_row(terminal, "result", audit.tally, 0, "bold")
+    _show_row(terminal, "result", _result(audit), 0, "bold")
 
 
 def markdown_lines(audit: Audit) -> Iterator[str]:
@@ -158,7 +167,7 @@ def audit_markdown(audits: Sequence[Audit]) -> str:
     lines = []
     for audit in audits:
         heading = f"### Audit of {escaped(audit.facts.cluster)} ({escaped(audit.facts.product)})"
-        lines += [heading, "", audit.tally, "", *markdown_lines(audit), ""]
+        lines += [heading, "", _result(audit), "", *markdown_lines(audit), ""]
     return "\n".join(lines)
 
 

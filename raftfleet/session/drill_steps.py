@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from raftfleet.cluster.inspection.watchdogs import HostResetError
 from raftfleet.cluster.membership.unlisted import compare_membership
 from raftfleet.drills.live_steps import LiveSteps
+from raftfleet.journal import no_successor
 from raftfleet.plan.dry_run import dry_run
 from raftfleet.plan.dry_run_cluster import is_predictable
 from raftfleet.preflight.privileges import unsupported_faults
@@ -74,6 +75,8 @@ class PlaybookSteps(LiveSteps):
             predict = self._dry_run(control.view)
             if not unsteady:
                 self._features.admit(control, self._playbook, predict)
+            elif not control.view.down and (advice := self._features.advice(control)):
+                unsteady = joined([unsteady, advice])
         return joined([unsteady, str(unlisted)]) if unsteady and unlisted else unsteady or ""
 
     def _dry_run(self, view: RaftView) -> Callable[[], DryRun]:
@@ -98,6 +101,10 @@ class PlaybookSteps(LiveSteps):
             return predict
         plan = predict()
         if plan.refused and (predictable or isinstance(plan.refused, HostResetError)):
+            state = session.recorder.cluster_state
+            if any(no_successor(state, node) for node in view.up):
+                hints = (self._features.advice(self._control), plan.refused.hint)
+                plan.refused.hint = "; ".join(filter(None, hints))
             raise plan.refused
         if predictable and plan.skipped and not any(action.harm for action in plan.actions):
             for reason in plan.inconclusive_reasons:

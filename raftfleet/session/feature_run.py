@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.errors import ExitCode
     from raftfleet.journal import Recorder
+    from raftfleet.journal.audit import Audit
     from raftfleet.plan.dry_run import DryRun
     from raftfleet.plan.dry_run_cluster import DryRunCluster
     from raftfleet.playbook import Playbook
@@ -104,6 +105,16 @@ class FeatureRun:
         ``predict`` returns the dry run of the playbook from the current cluster state.
         """
 
+    def would_refuse(self, audit: Audit, playbook: Playbook, predict: Callable[[], DryRun]) -> bool:
+        """Return whether `admit` would refuse a drill on the audited cluster. No host is contacted."""
+        del audit, playbook, predict
+        return False
+
+    def advice(self, control: Control) -> str:
+        """Return the cause and the fix for a cluster that is unhealthy or cannot fail over, or ""."""
+        del control
+        return ""
+
     def join(self, control: Control, drill: Declaration) -> Participant | None:
         """Return the feature's part in a drill that is about to start, if it has one."""
         del control, drill
@@ -137,6 +148,10 @@ class FeatureRuns(list[FeatureRun]):
         """Raise `TaskError` if a feature refuses the drill."""
         for feature in self:
             feature.admit(control, playbook, predict)
+
+    def advice(self, control: Control) -> str:
+        """Return the features' advice for a cluster that is unhealthy or cannot fail over, or ""."""
+        return ". ".join(filter(None, (feature.advice(control) for feature in self)))
 
     def join(self, control: Control, drill: Declaration) -> Participants:
         """Return the parts that the features take in a drill."""

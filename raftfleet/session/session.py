@@ -444,7 +444,7 @@ class Session:
         control.cluster.describe()
         control.look_at_reachable()
         compare_membership(control.cluster, self.fleet.command_to_add_hosts)
-        control.check_failover()
+        control.check_failover(lambda: self.features.advice(control))
         return self.recorder.cluster_state
 
     def refusals(self) -> list[RaftfleetError]:

@@ -87,7 +87,7 @@ def test_a_long_fix_is_printed_whole(
     assert "step step" not in findings_of(audit)["long"].short_fix
 
 
-def test_reports_print_the_restart_advice_once_and_each_fix_begins_with_a_reference(
+def test_reports_print_the_restart_advice_once_and_each_fix_refers_to_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     audit = audited(tmp_path, first=RESTARTS, second=RESTARTS, other={})
@@ -98,7 +98,7 @@ def test_reports_print_the_restart_advice_once_and_each_fix_begins_with_a_refere
         assert text.count("one by one") == text.count("Before you stop a node") == 1
         assert (
             text.partition("one by one")[0].count(
-                '"restarts" below, because this fix can restart nodes. Steps: set it'
+                'set it. Before you restart a node, read "restarts" below'
             )
             == 2
         )

@@ -43,6 +43,7 @@ def test_advice_and_refusals_agree_and_a_healthy_cluster_is_not_refused(product:
     for path in recordings_of(product):
         for finding in (f for result in replays_of(path) for f in result.audit.findings):
             assert not (finding.refuses and path.name == "healthy.json.xz"), finding
+            assert not (finding.critical and path.name == "healthy.json.xz"), finding
             assert (
                 permitted_despite(finding.fix.partition("How to restart")[0], finding.refuses) == []
             )
@@ -80,6 +81,8 @@ def test_every_fact_and_rule_is_tested(system: str) -> None:
     covered = {name for mark in marks for name in mark.args}
     # An audit does not read these facts. The contract fails if a drill cannot read them.
     covered |= {*DEFINITIONS, *EVIDENCE, "definitions_output"}
+    # tests/audit/test_causes.py tests these for all products.
+    covered |= {"cluster-split", "seeds_in_configuration", "dcs_path"}
     if not is_general:
         covered |= {name for name, fact in defined["facts"].items() if fact in ("none", "[]")}
         covered.add("peer_tls")  # tests/audit/test_peer_tls.py tests it for all products

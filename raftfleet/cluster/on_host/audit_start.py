@@ -44,8 +44,13 @@ def _network(pid: str, service: Service, request: dict[str, Any]) -> dict[str, A
         adopt_resolver(service, in_container=request["container"] or service.has_own_root)
         with suppress(OSError):  # root's groups could read more of the resolver's files
             os.setgroups(service.identity[2])
+    sockets = listeners()
     return {
-        "listening": sorted({port for _, port, _ in listeners()}),
+        "listening": sorted({port for _, port, _ in sockets}),
+        "bound": {
+            port: sorted({address for address, number, _ in sockets if number == port})
+            for port in {*request["peer_ports"], *(port for _, port, _ in targets)}
+        },
         "resets": firewall_resets(request["on_demand_ports"]),
         "probes": probe_all(targets, owner, request["timeout"], service.hosts_file)
         if targets

@@ -13,6 +13,7 @@ from raftfleet.drills.declaration import Declaration, with_limits
 from raftfleet.errors import UsageError, nearest_hint
 from raftfleet.journal.audit import Hazard, Trigger
 from raftfleet.journal.history_events import FaultsPermitted, RisksFound
+from raftfleet.plan.hazards import PlannedHazard
 from raftfleet.playbook.engine.interrupt import pause
 from raftfleet.project.audit_settings import accepted_findings, is_audit_enabled
 from raftfleet.project.cluster_variables import cluster_names
@@ -20,7 +21,7 @@ from raftfleet.project.unused_settings import warn_once
 from raftfleet.session.feature_run import FeatureRun
 
 from .events import DefectSuspected, RisksUnchecked
-from .hazards import can_stop_other_clusters, possible_events, predicted_hazards
+from .hazards import ANY_NODE, can_stop_other_clusters, possible_events, predicted_hazards
 from .refusal import refusal
 from .stop_watcher import StopWatcher
 
@@ -34,7 +35,6 @@ if TYPE_CHECKING:
     from raftfleet.journal.audit import AcceptedFinding, Audit, AuditFinding
     from raftfleet.journal.events import Event
     from raftfleet.plan.dry_run import DryRun
-    from raftfleet.plan.hazards import PlannedHazard
     from raftfleet.playbook import Playbook
     from raftfleet.session.feature_run import RunContext
 
@@ -92,9 +92,39 @@ class AuditRun(FeatureRun):
                 self._events.append(RisksFound(findings=(*risks,)))
         # The usual case needs no dry run.
         if findings or (len(self.run.fleet.clusters) > 1 and can_stop_other_clusters(playbook)):
-            self._refuse(findings, predicted_hazards(playbook, predict, control.cluster.names))
+            self._refuse(
+                control, findings, predicted_hazards(playbook, predict, control.cluster.names)
+            )
 
-    def _refuse(self, own: list[AuditFinding], hazards: Collection[PlannedHazard]) -> None:
+    def would_refuse(self, audit: Audit, playbook: Playbook, predict: Callable[[], DryRun]) -> bool:
+        """Return whether an audit's findings refuse a drill."""
+        findings = {"": self._not_ignored(audit) if is_audit_enabled(self.run.fleet) else []}
+        possible = [PlannedHazard(e, ANY_NODE) for e in possible_events(playbook, killable=False)]
+        return bool(
+            refusal(findings, possible)  # this saves most dry runs that cannot be refused
+            and refusal(findings, predicted_hazards(playbook, predict, audit.facts.nodes))
+        )
+
+    def advice(self, control: Control) -> str:
+        """Return the findings that rule out a failover, each with its fix."""
+        if not is_audit_enabled(self.run.fleet):
+            return ""
+        return "; ".join(
+            f"the audit reports {f.rule} on {', '.join(f.nodes)}: {f.observations[0]}. Fix: {f.fix}"
+            for f in self._complete_findings(control, "")
+            if {Hazard.FAILOVER, Hazard.NODE_LOSS} & {*f.refuses} and not f.is_permitted
+        )
+
+    def _complete_findings(self, control: Control, name: str) -> tuple[AuditFinding, ...]:
+        """Audit with all rules that can withhold a fix, so that each fix is that of a full audit."""
+        rules = self.run.audit_rules(control.system).only(lambda r: r.refuses or r.blocks_restarts)
+        with control.cluster.polling_slowly():
+            facts = collect(self._target(control, name), rules)
+        return evaluate(facts, replace(rules, is_subset=False)).findings
+
+    def _refuse(
+        self, control: Control, own: list[AuditFinding], hazards: Collection[PlannedHazard]
+    ) -> None:
         """Audit the other clusters that have hazards, and raise an error if any finding refuses."""
         findings = {"": own}
         names = {cluster.group: cluster.name for cluster in self.run.fleet.clusters}
@@ -103,6 +133,11 @@ class AuditRun(FeatureRun):
             refusing = self._refusing({h.event for h in hazards if h.cluster == name})
             other = self.run.related.control_named(name)
             findings[name] = self._not_ignored(self._audit(other, name, refusing))
+        for name, of_cluster in findings.items():
+            if refusal({name: [f for f in of_cluster if f.fix_restarts]}, hazards):
+                audited = self.run.related.control_named(name) if name else control
+                complete = {f.rule: f for f in self._complete_findings(audited, name)}
+                findings[name] = [complete.get(finding.rule, finding) for finding in of_cluster]
         if error := refusal(findings, hazards):
             raise error
 
@@ -168,12 +203,11 @@ class AuditRun(FeatureRun):
             warn_once(f"no finding is treated as accepted: {error}")
             return ()
 
-    def _audit(self, control: Control, name: str, only: Callable[[Rule], object]) -> Audit:
-        """Audit the cluster ``name``, or the cluster under test if that is ""."""
+    def _target(self, control: Control, name: str) -> Target:
         fleet, related = self.run.fleet, self.run.related
         variables = fleet.variables(next(iter(fleet.hosts.values())))
         limits = with_limits(Declaration("", ()), variables, *self.run.limits).budget
-        target = Target(
+        return Target(
             name=name or related.selected_name,
             cluster=control.cluster,
             topology=related.topology(),
@@ -181,6 +215,10 @@ class AuditRun(FeatureRun):
             accepted=self._accepted(name),
             pause=lambda seconds: pause(seconds, control.cluster.clock, self.run.signals.stop),
         )
+
+    def _audit(self, control: Control, name: str, only: Callable[[Rule], object]) -> Audit:
+        """Audit the cluster ``name``, or the cluster under test if that is ""."""
+        target = self._target(control, name)
         rules = self.run.audit_rules(control.system).only(only)
         if control.stopped:  # the quorum guard accounts for the nodes that this run has stopped
             rules = rules.only(lambda rule: not (rule.out_now or rule.transient))

@@ -11,6 +11,7 @@ facts:
   peer_addresses:
     about: The peer URLs in the member list.
     function: etcd.peer_addresses
+  seeds_in_configuration: Peers.seeds(Peers.at('peer', given_options['initial-cluster'] | default('') | regex_findall('=([^,]+)')))
   identities: Identities.literal(next_settings, 'name')
   start_requirements:
     about: The member's data, listeners and log files.
@@ -172,10 +173,14 @@ rules:
       the database has {{ database.size | human_readable }} of its quota of {{ database.quota | human_readable }},
       and {{ database.in_use | human_readable }} are in use
     consequence: when one member reaches its quota, the whole cluster raises the alarm NOSPACE and rejects writes
-    fix: >-
-      if much of the database is not in use, run `etcdctl defrag` on one member at a time, the leader last. It blocks the member until
-      it returns, and needs disk space for a copy of the database. Otherwise raise `quota-backend-bytes` on all members and restart
-      them. Each host needs enough memory and disk space for the new quota
+    causes:
+      fragmented:
+        when: database.in_use < database.quota / 2
+        fix: >-
+          run `etcdctl defrag` on one member at a time, the leader last. It blocks the member until it returns, and needs disk space for a
+          copy of the database
+        fix_restarts: false
+    fix: raise `quota-backend-bytes` on all members and restart them. Each host needs enough memory and disk space for the new quota
     fix_restarts: true
 
   quota-exceeded-after-restart:
@@ -237,6 +242,11 @@ rules:
     critical: loses_quorum
     evidence: "{{ item.path }} {{ 'is not writable for ' ~ user if item.exists else 'does not exist' }}"
     consequence: the member cannot rejoin after a crash, a restart or a reboot, because the cluster expects it to have its data
+    causes:
+      permissions:
+        when: item.exists
+        fix: keep the member running, and make {{ user }} the owner of {{ item.path }}, with write permission
+        fix_restarts: false
     fix: >-
       keep the member running. Set `data-dir` and `wal-dir` in {{ settings_source }} to the directories of the running process, and
       correct their owner. {% if keeps_quorum %}If the files were deleted, check that all members are healthy, and back up an
@@ -278,6 +288,7 @@ rules:
     fix: start the member. If it will never return, run `etcdctl member remove ID`. A removed member cannot rejoin with its data
     refuses:
       node-loss: connected_voters <= quorum
+    follows_from: [cluster-split]
 
   member-not-in-inventory:
     about: A connected voting member is missing from the inventory.
@@ -321,3 +332,11 @@ rules:
     consequence: after its next start, the copy appears under the other member's name. It keeps the member ID that is stored in its data
     fix: in the configuration of the copy, restore the name that `etcdctl member list` shows for its peer URL
     refuses: []
+    critical: false
+
+  cluster-split:
+    extends: true
+    fix: >-
+      {{ Replicas.split_precautions() }} stop it and rename its data directory. On the chosen part, remove the member if it is listed, and
+      run `etcdctl member add NAME --peer-urls URL`. Start the member with the printed settings and without `force-new-cluster`. A part
+      with one member accepts no writes until then

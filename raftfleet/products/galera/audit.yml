@@ -12,6 +12,10 @@ facts:
   peer_addresses:
     about: The hosts in `wsrep_cluster_address`, and the IST and SST addresses of the other nodes.
     function: galera.peer_addresses
+  own_cluster:
+    about: The history and the members of the node's primary component.
+    applies: running
+    value: state.history ~ ' ' ~ counters.wsrep_incoming_addresses.split(',') | sort | join(',') if state.role == 'peer' else none
   identities: {function: galera.identities}
   start_requirements:
     about: The server's data, socket, PID file, logs, encryption keys, provider, listeners, buffer pool and disk space.
@@ -282,9 +286,18 @@ rules:
     consequence: >-
       after a crash or restart, the node refuses to start because bootstrapping is not safe. If grastate.dat marks it as safe, it
       founds a second cluster that accepts writes
+    causes:
+      option:
+        when: bootstrap_setting is search('wsrep_new_cluster')
+        fix: remove `wsrep_new_cluster` from the option files. No restart is needed
+      unit:
+        when: bootstrap_setting is search('--wsrep-new-cluster')
+        fix: >-
+          remove `--wsrep-new-cluster` from the unit and its environment files, and run `systemctl daemon-reload`. If `systemctl
+          show-environment` has it, unset that variable. No restart is needed
     fix: >-
-      list all nodes in `wsrep_cluster_address` in the option files, and remove `wsrep_new_cluster` from them and from the unit. No
-      restart is needed. Do not use `SET GLOBAL wsrep_cluster_address`, which disconnects the node
+      list all nodes in `wsrep_cluster_address` in the option files. No restart is needed. Do not use `SET GLOBAL wsrep_cluster_address`,
+      which disconnects the node
     refuses: [restart]
     out_after_restart: true
 
@@ -311,6 +324,7 @@ rules:
       check that the cluster has at least three members, and that all nodes are Synced. On each node whose weight is not 1, run
       `SET GLOBAL wsrep_provider_options = 'pc.weight=1'`, and wait until `wsrep_cluster_weight` changes before the next node. Also
       remove `pc.weight` from the option files. If the plugin wsrep-provider rejects the statement, set `wsrep_provider_pc_weight`
+    follows_from: [cluster-split]
 
   weight-in-one-zone:
     about: One zone holds at least half of the cluster's weight. Without `raft_zone`, each `gmcast.segment` counts as a zone.
@@ -330,19 +344,35 @@ rules:
       spread the weight over at least three zones, so that no zone holds half of it. An arbitrator (garbd) is enough in the third.
       Add one member at a time, and wait until all nodes are Synced before you remove a member. A new node's state transfer slows or
       blocks its donor
+    follows_from: [cluster-split]
 
   node-not-synced:
-    about: A running node is outside the primary component, desynchronized, in a state transfer, or set to reject queries.
+    about: >-
+      A running node is outside the primary component, desynchronized, in a state transfer, or set to reject queries. That is critical if
+      the primary component could not lose another node.
     kind: placement
     when: node_state != 'Synced'
+    critical: node_state in ['non-Primary', 'Disconnected'] and voters | difference(voters_out) | length + galera_arbitrators | int <= 2
     evidence: the node is {{ node_state }}
     consequence: the node cannot take over the clients of a failed node, or serve as its donor
+    causes:
+      outside:
+        when: node_state in ['non-Primary', 'Disconnected']
+        fix: >-
+          find out from the node's log why it has left the primary component, and restore its connections. Do not bootstrap it while
+          another node is Primary
+      rejects:
+        when: node_state == 'set to reject queries'
+        fix: once the maintenance has ended, run `SET GLOBAL wsrep_reject_queries = NONE`
+      joining:
+        when: node_state is match('Join')
+        fix: wait until the node has received its state transfer and has caught up
     fix: >-
-      wait for a state transfer, a backup or a schema change to end. Only then turn `wsrep_desync` off, which can stall all writes
-      until the node has caught up, and reset `wsrep_reject_queries`. For a node outside the primary component, see its log. Do not
-      bootstrap it while another node is Primary
+      wait for a state transfer, a backup or a schema change to end. Only then turn `wsrep_desync` off, which can stall all writes until
+      the node has caught up
     refuses: [node-loss]
     transient: true
+    out_now: node_state in ['non-Primary', 'Disconnected']
 
   quorum-ignored:
     about: "`pc.ignore_sb` or `pc.ignore_quorum` lets a node accept writes without a quorum."
@@ -386,10 +416,16 @@ rules:
     for_each: sst_problems
     evidence: "{{ item }}"
     consequence: a state snapshot transfer to or from this node fails, so a node that needs a full copy cannot rejoin
+    causes:
+      program:
+        when: item is search('is not installed')
+        fix: install the missing program. Choose the server's version of MariaDB's packages, because a package upgrade restarts the server
+      privilege:
+        when: item is search('the privilege')
+        fix: grant the missing privileges on `*.*` to the user in `wsrep_sst_auth`, through one node
     fix: >-
-      install the method's programs on every node, in the server's version, because a package upgrade restarts the server. Correct
-      `wsrep_sst_auth` in the option files and with `SET GLOBAL`, and give its user the privileges that mariadb-backup needs. Do not
-      change that user's password, because the other nodes use it
+      correct `wsrep_sst_auth` in the option files and with `SET GLOBAL`, and check that its user exists and is not locked. Do not change
+      that user's password, because the other nodes use it
     refuses: [node-loss]
 
   single-sst-donor:
@@ -447,3 +483,9 @@ rules:
     fix: >-
       enlarge the file system, or delete old logs. Never delete files in the data directory by hand. Use `PURGE BINARY LOGS` only
       for logs that every replica and a verified backup have
+
+  cluster-split:
+    extends: true
+    fix: >-
+      {{ Replicas.split_precautions() }} stop it, list all nodes in its `wsrep_cluster_address`, and rename its grastate.dat. Start it
+      without `galera_new_cluster`, and wait until it is Synced. The state transfer replaces its data

@@ -159,11 +159,14 @@ rules:
     critical: true
     evidence: the topic {{ item.name }} has {{ item.replicas }} replicas and min.insync.replicas={{ item.min_in_sync }}
     consequence: while one broker is down, even for a restart, its partitions refuse writes with acks=all (NOT_ENOUGH_REPLICAS)
+    causes:
+      minimum:
+        when: item.replicas > 2
+        fix: lower the topic's `min.insync.replicas` to {{ item.replicas - 1 }} with `kafka-configs.sh`
     fix: >-
-      lower a `min.insync.replicas` of 3 or more to 2 with `kafka-configs.sh`. If the topic has two replicas, keep them and add a third
-      with `kafka-reassign-partitions.sh --execute --throttle RATE`. The added brokers need disk space for a full copy, and RATE has to
-      exceed the topic's write rate. Repeat the command with `--verify` until the reassignment is complete, which also removes the
-      throttle
+      keep the two replicas of the topic, and add a third with `kafka-reassign-partitions.sh --execute --throttle RATE`. The added brokers
+      need disk space for a full copy, and RATE has to exceed the topic's write rate. Repeat the command with `--verify` until the
+      reassignment is complete, which also removes the throttle
 
   topic-in-one-zone:
     about: The loss of one zone would leave a partition with fewer replicas than `min.insync.replicas`. Zones come from `raft_zone` or `broker.rack`.
@@ -287,3 +290,9 @@ rules:
     out_of_scope:
       when: not nodes | selectattr('deployed') | list and not nodes | selectattr('stored_membership') | list
       reason: no audited node is the active controller
+
+  cluster-split:
+    extends: true
+    fix: >-
+      {{ Replicas.split_precautions() }} stop it, rename its log directories, and configure the controllers of the chosen part. Format it
+      with that part's cluster ID and without `--standalone`, and start it

@@ -11,6 +11,10 @@ facts:
   peer_addresses:
     about: The addresses in `cluster.routes`, and that of a URL resolver.
     function: nats.peer_addresses
+  own_cluster:
+    about: The node's name if it is the meta leader, or runs without a cluster.
+    applies: running
+    value: node if stored_membership or not varz.cluster | default({}) else none
   identities: none if next_options | list | intersect(['n', 'name', 'server_name']) else Identities.literal(config, 'server_name')
   start_requirements:
     about: The files of the streams, the log and PID files, the JWTs and the listeners.
@@ -264,12 +268,19 @@ rules:
     evidence: the server has routes to {{ routed_servers }} of {{ cluster_size - 1 }} servers, and its configuration lists {{ seed_routes }}
     consequence: >-
       messages do not reach a server without a direct route, and a server that restarts while its only seed is down cannot join the cluster
+    causes:
+      not-connected:
+        when: seed_routes >= cluster_size
+        fix: >-
+          find the error of the missing route in the server's log. Check the cluster port, `cluster.name`, and the login and the
+          certificates of the routes
     fix: >-
       add the missing servers to `cluster.routes`, and check that their cluster ports are reachable. Reload one server at a time with
       SIGHUP. Leave the existing entries unchanged, because a reload closes the routes that were removed
     refuses:
       node-loss: routed_servers < cluster_size - 1
     transient: true
+    follows_from: [cluster-split]
 
   configuration-not-loaded:
     about: A configuration file was modified after the server last loaded it.
@@ -307,3 +318,9 @@ rules:
   invalid-configuration:
     extends: true
     out_of_scope: {when: config_error is none, reason: *no_file}
+
+  cluster-split:
+    extends: true
+    fix: >-
+      {{ Replicas.split_precautions() }} stop it, rename its `store_dir`, give it the `cluster.name` and the routes of the chosen part,
+      and start it

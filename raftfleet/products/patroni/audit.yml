@@ -11,6 +11,11 @@ facts:
     about: The REST API and PostgreSQL of each member, and the configured addresses of etcd or ZooKeeper.
     function: patroni.peer_addresses
   peer_tls: {function: patroni.peer_tls}
+  seeds_in_configuration:
+    about: The cluster's path in the DCS, at each address of the DCS.
+    value: Peers.seeds(Peers.at('DCS', dcs_endpoints, 2379)) | product([dcs_path]) | map('join', ' ') | list
+  dcs_path: >-
+    patroni_variables.PATRONI_NAMESPACE | default(local.namespace) | default('service') | trim('/') ~ '/' ~ status_page.patroni.scope
   identities: Identities.literal(dict(name=member_name), 'name')
   start_requirements:
     about: PostgreSQL's data, binaries, locales, socket directories and shared memory, and Patroni's listener, log and `pgpass`.
@@ -196,10 +201,10 @@ facts:
     needs: *superuser
     ask: {sql: {file: scripts/fixed_standbys.sql}}
     value: json
+  restores_wal: postgresql.recovery_conf.restore_command | default('', true) != ''
   retains_wal:
     about: Whether a replica that was down can get the WAL that it missed, from a replication slot or from the archive.
-    value: >-
-      postgresql.use_slots | default(true) | bool or postgresql.recovery_conf.restore_command | default('', true) != ''
+    value: postgresql.use_slots | default(true) | bool or restores_wal
   watchdog_mode: local.watchdog.mode | default('automatic') | string | lower
   watchdog_device:
     about: The watchdog device, or none if `watchdog.mode` is off.
@@ -370,6 +375,7 @@ rules:
       turns `hot_standby_feedback` on. {% endif %}Wait until this finding is gone before any switchover
     fix_restarts: items | selectattr('type', 'equalto', 'logical') | list
     refuses: [failover]
+    follows_from: [cluster-split]
 
   unlogged-tables:
     about: Unlogged tables hold data. They are not replicated.
@@ -437,11 +443,27 @@ rules:
     critical: true
     evidence: "{{ item.node }} {{ item.obstacle }}"
     consequence: if the primary's host fails, the cluster accepts no writes until that host returns
-    fix: >-
-      repair a replica's replication or watchdog. If a tag is the cause, choose a replica that is not delayed on purpose and can
-      carry the primary's load. Remove its tag `nofailover` or `nosync`, and reload its Patroni
+    causes:
+      tag:
+        when: item.obstacle is search('tagged')
+        fix: >-
+          choose a replica that is not delayed on purpose and can carry the primary's load. Remove its tag `nofailover` or raise its
+          `failover_priority`, and reload its Patroni
+      watchdog:
+        when: item.obstacle is search('watchdog')
+        fix: load a watchdog module on {{ item.node }}, and give the device to Patroni's user
+      lag:
+        when: item.obstacle is search('behind')
+        fix: >-
+          find out from PostgreSQL's log why {{ item.node }} is behind, and let it catch up. A higher `maximum_lag_on_failover` would let
+          a failover lose more writes
+      not-synchronous:
+        when: item.obstacle is search('synchronous')
+        fix: check that a replica streams directly from the primary. Remove its tag `nosync` if it has one, and reload its Patroni
+    fix: find the cause in the logs of Patroni and PostgreSQL on the replica that is down, and start it
     refuses: [failover]
     transient: true
+    follows_from: [cluster-split]
 
   no-spare-synchronous-standby:
     about: "`synchronous_standby_names` is set outside Patroni's synchronous mode, and commits need every standby that it lists."
@@ -462,12 +484,17 @@ rules:
     transient: true
 
   replica-not-streaming:
-    about: A replica is not receiving or not replaying the primary's WAL.
+    about: A replica is not receiving or not replaying the primary's WAL. That is critical if no replica receives it.
     kind: data
     # A delayed replica reconnects only after it has replayed the WAL that it has received.
     when: receiver not in ['primary', 'streaming'] and not (state.witness and receiver == 'not connected')
+    critical: nodes | selectattr('receiver', 'eq', 'not connected') | list | length == cluster_size - 1 and not restores_wal
     evidence: its WAL receiver is {{ receiver }}
     consequence: the replica falls behind. Its promotion would lose writes or take long, and Patroni refuses it above `maximum_lag_on_failover`
+    causes:
+      paused:
+        when: receiver is match('paused')
+        fix: unless the replay was paused on purpose, run `SELECT pg_wal_replay_resume()` on the replica
     fix: >-
       find the cause in PostgreSQL's log on the replica. `patronictl reinit` is the last resort, because it deletes the replica's
       data. First verify that the primary accepts writes and has all the data, and keep a copy of the replica's data directory.
@@ -484,6 +511,12 @@ rules:
       {{ 'watchdog.mode is off' if not watchdog_device
       else watchdog_device.path ~ (' is not writable for ' ~ user if watchdog_device.exists else ' does not exist') }}
     consequence: if only Patroni hangs, PostgreSQL keeps accepting writes after a replica is promoted, and those writes are lost
+    causes:
+      permissions:
+        when: watchdog_device and watchdog_device.exists
+        fix: >-
+          give {{ watchdog_device.path }} to {{ user }}, also in a udev rule, and restart Patroni. From then on, the primary's host is
+          reset with all its services if Patroni hangs or is killed
     fix: >-
       load a watchdog module such as softdog, give the device to Patroni's user, set `watchdog.mode` to `automatic`, and restart
       Patroni. From then on, the primary's host is reset with all its services if Patroni hangs or is killed
@@ -532,10 +565,25 @@ rules:
     evidence: "archive_command: {{ item }}"
     consequence: >-
       archiving fails while this node is the primary. Point-in-time recovery ends there, and WAL accumulates until the disk is full
-    fix: >-
-      install the program on every node, and mount the same archive on all of them. Do not create a local directory in place of a
-      missing mount, because a failover would then split the archive between hosts.
-      If the node's unit restricts the path, add it to `ReadWritePaths=`, which takes effect at the next start
+    causes:
+      unit:
+        when: item is match('the node cannot')
+        fix: >-
+          add the directory to `ReadWritePaths=` in a drop-in of the node's unit, or remove the setting that restricts it, and run
+          `systemctl daemon-reload`. Then restart the node
+        fix_restarts: true
+      empty:
+        when: item is match('it is empty')
+        fix: set `archive_command` with `patronictl edit-config`, and remove local overrides
+      permissions:
+        when: item is search('is not (writable|executable)$')
+        fix: correct the owner or the mode for PostgreSQL's user. For a directory, first check that the archive is mounted there
+      directory:
+        when: item is match('the directory')
+        fix: >-
+          mount the same archive on every node. Do not create a local directory in place of a missing mount, because a failover would then
+          split the archive between hosts
+    fix: install the program on every node
 
   archiving-fails:
     about: WAL files are waiting to be archived, and the archiver is failing.
@@ -564,21 +612,31 @@ rules:
 
   script-unusable:
     about: >-
-      The program of a callback, `pre_promote`, `before_stop`, `restore_command` or a method in `create_replica_methods` is missing
-      or not executable.
+      The program of a callback, `pre_promote`, `before_stop`, `restore_command` or a method in `create_replica_methods` is missing or not
+      executable. That is critical if `pre_promote` would fail on every failover candidate.
     kind: role
     for_each: unusable | rejectattr(0, 'in', ['archive_command', 'use_pg_rewind'])
     item: item[0]
+    critical: Patroni.no_promotion(nodes | selectattr('promotable') | map(attribute='unusable'))
     evidence: "{{ item[0] }}: {{ item[1] }}"
     consequence: >-
       the script fails when the node changes its role. A failed `pre_promote` cancels the promotion, and a failed callback
       can leave a virtual address or a proxy on the old primary
+    causes:
+      unit:
+        when: item[1] is match('the node cannot')
+        fix: move the program to a directory that the node's unit does not restrict, configure the new path, and reload Patroni
+      mode:
+        when: item[1] is search('not executable$')
+        fix: make the program executable for Patroni's user
     fix: install the program on every node, and make it executable for Patroni's user
     refuses:
       failover: items | selectattr(0, 'match', 'pre_promote|on_(start|stop|restart|role_change)') | list
 
   missing-library:
-    about: A node does not have the library of an installed extension, or the output plugin of a logical slot.
+    about: >-
+      A node does not have the library of an installed extension, or the output plugin of a logical slot. That is critical on a failover
+      candidate if the primary has the library.
     kind: role
     out_of_scope:
       when: needed_libraries is none
@@ -586,8 +644,13 @@ rules:
     for_each: needed_libraries
     item: item.path | basename
     when: not item.readable
+    critical: promotable and nodes | selectattr('leader') | rejectattr('node', 'in', affected) | list
     evidence: "{{ item.path }} {{ 'is not readable' if item.exists else 'does not exist' }}"
     consequence: queries and logical replication that use the library fail while this node is the primary
+    causes:
+      permissions:
+        when: item.exists
+        fix: make {{ item.path }} readable for PostgreSQL's user
     fix: >-
       install the version of the extension's package that the other nodes have. Check that the package manager does not also upgrade
       PostgreSQL
@@ -600,8 +663,12 @@ rules:
     when: rewind_problem
     evidence: "{{ rewind_problem }}"
     consequence: after a crash and a failover, the former primary does not rejoin until someone runs `patronictl reinit`
+    causes:
+      program:
+        when: rewind_problem is search('(not exist|not executable|not installed)$|^the node cannot')
+        fix: install pg_rewind of the server's version in `bin_dir`, and make it executable for Patroni's user
     fix: >-
-      install pg_rewind, and run `patronictl edit-config -s postgresql.use_pg_rewind=true -p full_page_writes=on`.
+      run `patronictl edit-config -s postgresql.use_pg_rewind=true -p full_page_writes=on`.
       {% if 'wal_log_hints' in rewind_problem %}Also turn `wal_log_hints` on, which needs a restart. {% endif %}A former primary
       then discards the writes that no replica received. Accept the finding instead if you want to recover such writes by hand
     fix_restarts: "'wal_log_hints' in rewind_problem"
@@ -609,16 +676,32 @@ rules:
 
   peer-login-fails:
     about: >-
-      A node cannot log in to another member with its credentials for replication or for pg_rewind. The audit tries these logins,
-      so it also covers pg_hba.conf, `listen` and firewalls.
+      A node cannot log in to another member with its credentials for replication or for pg_rewind. The audit tries these logins, so it
+      also covers pg_hba.conf, `listen` and firewalls. That is critical if no replica could replicate after a restart.
     kind: role
     for_each: refused_logins
     item: item[0] ~ ' on ' ~ item[1]
+    critical: Patroni.no_replication(nodes | rejectattr('leader') | map(attribute='refused_logins'), cluster_size)
     evidence: "the {{ item[0] }} login to {{ item[1] }} fails: {{ item[2] }}"
     consequence: if that member becomes the primary, this node cannot replicate from it or cannot rejoin after a crash
+    causes:
+      pg-hba:
+        when: item[2] is search('pg_hba')
+        fix: add an entry for this role and address to the existing `pg_hba` of every member, and reload Patroni
+      password:
+        when: item[2] is search('password')
+        fix: >-
+          check that the role exists and has not expired. Correct `postgresql.authentication` on this node, and reload Patroni. Do not
+          change the role's password, because the other members use it
+      role:
+        when: item[2] is search('permitted to log in|permission denied|must be superuser')
+        fix: on the primary, give the role the attribute or the privilege that the error names
+      network:
+        when: item[2] is search('Connection refused|timeout|No route')
+        fix: check `postgresql.listen` and `postgresql.connect_address` of {{ item[1] }}, and the firewalls on the way to it
     fix: >-
-      correct `postgresql.authentication` on this node, or add an entry for this role and address to the existing `pg_hba` of every
-      member. Then reload Patroni. Do not change the role's password, because the other members use it
+      correct the cause that the error names, such as a TLS setting in `postgresql.authentication`, and reload Patroni. Do not change the
+      role's password, because the other members use it
     refuses:
       failover: &cannot_replicate items | selectattr(0, 'equalto', 'replication') | list
       restart: *cannot_replicate
@@ -700,3 +783,9 @@ rules:
     fix: >-
       enlarge the file system, or delete old logs. Never delete files in pg_wal. If it is large, look for an inactive replication
       slot or a failing `archive_command`
+
+  cluster-split:
+    extends: true
+    fix: >-
+      {{ Replicas.split_precautions() }} stop Patroni, replicas first, and rename its data directory. Give it the `scope`, the `namespace`
+      and the DCS section of the chosen part, and start it. If the DCS itself is split, repair that first

@@ -11,6 +11,9 @@ facts:
     about: The ports of epmd and of the Erlang distribution, at the hosts in the other nodes' names.
     function: rabbitmq.peer_addresses
   peer_tls: Tls.not_compared(arguments | select('match', 'inet6?_tls$') | list)
+  seeds_in_configuration: >-
+    config | dictsort | selectattr(0, 'match', 'cluster_formation.(classic_config.nodes|dns.hostname)') | map('last') | reject('search',
+    'localhost') | list
   identities: {applies: running, function: rabbitmq.identities}
   start_requirements:
     about: The node's cookie, data, definitions, listeners and host name.
@@ -207,6 +210,10 @@ rules:
       {% else %}needs {{ item.members | length // 2 + 1 }} of its {{ item.members | length }} members, and runs on
       {{ item.online | join(', ') or 'no node' }}{% endif %}
     consequence: while one of those nodes is down, it accepts and delivers no messages
+    causes:
+      members-down:
+        when: item.members | length > 2
+        fix: start the members on {{ item.members | difference(item.online) | sort | join(', ') }}, and wait until they have caught up
     fix: >-
       start the members that are down. If it has fewer than three, add one at a time on a node with enough disk space for a full copy. For
       a queue, run `rabbitmq-queues add_member --vhost VHOST QUEUE NODE`, and wait until
@@ -225,6 +232,7 @@ rules:
     item: Rabbitmq.queue_name(item)
     when: 2 * Rabbitmq.most_in_one_zone(item.members, nodes | items2dict('erlang_node', 'declared_zone')) >= item.members | length
     nodes: nodes | selectattr('erlang_node', 'in', items | map(attribute='members') | flatten) | map(attribute='node')
+    critical: true
     evidence: >-
       the members of {{ Rabbitmq.queue_name(item) }}
       {%- if item.count > 1 %} and {{ item.count - 1 }} more{% endif %} are {{ item.members | join(', ') }}
@@ -253,6 +261,17 @@ rules:
     critical: true
     evidence: the node has a {{ broker.alarms | join(' and a ') }} alarm
     consequence: all nodes block their publishers until the alarm clears
+    causes:
+      disk:
+        when: broker.alarms == ['disk']
+        fix: >-
+          add disk space, or let consumers work off the backlog. Delete no files in the data directory. If the limit was set by mistake,
+          correct it in rabbitmq.conf and with `rabbitmqctl set_disk_free_limit`
+      memory:
+        when: broker.alarms == ['memory']
+        fix: >-
+          add memory, or let consumers work off the backlog. If the limit was set by mistake, correct it in rabbitmq.conf and with
+          `rabbitmqctl set_vm_memory_high_watermark`
     fix: >-
       let consumers work off the backlog, or add memory or disk space. Delete no files in the data directory. If a limit was set by
       mistake, correct it in rabbitmq.conf and with `rabbitmqctl set_disk_free_limit` or `set_vm_memory_high_watermark`
@@ -266,7 +285,11 @@ rules:
       the node uses {{ broker.memory_used | human_readable }} of memory, and its limit is {{ broker.memory_limit | human_readable }}
       {%- else %}{{ broker.disk_free | human_readable }} of disk space are free, and the limit is {{ broker.disk_limit | human_readable }}{% endif %}
     consequence: the connections and the backlog of a failed node can raise an alarm here, which blocks the publishers of all nodes
-    fix: add memory or disk space, or let consumers work off the backlog
+    causes:
+      memory:
+        when: Rabbitmq.is_low_on_memory(broker)
+        fix: add memory, or let consumers work off the backlog
+    fix: add disk space, or let consumers work off the backlog
 
   disk-free-limit:
     about: "`disk_free_limit` is below both 2 GB and the memory limit. The default of 50 MB is meant for development."
@@ -316,6 +339,10 @@ rules:
     critical: loses_quorum
     evidence: "{{ broker.cookie_path }} {{ broker.start_problem }}"
     consequence: the node cannot start again, or cannot rejoin the cluster, after a crash, a restart or a reboot
+    causes:
+      mode:
+        when: broker.start_problem is match('is accessible')
+        fix: run `chmod 400 {{ broker.cookie_path | quote }}`. That needs no restart
     fix: restore the cookie of the running nodes in that file, owned by the node's user and with mode 400. That needs no restart
     refuses: [restart]
     out_after_restart: true
@@ -360,3 +387,9 @@ rules:
     extends: true
     fix: >-
       keep the node running, and restore the setting, file, plugin or host name with which it started
+
+  cluster-split:
+    extends: true
+    fix: >-
+      {{ Replicas.split_precautions() }} check that it has the same Erlang cookie, and run `rabbitmqctl stop_app`, `rabbitmqctl
+      join_cluster NODE` and `rabbitmqctl start_app` on it. That deletes its queues and definitions

@@ -13,6 +13,7 @@ facts:
       Redis.with_source(Redis.peer_addresses(other_sentinels, 'Sentinel', 'sentinel') + Redis.sentinel_addresses(text, redis_sentinel_name),
         text, version)
   peer_tls: Tls.not_compared(config['tls-replication'] | default('') == 'yes')
+  seeds_in_configuration: Peers.seeds([dict(host=monitored.ip, port=monitored.port)])
   identities: {function: redis.sentinel_identities}
   start_requirements:
     about: The working directory, the scripts, the log file, the socket and the addresses in `bind`.
@@ -84,10 +85,15 @@ rules:
     when: not item.writable
     evidence: "{{ item.path }} is not writable for {{ user }}"
     consequence: the Sentinel cannot record a failover, and monitors the former master after its next restart
+    causes:
+      unit:
+        when: unit_access.get(item.path)
+        fix: >-
+          add the directory to `ReadWritePaths=` in a drop-in of the node's unit, or remove the setting that restricts it, and run
+          `systemctl daemon-reload`. Then restart the node
     fix: >-
       make the directory writable for {{ user }} if it contains only Redis's files, and run `SENTINEL FLUSHCONFIG`. Otherwise move the
-      file to a directory of its own, check that it names the current master, and restart the Sentinel with it.
-      If the node's unit restricts the path, add it to `ReadWritePaths=`, which takes effect at the next start
+      file to a directory of its own, check that it names the current master, and restart the Sentinel with it
     fix_restarts: true
 
   # --- the fixes of general rules ----------------------------------------------------------------------------------------
@@ -116,3 +122,26 @@ rules:
     fix: >-
       keep the Sentinel running, and copy its file. Run `SENTINEL FLUSHCONFIG` to write the running values, and correct the lines that
       remain, also in included files
+
+  cluster-split:
+    extends: true
+    evidence: >-
+      the Sentinels run as {{ separate_clusters | length }} separate sets that do not count each other. {{
+      Identities.describe_shared(nodes, 'identities') }}
+    consequence: if the master fails, either no set has a quorum for a failover, or each set promotes a replica of its own
+    causes:
+      copied-id:
+        when: Identities.shared_by_nodes(nodes, 'identities')
+        fix: >-
+          while the master is up, do this for one of the Sentinels with that ID at a time: stop it, delete the lines `sentinel myid` and
+          `sentinel known-sentinel` from its file, and start it. It then creates an ID of its own. Also remove those lines from the image
+          or template
+    fix: >-
+      check that all Sentinels monitor the same master under the same name, are permitted to use its Pub/Sub channel `__sentinel__:hello`,
+      and can connect and log in to each other
+
+  duplicate-identity:
+    extends: true
+    fix: >-
+      if `SENTINEL MYID` differs between the running Sentinels, run `SENTINEL FLUSHCONFIG` on each. Otherwise stop one copy at a time
+      while the master is up, delete the line `sentinel myid` from its file, and start it

@@ -11,6 +11,7 @@ facts:
   peer_addresses:
     about: The master and the replicas, at the addresses that the Sentinels report.
     value: Redis.with_source(Redis.peer_addresses(sentinel_words, 'replication', 'master|slave'), text, version)
+  seeds_in_configuration: Peers.seeds(Peers.at('master', [next_config.replicaof | default('') | replace(' ', ':')]))
   identities: {function: redis.identities}
   start_requirements:
     about: The snapshot or the append-only files, the ACL file, the modules, the locale, the log file, the socket and the addresses in `bind`.
@@ -134,6 +135,10 @@ facts:
     applies: next_start_is_known
     value: next_config.appendonly | default('no') | lower == 'yes'
   persistence_errors: {function: redis.persistence_errors}
+  refuses_writes:
+    about: Whether a failed write to disk makes the server refuse writes as the master.
+    applies: persistence_errors
+    function: redis.refuses_writes
   memory: {function: redis.memory}
 
   # --- logins ----------------------------------------------------------------------------------------------------------
@@ -373,21 +378,48 @@ rules:
     refuses: [quick-restart, restart-all]
 
   persistence-fails:
-    about: The last snapshot, AOF write or AOF rewrite has failed.
+    about: The last snapshot, AOF write or AOF rewrite has failed. That is critical if the master refuses writes because of it.
     kind: data
     for_each: persistence_errors
+    critical: leader and refuses_writes
     evidence: "{{ item }} is err"
     consequence: the files on disk are out of date. By default, a server refuses writes while it cannot save or append
+    causes:
+      permissions:
+        when: data_paths | selectattr('exists') | rejectattr('writable') | list
+        fix: >-
+          keep the server running, and make its data directory writable for {{ user }}. Then run `BGSAVE`, or `BGREWRITEAOF` if a rewrite
+          has failed
+      full-disk:
+        when: disks | selectattr('free', 'lt', memory.used) | list
+        fix: keep the server running, and enlarge the file system of its data directory, which has no room for a copy of the data
     fix: keep the server running, and find the cause in its log. Common causes are a full disk, permissions and a fork that fails
     refuses: [restart]
 
   failover-unavailable:
-    about: Too few Sentinels are running to authorize a failover.
+    about: Too few Sentinels are running and connected to each other to authorize a failover.
     kind: placement
     when: state.no_failover and not nodes | rejectattr('state.no_failover') | list
     critical: true
     evidence: "{{ state.no_failover }}"
     consequence: if the master's host fails, no replica is promoted
+    causes:
+      undiscovered: &undiscovered
+        when: sentinel.up == sentinel.knows and sentinel.knows < nodes | selectattr('has_sentinel') | list | length
+        fix: >-
+          the Sentinels are running, but have not discovered each other. Check that each has its own `sentinel myid`, monitors the same
+          master, and is permitted to use its Pub/Sub channel `__sentinel__:hello`
+      quorum:
+        when: sentinel.up == sentinel.knows
+        fix: >-
+          the quorum is {{ sentinel.quorum }}, but the Sentinel has discovered only {{ sentinel.knows - 1 }} others. Run at least three
+          Sentinels, each with its own `sentinel myid`, and set a majority of them with `SENTINEL SET {{ redis_sentinel_name }} quorum
+          NUMBER` on each
+      disconnected:
+        when: sentinel.knows <= nodes | selectattr('has_sentinel') | list | length
+        fix: >-
+          the Sentinels are running, but cannot connect to each other. Check the firewalls, their `bind` and `sentinel announce-ip`, and
+          their passwords
     fix: >-
       start the Sentinels. If some will never return, run `SENTINEL RESET {{ redis_sentinel_name }}` on one Sentinel at a time, 30 s
       apart. Do that only while the master is up, because a reset also discards the list of replicas
@@ -408,10 +440,20 @@ rules:
       {{ sentinel.up }} of {{ sentinel.knows }} Sentinels are up, and a failover needs {{ sentinels_needed }} (quorum {{ sentinel.quorum }}).
       {{ Redis.shared_hosts(nodes | selectattr('has_sentinel'), 'declared_zone') }}
     consequence: after the loss of that host or zone, no replica can be promoted
+    causes:
+      quorum:
+        when: sentinel.up == sentinel.knows and sentinel.quorum > sentinel.knows // 2 + 1
+        fix: run `SENTINEL SET {{ redis_sentinel_name }} quorum {{ sentinel.knows // 2 + 1 }}` on every Sentinel
+      absent:
+        when: sentinel.up < sentinel.knows
+        fix: >-
+          start or reconnect the Sentinels that are down. To remove those that no longer exist, run `SENTINEL RESET {{ redis_sentinel_name
+          }}` on one Sentinel at a time, 30 s apart. Do that only while the master is up, because a reset also discards the list of
+          replicas
+      undiscovered: *undiscovered
     fix: >-
-      run at least three Sentinels on separate hosts and zones, with a majority as their quorum. Add one Sentinel at a time, 30 s
-      apart, before you stop any. To remove Sentinels that no longer exist, run `SENTINEL RESET {{ redis_sentinel_name }}` on one
-      Sentinel at a time, 30 s apart. Do that only while the master is up, because a reset also discards the list of replicas
+      run at least three Sentinels on separate hosts and zones, with a majority as their quorum. Add one Sentinel at a time, 30 s apart,
+      before you stop any
 
   replica-not-promotable:
     about: The Sentinels would not promote a replica. That is critical if no other replica is left.
@@ -421,13 +463,23 @@ rules:
     critical: affected | length >= cluster_size - 1
     evidence: "{{ promotion_obstacle }}"
     consequence: if the master fails, this server cannot replace it
-    fix: >-
-      check that the server's `bind` address and password let the Sentinels connect. If it is suitable as a master, give it a
-      `replica-priority` above 0 with `CONFIG SET`, and run `CONFIG REWRITE`. If it is not a replica, first copy any keys that only
-      this server has to the master, and verify the copy. `REPLICAOF` replaces all its data
+    causes:
+      not-a-replica: &not_a_replica
+        when: promotion_obstacle == 'it is not a replica'
+        fix: >-
+          first copy any keys that only this server has to the master, and verify the copy. Then make it a replica with `REPLICAOF`, which
+          replaces all its data, and run `CONFIG REWRITE`
+      priority:
+        when: priority == 0
+        fix: if the server is suitable as a master, give it a `replica-priority` above 0 with `CONFIG SET`, and run `CONFIG REWRITE`
+      disconnected:
+        when: not replicates
+        fix: restore its replication, as the finding replication-down describes
+    fix: check that the server's `bind` address and password let the Sentinels connect, and that they monitor its master
     refuses:
       failover: affected | length >= cluster_size - 1
     transient: true
+    follows_from: [cluster-split]
 
   promotion-command-unavailable:
     about: >-
@@ -449,21 +501,39 @@ rules:
     refuses: [failover]
 
   replication-down:
-    about: A replica is not connected to the master.
+    about: A replica is not connected to the master. That is critical if no replica is.
     kind: data
     when: not replicates
+    critical: affected | length >= cluster_size - 1
     evidence: the server is not replicating from the master
     consequence: the server has old data, and a failover to it loses the writes since then
-    fix: find the cause in the server's log. Check `masterauth`, and the master's `client-output-buffer-limit` for replicas
+    causes:
+      not-a-replica: *not_a_replica
+      login:
+        when: replication_login_error
+        fix: correct the login, as the finding replication-login describes
+    fix: find the cause in the server's log. Check the connection to the master, and the master's `client-output-buffer-limit` for replicas
     refuses: [failover]
     transient: true
 
   replication-login:
-    about: A server's `masteruser` and `masterauth` would not be accepted. The master needs them too, after a failover.
+    about: >-
+      A server's `masteruser` and `masterauth` would not be accepted. The master needs them too, after a failover. That is critical if it
+      affects all replicas.
     kind: role
     when: replication_login_error
+    critical: nodes | rejectattr('leader') | selectattr('node', 'in', affected) | list | length == cluster_size - 1 > 0
     evidence: "{{ replication_login_error }}"
     consequence: as a replica, this server cannot synchronize. A former master does not rejoin after a failover
+    causes:
+      no-password:
+        when: replication_login_error is search('have no password')
+        fix: run `CONFIG SET masterauth ""` and `CONFIG REWRITE`
+      permission:
+        when: replication_login_error is search('PSYNC')
+        fix: >-
+          give that user `+psync +replconf +ping` with `ACL SETUSER` on every server. Then run `ACL SAVE` if the server has an `aclfile`,
+          and otherwise `CONFIG REWRITE`
     fix: >-
       check with `AUTH` that the master accepts the login for replication. Then set it as `masteruser` and `masterauth` on every
       server with `CONFIG SET`, and run `CONFIG REWRITE`
@@ -504,7 +574,9 @@ rules:
     refuses: [restart]
 
   configuration-not-rewritable:
-    about: A server cannot rewrite its configuration file, in which the Sentinels record its role.
+    about: >-
+      A server cannot rewrite its configuration file, in which the Sentinels record its role. That is critical if the server could be
+      promoted, and its next start would make it a replica again.
     kind: role
     triggered_by: failover
     triggered_action: >-
@@ -514,25 +586,36 @@ rules:
     for_each: rewritten_paths or [dict(path='', writable=false)]
     item: item.path
     when: not item.writable
+    critical: next_settings and next_settings.get('replicaof') and priority > 0
     evidence: "{{ item.path ~ ' is not writable for ' ~ user if item.path else 'the server was started without a configuration file' }}"
     consequence: >-
       after a failover and a restart, the server returns in its former role. If the new master returns as a replica, there is no
       master until the Sentinels correct that
+    causes:
+      unit:
+        when: unit_access.get(item.path)
+        fix: >-
+          add the directory to `ReadWritePaths=` in a drop-in of the node's unit, or remove the setting that restricts it, and run
+          `systemctl daemon-reload`. Then restart the node
     fix: >-
       {% if rewritten_paths %}make the directory writable for {{ user }} if it contains only Redis's files. That needs no restart.
-      If the node's unit restricts the path, add it to `ReadWritePaths=`, which takes effect at the next start.
       If the directory has other files, {% endif %}write the running settings to a file in a directory of its own that {{ user }} can write to, and restart
       the server with that file{% if supervisor in ['container', 'pod'] %}. Mount the directory and not the file, and give the new
       container the same data volume and no `--replicaof`{% endif %}
     fix_restarts: true
 
   sentinel-configuration-not-writable:
-    about: A Sentinel on a server's host cannot write its configuration file or the directory of that file.
+    about: >-
+      A Sentinel on a server's host cannot write its configuration file or the directory of that file. That is critical if too few
+      Sentinels could start again.
     kind: restart
     applies: sentinel_paths is not none
     for_each: sentinel_paths
     item: item.path
     when: not item.writable
+    critical: >-
+      sentinel.up - nodes | selectattr('sentinel_paths') | rejectattr('sentinel_paths.0.writable') | list | length < sentinels_needed <=
+      sentinel.up
     evidence: "{{ item.path }} is not writable for {{ user }}"
     consequence: the Sentinel cannot record a failover, and it refuses to start with a read-only file
     fix: >-
@@ -542,21 +625,33 @@ rules:
     refuses: [reboot]
 
   sentinel-does-not-return:
-    about: A Sentinel on a server's host does not start at boot, or is not restarted after a crash.
+    about: >-
+      A Sentinel on a server's host does not start at boot, or is not restarted after a crash. That is critical if rebooting each host in
+      turn would leave too few Sentinels.
     kind: return
     applies: local_sentinel
     for_each: Redis.unit_weaknesses(local_sentinel)
+    critical: sentinel.up - Redis.not_at_boot(nodes | map(attribute='local_sentinel')) < sentinels_needed <= sentinel.up
     evidence: "{{ item }}"
     consequence: the Sentinel stays down until someone starts it, and without a majority of Sentinels there is no failover
+    causes:
+      boot:
+        when: item is search('at boot$')
+        fix: run `systemctl enable {{ local_sentinel.unit }}`. The unit has to be unmasked, and needs `WantedBy=multi-user.target`
+      crash:
+        when: local_sentinel.unit
+        fix: set `Restart=always` in a drop-in of {{ local_sentinel.unit }}, and run `systemctl daemon-reload`
     fix: >-
-      run the Sentinel in an enabled unit with `Restart=always`. An existing unit needs only `systemctl daemon-reload`. Otherwise move
-      one Sentinel at a time, with its configuration file, and wait until `SENTINEL CKQUORUM {{ redis_sentinel_name }}` counts it
-      again
+      move one Sentinel at a time, with its configuration file, into an enabled unit with `Restart=always`. Wait until `SENTINEL CKQUORUM
+      {{ redis_sentinel_name }}` counts it again
 
   sentinel-monitors-loopback:
-    about: A Sentinel monitors the master at a loopback address, as in the packaged configuration.
+    about: >-
+      A Sentinel monitors the master at a loopback address, as in the packaged configuration. That is critical if it affects the Sentinels
+      of most hosts.
     kind: setting
     when: sentinel.master is match('127[.]|::1$|localhost$') and address is not match('127[.]|::1$|localhost$')
+    critical: nodes | map(attribute='machine') | unique | length > 1 and 2 * affected | length > cluster_size
     evidence: the Sentinel monitors {{ redis_sentinel_name }} at {{ sentinel.master }}
     consequence: clients on other hosts are directed to themselves, and the Sentinels cannot agree that the master is down
     fix: >-
@@ -677,3 +772,9 @@ rules:
       stop that server, and wait until the Sentinels report another server as master. Rename its snapshot and its append-only files.
       Set `replicaof` to that master and `replica-read-only yes` in its configuration, and start it. It then gets a full
       synchronization. Repeat the audit{% endif %}
+
+  cluster-split:
+    extends: true
+    fix: >-
+      {{ Replicas.split_precautions() }} make its Sentinel monitor the chosen master, and run `REPLICAOF HOST PORT` and `CONFIG REWRITE`
+      on the server. That replaces its data

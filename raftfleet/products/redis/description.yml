@@ -161,7 +161,7 @@ status:
   sees: sentinel.answer | regex_findall('name\s+\S+\s+(\S+)[^*]+flags\s+\S+\s+slave\s')
   no_failover: >-
     'no Sentinel answers: start them' if sentinel.answer is undefined
-    else 'too few Sentinels are up (' ~ quorum.answer.split()[1] ~ '): start the others' if quorum.answer is match('-NOQUORUM')
+    else 'too few Sentinels are up and connected (' ~ quorum.answer.split()[1] ~ ')' if quorum.answer is match('-NOQUORUM')
     else none
   # Sentinels do not promote a replica that was disconnected from the master long before the failover.
   cannot_lead: >-

@@ -16,6 +16,10 @@ facts:
     about: The addresses in `meta_addrs`.
     function: robustmq.peer_addresses
   peer_tls: none    # its gRPC connections have no TLS
+  own_cluster:
+    about: The voters of a leader. A deposed leader that has not stepped down reports the same voters as its successor.
+    applies: running
+    value: membership | join(',') if leader else none
   identities: Identities.literal(valid_settings or {}, 'broker_id')
   start_requirements:
     about: The files of RocksDB, the log directory, and the TCP ports of the node's roles.
@@ -92,7 +96,7 @@ rules:
     when: nodes | selectattr('membership') | rejectattr('membership', 'eq', membership) | list
     evidence: the voters of metadata_0 are {{ membership | join(', ') }}
     consequence: the nodes do not replicate each other's data, and the cluster has less redundancy than its size suggests
-    fix: >-
+    fix: &rejoin >-
       delete no data, because each set of nodes can have writes that the other nodes are missing. Choose the cluster that has your
       application's data, and keep its nodes running. Move all clients to it, copy any data that only the other nodes have, and verify
       the copy. Then stop only the nodes outside that cluster, and keep their directories. Add them again one at a time, with new data
@@ -100,6 +104,7 @@ rules:
       `/api/info`, because a new node otherwise stays incomplete
     refuses: [node-loss]
     transient: true
+    follows_from: [cluster-split]
 
   voter-not-in-inventory:
     about: A voter is not in the inventory. It counts towards the quorum even if it no longer exists.
@@ -125,6 +130,7 @@ rules:
       back up the data directory of every node with a file system snapshot, and
       keep all nodes running. Do not empty an incomplete node, because it would install a snapshot again
     refuses: [node-loss, failover]
+    follows_from: [cluster-split]
 
   unreplicated-topics:
     about: New topics have only one replica.
@@ -146,6 +152,7 @@ rules:
     when: >-
       Robustmq.path(next_settings, 'data_path', working_directory) | normpath
       != Robustmq.path(running_settings, 'data_path', working_directory) | normpath
+    critical: loses_quorum
     evidence: data_path is {{ next_settings.data_path }} in {{ settings_source }}, but {{ running_settings.data_path }} in the running process
     consequence: the node starts without its data, and the snapshot that it then receives does not restore it
     fix: restore the value of the running process in {{ settings_source }}. The node does not have to be restarted
@@ -193,3 +200,7 @@ rules:
       give all nodes the same value, and restart those that run with another value. For `cluster_name`, `meta_addrs` and the numbers
       of Raft groups, choose the value of the running leader, because the stored data depends on it
     fix_restarts: true
+
+  cluster-split:
+    extends: true
+    fix: *rejoin

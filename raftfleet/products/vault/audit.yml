@@ -181,8 +181,13 @@ rules:
     critical: voters | difference(voters_out) | length <= quorum or loses_quorum
     evidence: the node is sealed
     consequence: the node does not vote or replicate, although its unit is active
-    fix: >-
-      unless it was sealed on purpose, run `vault operator unseal` on the node. With auto-unseal, find the cause in its log
+    causes:
+      auto-unseal:
+        when: seal.kind != 'Shamir'
+        fix: >-
+          find out from the node's log whether it has joined the cluster, and whether it can use the seal service. If an operator has
+          sealed it, run `vault operator unseal` with the recovery keys
+    fix: unless it was sealed on purpose, run `vault operator unseal` on the node
     refuses: [node-loss]
     out_now: true
 
@@ -200,6 +205,7 @@ rules:
       lost for good, and join a replacement unless three healthy voters remain. A removed server cannot rejoin with its data
     refuses: [node-loss]
     transient: true
+    follows_from: [cluster-split]
 
   seal-changed:
     about: The configuration has another kind of seal than the running node.
@@ -243,6 +249,7 @@ rules:
     fix: restore the `node_id` that `vault operator raft list-peers` shows for the node's address
     refuses: [restart]
     out_after_restart: true
+    follows_from: [cluster-split]
 
   configuration-changed:
     about: A configuration file is newer than the node's process. Vault reloads only a few settings on SIGHUP.
@@ -282,9 +289,14 @@ rules:
     critical: nodes | rejectattr('leader') | rejectattr('has_no_audit_device') | list | length == 0
     evidence: "{{ user }} cannot create or write {{ item }}"
     consequence: without a working audit device, this node cannot serve requests as the active node
-    fix: >-
-      create the directory on every node, and give Vault's user write and execute permission on it.
-      If the node's unit restricts the path, add it to `ReadWritePaths=`, which takes effect at the next start
+    causes:
+      unit:
+        when: unit_access.get(item)
+        fix: >-
+          add the directory to `ReadWritePaths=` in a drop-in of the node's unit, or remove the setting that restricts it, and run
+          `systemctl daemon-reload`. Then restart the node
+        fix_restarts: true
+    fix: create the directory on every node, and give Vault's user write and execute permission on it
     refuses:
       failover: has_no_audit_device
 
@@ -312,3 +324,9 @@ rules:
   missing-file:
     extends: true
     out_of_scope: *no_files
+
+  cluster-split:
+    extends: true
+    fix: >-
+      {{ Replicas.split_precautions() }} stop it, rename its Raft directory, and create an empty one with the same owner. Start it with
+      only the chosen part in `retry_join`, and unseal it with that part's keys. Do not run `vault operator init` on it

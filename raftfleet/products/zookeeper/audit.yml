@@ -179,6 +179,7 @@ rules:
     refuses:
       restart: true
       node-loss: mode == 'standalone'
+      failover: mode == 'standalone'
     fix_restarts: mode == 'standalone' and nodes | selectattr('mode', 'eq', 'leader') | list
     out_after_restart: true
 
@@ -217,6 +218,7 @@ rules:
       but use `reconfig`. Stop no server while the lists differ, because two sets of servers could each elect a leader. Then repeat
       the audit
     refuses: [node-loss, failover]
+    follows_from: [cluster-split, standalone-server]
 
   duplicate-server-id:
     about: Two servers have the same ID in their file `myid`.
@@ -232,15 +234,17 @@ rules:
     out_after_restart: true
 
   unresolvable-server:
-    about: The host name in a `server.ID` entry does not resolve.
+    about: The host name in a `server.ID` entry does not resolve. That is critical if too many servers can resolve none of their peers.
     kind: role
     applies: unresolved_names is not none
     out_of_scope: *in_pod
     for_each: unresolved_names
+    critical: node in voters_at_risk and voters | difference(voters_out + voters_at_risk) | length < quorum
     evidence: "{{ item }} does not resolve"
     consequence: the server cannot connect to that peer after an election or a restart
     fix: correct the name, or add it to DNS or /etc/hosts
     refuses: [node-loss, failover]
+    out_after_restart: items | length >= servers | length - 1
 
   quorum-port-in-use:
     about: Another process listens on a follower's quorum port, which the server opens only when it becomes leader.
@@ -357,3 +361,17 @@ rules:
       {{ Replicas.precautions(items, keeps_quorum) }} {% if Replicas.can_replace(items, keeps_quorum) %}
       stop that server, and wait until `srvr` reports another server as leader. Rename its directories `version-2` in `dataDir` and
       `dataLogDir`, keep its `myid`, and start it. It then loads a snapshot from the leader. Repeat the audit{% endif %}
+
+  cluster-split:
+    extends: true
+    fix: >-
+      {{ Replicas.split_precautions() }} stop it, rename its directories `version-2`, and add it to the `server.ID` entries of the chosen
+      part. Give it the same entries, and start it
+
+  peer-unreachable:
+    extends: true
+    follows_from: [standalone-server]
+
+  cannot-rejoin:
+    extends: true
+    follows_from: [standalone-server]

@@ -20,7 +20,17 @@ if TYPE_CHECKING:
 
 __all__ = ["MODULES", "function_named"]
 
-_SHARED: Final = ("general", "hooks", "identities", "peers", "replicas", "start", "stop", "tls")
+_SHARED: Final = (
+    "general",
+    "hooks",
+    "identities",
+    "links",
+    "peers",
+    "replicas",
+    "start",
+    "stop",
+    "tls",
+)
 _PRODUCT_FILES: Final = ("facts.py", "facts/[!_]*.py", "start*.py", "state.py", "stop.py")
 
 MODULES: Final = {

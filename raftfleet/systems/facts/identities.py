@@ -45,3 +45,16 @@ def shared_by_hosts(nodes: Iterable[Json], fact: str, host: str) -> list[list[st
         for value, sharing in owners.items()
         if value and len({node[host] for node in sharing}) > 1
     ]
+
+
+def copies(shared: Iterable[Json], voters: Iterable[str]) -> int:
+    """Return the least number of voters that have the identity of another node."""
+    return len({node for entry in shared for node in sorted({*entry["nodes"]} & {*voters})[1:]})
+
+
+def describe_shared(nodes: Iterable[Json], fact: str) -> str:
+    """Return a sentence about the identities that several nodes have, or ""."""
+    return ". ".join(
+        f"{' and '.join(entry['nodes'])} have the same {entry['name']} ({entry['value']})"
+        for entry in shared_by_nodes(nodes, fact)
+    )

@@ -14,7 +14,7 @@ Json: TypeAlias = "Mapping[str, Any]"
 _ADDRESS: Final = re.compile(
     r"(?:(?P<scheme>[\w-]+)://)?(?:.*@)?(?:\[(?P<ipv6>[\da-fA-F:.]+)\]|(?P<host>[\w.-]*))(?::(?P<port>\d+))?(?:[/?][^@]*)?"
 )
-_WILDCARDS: Final = ("", "0.0.0.0", "::")  # noqa: S104 - nothing is bound
+WILDCARDS: Final = ("", "0.0.0.0", "::")  # noqa: S104 - nothing is bound
 _PORTS: Final = range(1, 65536)
 
 
@@ -35,7 +35,7 @@ def at(
     return [
         {"purpose": purpose, "host": host, "port": number, **properties}
         for host, number in pairs
-        if host not in _WILDCARDS
+        if host not in WILDCARDS
     ]
 
 
@@ -46,9 +46,15 @@ def joined(host: str, port: object) -> str:
 
 def bound(entries: list[Json], source: str) -> list[Json]:
     """Add the source address of the connections to entries, unless it is a wildcard."""
-    return entries if source in _WILDCARDS else [{**entry, "bind": source} for entry in entries]
+    return entries if source in WILDCARDS else [{**entry, "bind": source} for entry in entries]
 
 
 def without_loopback(entries: list[Json]) -> list[Json]:
     """Return the entries that other hosts could use."""
     return [e for e in entries if not re.fullmatch(r"127[.][\d.]+|localhost|::1", e["host"])]
+
+
+def seeds(entries: Iterable[Json] | None) -> list[str]:
+    """Return the addresses of other hosts through which a node joins its cluster, as `HOST:PORT`."""
+    peers = [e for e in entries or () if not (e.get("service") or e.get("advertised"))]
+    return [joined(entry["host"], entry["port"]) for entry in without_loopback(peers)]

@@ -50,3 +50,12 @@ def in_earlier_audit(nodes: Mapping[str, Json]) -> dict[str, Replica]:
         and (index := facts.get("applied_index"))
         and (voters := facts.get("membership"))
     }
+
+
+def split_precautions() -> str:
+    """Return the steps that precede the product's own steps in the fix for a split cluster."""
+    return (
+        "delete no data, because each part can have writes that the other parts are missing. If a network partition separates them, "
+        "end it and repeat the audit. Otherwise choose the part that has your application's data, and move all clients to it. Back up "
+        "the other parts, copy any data that only they have, and verify the copy. Then do this for one of their nodes at a time:"
+    )

@@ -34,3 +34,13 @@ def peer_files(
         "checks_name": checks_name,
         **more,
     }
+
+
+def is_renewed(served: Json, certificates: list[Json], now: float) -> bool:
+    """Return whether all files with the subject of a served certificate are valid for 30 more days."""
+    files = [
+        entry
+        for entry in certificates
+        if entry["subject"] == served["subject"] and not entry["source"].startswith("port ")
+    ]
+    return bool(files) and all(entry["expires"] - now >= 30 * 86400 for entry in files)

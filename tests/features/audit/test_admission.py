@@ -63,6 +63,20 @@ def test_a_persistent_finding_refuses_each_drill_after_one_wait(monkeypatch) -> 
     assert 30 <= admission.clock.monotonic() - began < 35
 
 
+def test_a_refusal_withholds_a_restart_that_the_audit_withholds(monkeypatch) -> None:
+    disks = [{"path": "/data", "type": "tmpfs", "place": "host"}]
+    facts = cluster_facts(
+        "galera", {"deployed": False, "disks": disks}, {"node_state": "Donor"}, {}
+    )
+    admission = Admission(monkeypatch, "Donor")
+    admission.ignored = ["node-not-synced"]
+    monkeypatch.setattr(run, "collect", lambda *_: facts)
+    monkeypatch.setattr(run, "predicted_hazards", lambda *_: {PlannedHazard(Hazard.REBOOT, "n1")})
+    with pytest.raises(TaskError, match=r"Resolve node-not-synced \(n2\) first"):
+        admission.admit("raft_reboot")
+    assert "Fix: wait for a state transfer" in admission.feature.advice(admission.control)
+
+
 def test_a_node_that_the_run_has_stopped_is_left_to_the_quorum_guard(monkeypatch) -> None:
     admission = Admission(monkeypatch, "Donor")
     admission.control.stopped = ("n3",)

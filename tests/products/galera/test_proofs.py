@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from tests.audit.helpers import findings_of
 from tests.products.galera.cluster import DATA, Cluster, provider_options
 
 TABLES = """
@@ -81,3 +82,16 @@ def test_two_nodes_in_one_segment_that_would_bootstrap(cluster: Cluster) -> None
     cluster.check_user_data("n1", "n3")
     cluster.on_each(cluster.configure)
     cluster.restart("n2", "n3")
+
+
+@pytest.mark.spoils_cluster
+@pytest.mark.proves("galera", "node-not-synced", "cluster-split")
+def test_a_node_outside_the_primary_component_gives_no_redundancy(cluster: Cluster) -> None:
+    cluster.set_provider_options("n3", "gmcast.isolate=1")
+    cluster.until_status("n3", "cluster_status", "non-Primary")
+    cluster.until_status("n1", "cluster_size", 2)
+    assert findings_of(cluster.audit())["node-not-synced"].critical
+    bootstrap(cluster, "n3")
+    assert [f.rule for f in cluster.audit().findings if f.critical] == ["cluster-split"]
+    cluster.crash("n2")
+    cluster.until_status("n1", "cluster_status", "non-Primary")

@@ -144,6 +144,7 @@ def test_a_trailing_comma_allows_other_donors() -> None:
 def test_a_weakness_is_reported_until_it_is_fixed(
     rule: str, weak: dict[str, Any], fix: dict[str, Any]
 ) -> None:
+    weak = {"galera_arbitrators": 0} | weak
     finding = check_rule("galera", rule, weak | fix, weak, weak | fix)
     assert finding
     assert (finding.nodes, finding.critical) == (("n2",), False)

@@ -10,7 +10,7 @@ import json
 
 import pytest
 
-from tests.audit.helpers import findings_of
+from tests.audit.helpers import findings_of, run_audit
 from tests.products.general.cluster import (
     ALL,
     CLOSE_PEER_PORT,
@@ -281,3 +281,18 @@ def test_a_saved_firewall_and_a_restricted_unit_take_effect_later(cluster: Clust
     cluster.run("n2", f"systemctl disable nftables; {OPEN_PEER_PORT}")
     cluster.on(TWO, f"{UNDO}; {RESTART}")
     cluster.check_user_data()
+
+
+@pytest.mark.spoils_cluster
+@pytest.mark.proves("all", "cluster-split")
+def test_a_member_that_has_bootstrapped_alone_does_not_have_the_data(cluster: Cluster) -> None:
+    addresses = cluster.hosts.addresses
+    alone = f"echo ETCD_INITIAL_CLUSTER=n3=http://{addresses['n3']}:2380 >>{FILE}"
+    cluster.run("n3", f"{STOP}; rm -rf {DATA}/*; {alone}; systemctl start etcd")
+    cluster.await_writes(("n1",))
+    assert cluster.run("n3", "etcdctl get '' --prefix --keys-only") == ""
+    for audit in (cluster.audit(), run_audit(cluster.fleet, *addresses.values())):
+        assert [(f.rule, len(f.nodes)) for f in audit.findings if f.critical] == [
+            ("cluster-split", 3)
+        ]
+        assert "crash" in audit.refused_drills

@@ -7,7 +7,14 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.products.advice import quoted
-from tests.products.patroni.cluster import CREATE_SLOT, DECLARED_SLOT, HAS_SLOT, patch_config, until
+from tests.products.patroni.cluster import (
+    CREATE_SLOT,
+    DECLARED_SLOT,
+    HAS_SLOT,
+    MISTYPED,
+    patch_config,
+    until,
+)
 
 if TYPE_CHECKING:
     from tests.products.patroni.cluster import Cluster
@@ -152,3 +159,38 @@ def test_asynchronous_replication_loses_an_acknowledged_write(cluster: Cluster) 
     with cluster.configured(synchronous_mode=True):
         assert "asynchronous-replication" not in cluster.findings("", *no_loss)
         assert write_and_crash("second") == (False, False)
+
+
+@pytest.mark.spoils_cluster
+@pytest.mark.proves(
+    "patroni", "peer-login-fails", "replica-not-streaming", "script-unusable", "missing-library"
+)
+def test_unprepared_replicas_delay_a_failover_and_then_lack_data(cluster: Cluster) -> None:
+    hosts, (primary, *replicas) = cluster.hosts, cluster.settled()
+    library = "SELECT setting || '/hstore.so' FROM pg_config WHERE name = 'PKGLIBDIR'"
+    for host in replicas:
+        cluster.write_config(host, postgresql=MISTYPED | {"pre_promote": "/opt/fence"})
+        hosts.on(host, f"rm {cluster.sql(host, library)}; systemctl restart patroni")
+    for host in replicas:
+        hosts.until(host, "curl -sSf --noproxy '*' http://127.0.0.1:8008/replica", 90)
+    until(
+        lambda: {m["state"] for m in cluster.api(primary, "cluster")["members"]} == {"running"},
+        "the members",
+    )
+    findings = cluster.findings()
+    for rule in ("peer-login-fails", "replica-not-streaming", "script-unusable", "missing-library"):
+        assert findings[rule].critical, rule
+
+    cluster.sql(primary, "CREATE TABLE recent ()")
+    cluster.crash(primary)
+    attempts = "journalctl -u patroni | grep -c 'Promotion cancelled' || true"
+    until(lambda: sum(int(hosts.on(host, attempts)) for host in replicas) > 1, "two attempts")
+    assert {cluster.sql(host, "SELECT pg_is_in_recovery()") for host in replicas} == {"t"}
+    for host in replicas:
+        hosts.on(host, "ln -s /bin/true /opt/fence")
+    (promoted,) = until(
+        lambda: [h for h in replicas if cluster.api(h).get("role") in {"master", "primary"}],
+        "a promotion",
+    )
+    assert cluster.sql(promoted, "SELECT to_regclass('recent') IS NULL") == "t"
+    assert "hstore" in hosts.on(promoted, f"{cluster.psql('TABLE customers')} 2>&1 | grep ERROR")

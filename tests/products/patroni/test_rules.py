@@ -171,6 +171,7 @@ LIBRARY = {"path": "/lib/postgis-3.so", "exists": False, "readable": False}
 def test_a_weakness_is_reported_until_it_is_fixed(
     rule: str, weak: dict[str, Any], fix: dict[str, Any]
 ) -> None:
+    weak = {"leader": False, "promotable": True, "restores_wal": False} | weak
     finding = check_rule("patroni", rule, weak | fix, weak)
     assert finding
     assert finding.nodes == ("n2",)

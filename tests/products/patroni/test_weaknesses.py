@@ -106,6 +106,7 @@ def test_unsafe_settings_and_objects_that_a_failover_loses(cluster: Cluster) -> 
 
     assert {rule for rule, finding in findings.items() if finding.critical} == {
         "asynchronous-replication",
+        "missing-library",
         "no-spare-synchronous-standby",
         "slot-lost-in-failover",
     }

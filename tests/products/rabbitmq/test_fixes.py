@@ -6,6 +6,8 @@ import resource
 import shutil
 from typing import TYPE_CHECKING
 
+import pytest
+
 from tests.audit.helpers import findings_of
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.products.advice import quoted_with
@@ -14,8 +16,6 @@ from tests.products.waiting import eventually
 
 if TYPE_CHECKING:
     from pathlib import Path
-
-    import pytest
 
     from raftfleet.journal.audit import AuditFinding
 
@@ -111,6 +111,7 @@ def test_messages_survive_new_members_new_limits_and_a_rolling_restart(cluster: 
     cluster.delete(*queues)
 
 
+@pytest.mark.proves("rabbitmq", "queue-majority-in-one-zone")
 def test_messages_survive_a_move_between_zones_new_feature_flags_and_more_open_files(
     tmp_path: Path, request: pytest.FixtureRequest
 ) -> None:
@@ -136,6 +137,12 @@ def test_messages_survive_a_move_between_zones_new_feature_flags_and_more_open_f
         findings = findings_of(cluster.audit("queue-in-one-zone"))
         zonal, limit = findings["queue-majority-in-one-zone"], findings["open-files-limit"]
         assert (zonal.items, findings["feature-flags-disabled"].items) == (("payments",), (flag,))
+        assert zonal.critical
+        for host in ordered[1::-1]:
+            hosts.on(host, "systemctl stop rabbitmq-server")
+        command = "ra:process_command({'%2F_payments', node()}, rabbit_fifo:make_garbage_collection(), 5000)"
+        assert "false" in cluster.evaluate(ordered[2], f"element(1, {command}) == ok")
+        cluster.on_each(lambda host: hosts.on(host, "systemctl start rabbitmq-server"))
         add_member(cluster, zonal, ordered[-1], voters=4)
         run(cluster, zonal, "delete_member", QUEUE="payments", NODE=f"rabbit@{ordered[0]}")
         run(cluster, findings["feature-flags-disabled"], "enable_feature_flag")

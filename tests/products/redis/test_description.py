@@ -210,7 +210,7 @@ def test_valkey_uses_the_redis_description() -> None:
 def test_obstacles_to_a_failover_are_reported() -> None:
     assert (status().no_failover, status().cannot_lead) == (None, None)
     lost = status(quorum="-NOQUORUM 1 usable Sentinels. Not enough\r\n")
-    assert lost.no_failover == "too few Sentinels are up (1): start the others"
+    assert lost.no_failover == "too few Sentinels are up and connected (1)"
     assert cannot_lead("slave_priority:0") == "its replica-priority is 0: give it another"
     assert cannot_lead("slave_priority:100") is None
 

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import pytest
 
+from tests.audit.helpers import findings_of
 from tests.products.advice import quoted
 from tests.products.redis.cluster import (
     CLI,
     CONFIG,
+    MASTER,
     NEW_USER,
     NO_PERSISTENCE,
     SENTINEL_CLI,
+    SENTINEL_CONFIG,
     Cluster,
     resetting,  # noqa: F401 - the fixture `redis`
 )
@@ -196,3 +199,81 @@ def test_a_failover_to_a_diverged_replica_loses_data(redis: Cluster) -> None:
     redis.run(diverged, *damage, "config set replica-priority 1")
     assert redis.fails_over(master, other)
     assert redis.run(redis.leader(), "exists customers") == "0"
+
+
+@pytest.mark.proves("all", "cluster-split", "duplicate-identity")
+def test_sentinels_with_a_copied_id_have_no_quorum(redis: Cluster) -> None:
+    def restart_with(script: str, host: str) -> None:
+        edit = f"sed -i '/known-sentinel/d; {script}' {SENTINEL_CONFIG}"
+        redis.hosts.on(
+            host, f"systemctl stop redis-sentinel; {edit}; systemctl start redis-sentinel"
+        )
+
+    copy = f"s/^sentinel myid .*/sentinel myid {'7' * 40}/"
+    redis.on_all(f"sed -i '{copy}' {SENTINEL_CONFIG}")
+    assert findings_of(redis.audits()["redis-sentinel"])["duplicate-identity"].critical
+    redis.on_all("systemctl stop redis-sentinel")
+    redis.on_each(lambda host: restart_with(copy, host))
+    redis.hosts.until("n1", f"{SENTINEL_CLI} sentinel ckquorum mymaster | grep NOQUORUM", 30)
+    audits = redis.audits()
+    (finding,) = audits["redis-sentinel"].findings
+    assert (finding.rule, finding.critical) == ("cluster-split", True)
+    assert "crash" in audits["redis"].refused_drills
+    assert (
+        findings_of(audits["redis"])["failover-unavailable"].fix in redis.drill("crash").unwrapped
+    )
+    for host in redis.hosts:
+        restart_with(f"/^{quoted(finding.fix, 'sentinel myid')}/d", host)
+    redis.settle()
+
+
+@pytest.mark.proves("redis", "replication-login", "replication-down", "persistence-fails")
+def test_the_master_refuses_writes_without_snapshots_or_replicas(redis: Cluster) -> None:
+    hosts, (master, *replicas) = redis.hosts, redis.settle()
+    for replica in replicas:
+        redis.run(replica, "config set masterauth old", "client kill type master")
+    hosts.until(master, f"{CLI} set order 1 | grep NOREPLICAS", 30)
+    hosts.on(master, f"chmod 500 /var/lib/redis; {CLI} bgsave")
+    hosts.until(master, f"{CLI} set order 1 | grep MISCONF", 30)
+    findings = redis.findings()
+    for rule in ("replication-login", "replication-down", "persistence-fails"):
+        assert findings[rule].critical, rule
+    hosts.on(master, f"chmod 750 /var/lib/redis; {CLI} {quoted(findings[rule].fix, 'BGSAVE')}")
+    redis.everywhere("config set masterauth madeup")
+    redis.check_user_data()
+
+
+@pytest.mark.proves(
+    "redis",
+    "configuration-not-rewritable",
+    "sentinel-configuration-not-writable",
+    "sentinel-does-not-return",
+)
+def test_read_only_files_leave_no_master_and_no_sentinels(redis: Cluster) -> None:
+    hosts, (master, *replicas) = redis.hosts, redis.settle()
+    for host in replicas:
+        hosts.on(host, "chmod -R a-w /etc/redis; systemctl disable -q redis-sentinel")
+    assert {
+        rule for rule, finding in redis.findings_without_store().items() if finding.critical
+    } == {
+        "configuration-not-rewritable",
+        "sentinel-configuration-not-writable",
+        "sentinel-does-not-return",
+    }
+    assert redis.fails_over(master, replicas[0])
+    hosts.on(promoted := redis.leader(), "systemctl restart redis-server")
+    hosts.until(promoted, f"{CLI} role | grep slave", 30)
+    assert redis.everywhere("role | head -1") == ["slave"] * 3
+
+    boot = "systemctl stop redis-sentinel; systemctl start default.target"
+    hosts.on(replicas[0], f"chmod -R u+w /etc/redis; {boot}")
+    hosts.on(replicas[1], "systemctl restart redis-sentinel || true")
+    hosts.until(master, f"{SENTINEL_CLI} sentinel ckquorum mymaster | grep NOQUORUM", 30)
+
+
+@pytest.mark.proves("redis", "sentinel-monitors-loopback")
+def test_sentinels_that_monitor_loopback_send_clients_to_a_replica(redis: Cluster) -> None:
+    replica = redis.settle()[1]
+    redis.monitor_loopback(*redis.hosts)
+    assert redis.findings()["sentinel-monitors-loopback"].critical
+    assert redis.run(replica, f"-h {MASTER} set order 1") != "OK"

@@ -80,6 +80,7 @@ def server(number: int = 1, text: str = CONFIG, **given: Any) -> GivenNode:
         "redis_user": "",
         "has_sentinel": "1",
         "modules": "",
+        "data_paths": [],
         "files": {FILE: text},
         "arguments": ["redis-server", FILE, "--supervised", "systemd"],
         "leader": number == 1,

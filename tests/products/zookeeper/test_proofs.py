@@ -97,3 +97,35 @@ def test_servers_with_a_copied_id_do_not_rejoin(cluster: Cluster) -> None:
     cluster.restart()
     assert "duplicate-server-id" in cluster.audit().passed
     cluster.check_user_data()
+
+
+@pytest.mark.spoils_cluster
+@pytest.mark.proves("zookeeper", "unresolvable-server")
+def test_names_that_resolve_to_loopback_or_not_at_all(cluster: Cluster) -> None:
+    def edit_hosts(host: str, script: str) -> None:
+        cluster.hosts.on(host, f"""lines=$(sed '{script}' /etc/hosts); echo "$lines" >/etc/hosts""")
+
+    address = cluster.hosts.addresses["n3"]
+    cluster.hosts.on("n3", STOP)
+    edit_hosts("n3", f"s/^{address}/127.0.1.1/")
+    cluster.on_each(
+        lambda host: cluster.configure(host, *(f"server.{n}=n{n}:2888:3888" for n in "123"))
+    )
+    cluster.restart("n1", "n2")
+    cluster.restart("n3")
+    finding = cluster.findings()["peer-unreachable"]
+    assert (finding.critical, finding.nodes) == (True, (address,))
+    edit_hosts("n3", f"s/^127.0.1.1/{address}/")
+    cluster.restart("n3")
+
+    for host, peers in (("n2", "[13]"), ("n3", "[12]")):
+        edit_hosts(host, rf"/\bn{peers}\b/d")
+    findings = findings_of(cluster.audit())
+    assert (findings["unresolvable-server"].critical, "peer-unreachable" in findings) == (
+        True,
+        False,
+    )
+    for host in ("n2", "n3"):
+        cluster.hosts.on(host, "systemctl restart zookeeper")
+        until_logged(cluster, host, "UnknownHostException")
+    cluster.hosts.until("n1", NO_QUORUM, 30)

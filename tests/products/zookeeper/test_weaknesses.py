@@ -60,6 +60,7 @@ def test_a_standalone_server_beside_an_ensemble_without_a_quorum(cluster: Cluste
     audit = cluster.audit("no-quorum")
     assert findings_of(audit)["standalone-server"].nodes == (n1,)
     assert findings_of(audit)["node-down"].nodes == (n2,)
+    assert "peer-unreachable" not in findings_of(audit), "it follows from the standalone server"
     assert any(
         entry.rule == "quorum-port-in-use" and n3 in entry.nodes for entry in audit.unchecked
     )

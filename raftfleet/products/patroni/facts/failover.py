@@ -80,3 +80,14 @@ def rewind_problem(
     if server["full_page_writes"] == "off":
         return "pg_rewind needs full_page_writes, which is off"
     return next((problem for setting, problem in unusable if setting == "use_pg_rewind"), "")
+
+
+def no_promotion(unusable: Sequence[Sequence[Sequence[str]]]) -> bool:
+    """Return whether `pre_promote` is among the unusable programs of every failover candidate."""
+    return {any(name == "pre_promote" for name, _ in programs) for programs in unusable} == {True}
+
+
+def no_replication(refused_logins: Sequence[Sequence[Sequence[str]]], cluster_size: int) -> bool:
+    """Return whether all other members refuse the replication login of every replica."""
+    counts = [sum(login[0] == "replication" for login in logins) for logins in refused_logins]
+    return counts.count(cluster_size - 1) == cluster_size - 1

@@ -92,9 +92,19 @@ def unit_weaknesses(properties: Mapping[str, str]) -> list[str]:
     if "Restart" not in properties:
         raise UnknownFactError(f"systemd did not report the properties of {unit}")
     weaknesses = []
-    is_wanted = properties.get("WantedBy") or properties.get("RequiredBy")
-    if not is_wanted or re.search("runtime|transient|masked", properties.get("UnitFileState", "")):
+    if not _starts_at_boot(properties):
         weaknesses.append(f"{unit} does not start at boot")
     if properties["Restart"] in {"no", "on-success", "on-watchdog"}:
         weaknesses.append(f"{unit} has Restart={properties['Restart']}")
     return weaknesses
+
+
+def not_at_boot(units: Iterable[Mapping[str, str] | None]) -> int:
+    """Return how many of the Sentinels' units are known not to start at boot."""
+    return sum(not _starts_at_boot(unit) for unit in units if unit and "Restart" in unit)
+
+
+def _starts_at_boot(properties: Mapping[str, str]) -> bool:
+    is_wanted = properties.get("WantedBy") or properties.get("RequiredBy")
+    is_lasting = not re.search("runtime|transient|masked", properties.get("UnitFileState", ""))
+    return bool(is_wanted and is_lasting)

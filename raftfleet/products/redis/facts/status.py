@@ -39,3 +39,11 @@ def memory(info: Mapping[str, str]) -> dict[str, int | str]:
         "policy": info["maxmemory_policy"],
         "host": int(info["total_system_memory"]),
     }
+
+
+def refuses_writes(persistence_errors: list[str], live: Mapping[str, str]) -> bool:
+    """Return whether a master with these errors and settings responds to writes with MISCONF."""
+    needs_snapshots = bool(live.get("save")) and live.get("stop-writes-on-bgsave-error") == "yes"
+    return "aof_last_write_status" in persistence_errors or (
+        needs_snapshots and "rdb_last_bgsave_status" in persistence_errors
+    )

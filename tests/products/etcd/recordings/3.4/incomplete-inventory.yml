@@ -1,5 +1,6 @@
 etcd:
   quorum-on-one-host: unchecked
+  cluster-split: unchecked
   replicas-differ: unchecked
   node-down: unchecked
   peer-unreachable: unchecked

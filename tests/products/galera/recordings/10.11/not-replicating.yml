@@ -1,6 +1,7 @@
 galera:
+  cluster-split: unchecked
   peer-unreachable:
-    critical: 10.77.169.11
+    critical: 10.77.169.13
     evidence:
     - 'from 10.77.169.11 to 10.77.169.13:4567 (group communication): new connections are refused, because 10.77.169.13 does not listen on that
       port'

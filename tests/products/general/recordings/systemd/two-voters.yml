@@ -1,4 +1,5 @@
 etcd:
+  cluster-split: unchecked
   replicas-differ: unchecked
   peer-unreachable: unchecked
   cannot-rejoin: unchecked

@@ -1,5 +1,6 @@
 kafka:
   quorum-in-one-zone: unchecked
+  cluster-split: unchecked
   absent-voter: unchecked
   peer-unreachable: unchecked
   cannot-rejoin: unchecked

@@ -1,5 +1,6 @@
 nats:
   quorum-in-one-zone: unchecked
+  cluster-split: unchecked
   replicas-differ: unchecked
   absent-voter: unchecked
   peer-unreachable: unchecked

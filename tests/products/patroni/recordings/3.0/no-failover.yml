@@ -12,6 +12,21 @@ patroni:
     - 10.77.243.12 is 2.01 MB behind, more than maximum_lag_on_failover
     refuses: failover
     blocks_restarts: true
+  replica-not-streaming:
+    critical: 10.77.243.11, 10.77.243.12
+    evidence:
+    - its WAL receiver is not connected
+    refuses: failover
+    blocks_restarts: true
+  peer-login-fails:
+    critical: 10.77.243.11, 10.77.243.12, 10.77.243.13
+    evidence:
+    - '10.77.243.11, 10.77.243.13: the replication login to n2 fails: role "replicator" is not permitted to log in'
+    - '10.77.243.12, 10.77.243.13: the replication login to n1 fails: role "replicator" is not permitted to log in'
+    - '10.77.243.11, 10.77.243.12: the replication login to n3 fails: role "replicator" is not permitted to log in'
+    - also replication on n2, replication on n3, replication on n1
+    refuses: failover, restart, partition, leader-crash
+    blocks_restarts: true
   start-conflicts-with-state:
     warning: 10.77.243.12
     evidence:
@@ -39,12 +54,6 @@ patroni:
     - 'patroni#3318 affects 3.0.2 with PostgreSQL 15.18: after a partition, nodes read an outdated leader lock from the returning etcd member,
       and the old leader is promoted again (it is fixed in 3.3.7, or enable pre-vote in etcd, which makes it less likely)'
     fix_restarts: true
-  replica-not-streaming:
-    warning: 10.77.243.11, 10.77.243.12
-    evidence:
-    - its WAL receiver is not connected
-    refuses: failover
-    blocks_restarts: true
   no-watchdog:
     warning: 10.77.243.11, 10.77.243.12, 10.77.243.13
     evidence:
@@ -54,12 +63,3 @@ patroni:
     warning: 10.77.243.13
     evidence:
     - 'the primary does not archive WAL, unlike 10.77.243.11: its archive_mode is off, or its archive_command does nothing'
-  peer-login-fails:
-    warning: 10.77.243.11, 10.77.243.12, 10.77.243.13
-    evidence:
-    - '10.77.243.11, 10.77.243.13: the replication login to n2 fails: role "replicator" is not permitted to log in'
-    - '10.77.243.12, 10.77.243.13: the replication login to n1 fails: role "replicator" is not permitted to log in'
-    - '10.77.243.11, 10.77.243.12: the replication login to n3 fails: role "replicator" is not permitted to log in'
-    - also replication on n2, replication on n3, replication on n1
-    refuses: failover, restart, partition, leader-crash
-    blocks_restarts: true

@@ -12,6 +12,21 @@ patroni:
     - 10.77.58.12 is 2.01 MB behind, more than maximum_lag_on_failover
     refuses: failover
     blocks_restarts: true
+  replica-not-streaming:
+    critical: 10.77.58.11, 10.77.58.12
+    evidence:
+    - its WAL receiver is not connected
+    refuses: failover
+    blocks_restarts: true
+  peer-login-fails:
+    critical: 10.77.58.11, 10.77.58.12, 10.77.58.13
+    evidence:
+    - '10.77.58.11, 10.77.58.13: the replication login to n2 fails: role "replicator" is not permitted to log in'
+    - '10.77.58.12, 10.77.58.13: the replication login to n1 fails: role "replicator" is not permitted to log in'
+    - '10.77.58.11, 10.77.58.12: the replication login to n3 fails: role "replicator" is not permitted to log in'
+    - also replication on n2, replication on n3, replication on n1
+    refuses: failover, restart, partition, leader-crash
+    blocks_restarts: true
   start-conflicts-with-state:
     warning: 10.77.58.12
     evidence:
@@ -29,12 +44,6 @@ patroni:
     warning: 10.77.58.11, 10.77.58.12, 10.77.58.13
     evidence:
     - archive_command is a command with the checksum 4cf7 on 10.77.58.11; a command with the checksum b5be on 10.77.58.12, 10.77.58.13
-  replica-not-streaming:
-    warning: 10.77.58.11, 10.77.58.12
-    evidence:
-    - its WAL receiver is not connected
-    refuses: failover
-    blocks_restarts: true
   no-watchdog:
     warning: 10.77.58.11, 10.77.58.12, 10.77.58.13
     evidence:
@@ -44,12 +53,3 @@ patroni:
     warning: 10.77.58.13
     evidence:
     - 'the primary does not archive WAL, unlike 10.77.58.11: its archive_mode is off, or its archive_command does nothing'
-  peer-login-fails:
-    warning: 10.77.58.11, 10.77.58.12, 10.77.58.13
-    evidence:
-    - '10.77.58.11, 10.77.58.13: the replication login to n2 fails: role "replicator" is not permitted to log in'
-    - '10.77.58.12, 10.77.58.13: the replication login to n1 fails: role "replicator" is not permitted to log in'
-    - '10.77.58.11, 10.77.58.12: the replication login to n3 fails: role "replicator" is not permitted to log in'
-    - also replication on n2, replication on n3, replication on n1
-    refuses: failover, restart, partition, leader-crash
-    blocks_restarts: true

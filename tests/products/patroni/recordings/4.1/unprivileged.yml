@@ -1,4 +1,5 @@
 patroni:
+  cluster-split: unchecked
   peer-unreachable: unchecked
   cannot-rejoin: unchecked
   data-lost-at-stop: unchecked

@@ -16,6 +16,12 @@ patroni:
     - 'synchronous_standby_names is n1: a commit waits for 1 of 1 connected standbys'
     refuses: node-loss
     blocks_restarts: true
+  missing-library:
+    critical: 10.77.58.11
+    evidence:
+    - /var/cache/raftfleet-tests/postgresql-18/lib/hstore.so does not exist
+    refuses: failover
+    blocks_restarts: true
   unlogged-tables:
     warning: 10.77.58.11, 10.77.58.12, 10.77.58.13
     evidence:
@@ -49,12 +55,6 @@ patroni:
     warning: 10.77.58.11, 10.77.58.12, 10.77.58.13
     evidence:
     - 'on_role_change: /opt/move-address does not exist'
-    refuses: failover
-    blocks_restarts: true
-  missing-library:
-    warning: 10.77.58.11
-    evidence:
-    - /var/cache/raftfleet-tests/postgresql-18/lib/hstore.so does not exist
     refuses: failover
     blocks_restarts: true
   cannot-rewind:

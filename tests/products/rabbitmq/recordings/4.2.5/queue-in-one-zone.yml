@@ -1,6 +1,6 @@
 rabbitmq:
   queue-majority-in-one-zone:
-    warning: 10.77.93.11, 10.77.93.12, 10.77.93.13
+    critical: 10.77.93.11, 10.77.93.12, 10.77.93.13
     evidence:
     - the members of payments are rabbit@n1, rabbit@n2, rabbit@n3
   open-files-limit:

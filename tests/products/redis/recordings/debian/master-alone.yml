@@ -1,4 +1,5 @@
 redis:
+  cluster-split: unchecked
   replicas-differ: unchecked
   peer-unreachable: unchecked
   cannot-rejoin: unchecked
@@ -43,7 +44,7 @@ redis:
   failover-unavailable:
     critical: 10.77.232.11
     evidence:
-    - 'too few Sentinels are up (1): start the others'
+    - too few Sentinels are up and connected (1)
     refuses: failover
     blocks_restarts: true
   sentinel-quorum: unchecked
@@ -65,6 +66,7 @@ redis:
     refuses: node-loss
     blocks_restarts: true
 redis-sentinel:
+  cluster-split: unchecked
   peer-unreachable: unchecked
   cannot-rejoin: unchecked
   data-lost-at-stop: unchecked

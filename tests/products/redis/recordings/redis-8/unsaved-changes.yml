@@ -47,6 +47,11 @@ redis:
     - '10.77.53.11: the user shop is in neither the configuration nor the `aclfile`'
     refuses: restart
     blocks_restarts: true
+  configuration-not-rewritable:
+    critical: 10.77.53.13
+    evidence:
+    - /etc/redis is not writable for redis
+    fix_restarts: true
   maxmemory:
     critical: 10.77.53.13
     evidence:
@@ -94,11 +99,6 @@ redis:
     - '`masterauth` is not set, but the servers require a password'
     refuses: failover, restart, partition
     blocks_restarts: true
-  configuration-not-rewritable:
-    warning: 10.77.53.13
-    evidence:
-    - /etc/redis is not writable for redis
-    fix_restarts: true
 redis-sentinel:
   data-not-writable:
     warning: 10.77.53.13-redis-sentinel

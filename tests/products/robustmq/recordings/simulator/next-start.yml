@@ -24,7 +24,7 @@ robustmq:
     fix_restarts: true
     blocks_restarts: true
   data-path-changed:
-    warning: 10.77.47.12
+    critical: 10.77.47.12
     evidence:
     - data_path is ./data/other in /srv/robustmq/config/server.toml, but ./data/meta in the running process
     refuses: restart

@@ -1,5 +1,6 @@
 robustmq:
   quorum-on-one-host: unchecked
+  cluster-split: unchecked
   node-down: unchecked
   peer-unreachable: unchecked
   cannot-rejoin: unchecked

@@ -1,13 +1,8 @@
 zookeeper:
+  cluster-split: unchecked
   replicas-differ: unchecked
   absent-voter: unchecked
-  peer-unreachable:
-    critical: 10.77.126.13
-    evidence:
-    - 'from 10.77.126.13 to 10.77.126.11:3888 (election): new connections are refused, because 10.77.126.11 does not listen on that port'
-    refuses: node-loss, failover
-    fix_restarts: true
-    blocks_restarts: true
+  peer-unreachable: unchecked
   cannot-rejoin: unchecked
   data-lost-at-stop: unchecked
   file-lost-at-reboot: unchecked
@@ -32,8 +27,9 @@ zookeeper:
     critical: 10.77.126.11
     evidence:
     - the server runs standalone
-    refuses: restart, node-loss
+    refuses: restart, node-loss, failover
     blocks_restarts: true
+  server-lists-differ: unchecked
   unresolvable-server: unchecked
   quorum-port-in-use: unchecked
   data-files-rejected: unchecked
@@ -44,11 +40,4 @@ zookeeper:
     evidence:
     - the node's process is not running
     refuses: node-loss
-    blocks_restarts: true
-  server-lists-differ:
-    warning: 10.77.126.11
-    evidence:
-    - server.2 is not set
-    - server.3 is not set
-    refuses: node-loss, failover
     blocks_restarts: true
