@@ -250,7 +250,9 @@ def test_the_losses_of_a_publisher_are_unknown_and_no_limit_applies_to_them(ask)
     EndpointStory(story, standard=True, write_only=True).wait().writers(ev.EndpointWriterStopped)
     journal = story.end().journal()
     assert ask("endpoints", journal) == []
-    assert "loss of the standard client's messages" in rows(journal)["unknown"]
+    assert "loss of the standard client's messages" in {
+        c.subject for c in judge(journal).drills[0].claims
+    }
 
 
 @pytest.mark.parametrize(

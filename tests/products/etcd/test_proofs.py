@@ -98,3 +98,12 @@ def test_a_member_with_force_new_cluster_leaves_the_cluster(cluster) -> None:
     assert "force-new-cluster" in cluster.audit().passed
     cluster.restart("n3")
     assert cluster.run("n3", "etcdctl member list | wc -l") == "3"
+
+
+@pytest.mark.spoils_cluster
+def test_a_rolling_restart_stops_at_a_member_that_rejects_writes(cluster) -> None:
+    cluster.on_each(lambda host: cluster.configure(host, "ETCD_MAX_REQUEST_BYTES=10"))
+    output = cluster.drill("d-rolling", "-e", "raft_state_timeout=8")
+    summary = cluster.fleet.summary()
+    assert (output.code, len(summary["exits"])) == (3, 1), output.text
+    assert {"cluster-restored", "no-new-findings"} <= {f["check"] for f in summary["findings"]}
