@@ -15,7 +15,7 @@ from .data_counts import durable_counts
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.journal.deletions import DeletionEvidence, Key
+    from raftfleet.journal.deletions import DeletionEvidence, Key, ReplicaEvidence
     from raftfleet.journal.user_data import DataState
 
 __all__ = ["Attribution"]
@@ -46,7 +46,7 @@ class Attribution:
                 yield f"{node} is also missing a test write from before the first fault"
             for command in (*replica.hooks, *replica.log.callbacks):
                 yield f"{command} on {node} can have deleted it"
-            if replica.restarted and replica.log.has_seeded:
+            if replica.restarted and replica.log.has_seeded and not self._has_counted(replica):
                 yield f"the other nodes can have copied their data from {node} after its restart"
 
     def _doubts_about(self, key: Key) -> Iterator[str]:
@@ -74,6 +74,18 @@ class Attribution:
         for node, replica in () if self._is_recorded(key) else replicas.items():
             if key not in self._lost[node] and key not in replica.consistent:
                 yield f"{node} does not confirm the deletion"
+
+    def _has_counted(self, replica: ReplicaEvidence) -> bool:
+        """Return whether the commands that a node has received since its restart explain all losses."""
+        remaining = {key: entry.durable or 0 for key, entry in self._new.items()}
+        drops = [(old.durable or 0) - remaining.get(key, 0) for key, old in self._old.items()]
+        large = [
+            n
+            for n, old in zip(drops, self._old.values(), strict=True)
+            if 2 * n > (old.durable or 0)
+        ]
+        unflushed = sorted(large, reverse=True)[replica.log.flushes :]
+        return bool(large) and replica.log.deletions >= sum(unflushed)
 
     def _is_logged(self, key: Key) -> bool:
         """Return whether a client's request in a server log accounts for the whole loss."""

@@ -73,6 +73,8 @@ LOG: Final = {
     "unlogged": "The names of the objects whose items are not in that log.",
     "drops_empty": "`true` if the product can remove an object together with its last expiring item.",
     "has_seeded": "`true` if running nodes can have replaced their data with a copy from the node's current process.",
+    "flushes": "The number of objects that clients have emptied through that process.",
+    "deletions": "A lower bound for the items that clients have deleted through that process. Together with `flushes`, it can explain a loss despite `has_seeded`.",
     "callbacks": "The settings with which the product runs commands of the user after a start or a change of role.",
 }
 """The keys of the fact `state_log`."""
@@ -83,6 +85,8 @@ EVICTION: Final = {
     "evicted": "The number of keys that the node has evicted. Required.",
     "expired": "The number of keys that have expired.",
     "keys": "The number of keys that the node has.",
+    "deletions": "The number of commands that delete single keys.",
+    "is_replica": "`true` if the node receives its deletions from another node, and not from clients.",
     "flushes": "The number of commands that have emptied a database.",
     "replaced_data": "`true` if the process can have started without its latest data, and the other nodes have followed it since.",
 }

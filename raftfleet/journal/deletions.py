@@ -30,6 +30,8 @@ class ReplicatedLog(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tru
     drops_empty: bool = False
     has_seeded: bool = False
     callbacks: tuple[str, ...] = ()
+    flushes: int = 0
+    deletions: int = 0
     is_metadata: bool = False
     markers: tuple[str, ...] | None = None
     deletion_lines: dict[str, str] = {}

@@ -80,7 +80,7 @@ def test_every_fact_and_rule_is_tested(system: str) -> None:
     marks += marks_in(DIRECTORY.parent / "audit/test_next_stop.py", "covers")
     covered = {name for mark in marks for name in mark.args}
     # An audit does not read these facts. The contract fails if a drill cannot read them.
-    covered |= {*DEFINITIONS, *EVIDENCE, "definitions_output"}
+    covered |= {*DEFINITIONS, *EVIDENCE, "definitions_output", "state_commands"}
     # tests/audit/test_causes.py tests these for all products.
     covered |= {"cluster-split", "seeds_in_configuration", "dcs_path"}
     if not is_general:
@@ -100,7 +100,8 @@ def test_the_log_of_a_healthy_cluster_protects_its_objects(product: str) -> None
     fact = rules_of(product).facts["state_log"]
     healthy = (path for path in recordings_of(product) if path.name == "healthy.json.xz")
     for result in (r for path in healthy for r in replays_of(path) if r.recorded.system == product):
-        value = fact.function(*(result.outcomes[0][name] for name in fact.parameters))
+        facts = result.outcomes[0] | {"state_commands": ""}  # an audit does not read it
+        value = fact.function(*(facts[name] for name in fact.parameters))
         log = parsed_fact(value, ReplicatedLog, fact.name)
         kinds = {entry.kind for entry in result.audit.facts.data.objects}
         assert kinds - {"component", "replication slot"} <= {*log.kinds}

@@ -274,12 +274,12 @@ facts:
     ask: {redis_keyspace: "{{ list_names.commands }}\r\nINFO commandstats\r\nINFO keyspace"}
     value: Redis.list_lengths(answer, list_names, info)
     needs: *lists
+  state_commands: {ask: {redis_long: "INFO commandstats\r\nPING"}}
   state_log: {function: redis.replicated_log}
   state_eviction:
     about: The counters of evictions and flushes. Only drills and `observe` read them.
     applies: info.maxmemory_policy is match('allkeys') and info.maxmemory != '0'
-    ask: {redis_long: "INFO commandstats\r\nPING"}
-    value: Redis.eviction_counters(answer, info, in_procedure=in_procedure)
+    value: Redis.eviction_counters(state_commands, info, in_procedure=in_procedure)
   state_omissions:
     applies: in_procedure
     value: "{'contents of lists, hashes, sets and streams': 'only keys, and the items of lists without an ID in their name, are counted'}"

@@ -83,13 +83,14 @@ def databases(response: str, info: Mapping[str, str]) -> list[dict[str, Any]]:
     return entries
 
 
-def replicated_log(info: Mapping[str, str], sentinel_words: str) -> Json:
+def replicated_log(info: Mapping[str, str], sentinel_words: str, state_commands: str) -> Json:
     """Return the fact `state_log`. ACL users are not replicated, and eviction also uses the log."""
     scripts = re.findall(r" ((?:notification|client-reconfig)-script) ", sentinel_words)
     return {
         "kinds": [] if _can_evict_any_key(info) else ["database"],
         "drops_empty": True,
         "has_seeded": int(info["sync_full"]) > 0,
+        **_removals(state_commands),
         "callbacks": [f"Sentinel's `{name}`" for name in scripts],
     }
 
@@ -98,8 +99,6 @@ def eviction_counters(
     command_statistics: str, info: Mapping[str, str], *, in_procedure: bool
 ) -> Json:
     """Return the fact `state_eviction`, given the response to `INFO commandstats`."""
-    flushes = re.findall(r"cmdstat_(?:flushall|flushdb|swapdb):calls=(\d+)", command_statistics)
-    deletions = re.findall(r"cmdstat_(?:del|unlink|getdel):calls=(\d+)", command_statistics)
     # A promoted replica has its data from the former master.
     is_promoted = bool(re.search(r"cmdstat_(slaveof|replicaof):calls=[1-9]", command_statistics))
     has_replicas = info["role"] == "master" and info.get("connected_slaves") != "0"
@@ -112,10 +111,17 @@ def eviction_counters(
         "evicted": int(info["evicted_keys"]),
         "expired": int(info["expired_keys"]),
         "keys": sum(int(m[1]) for text in info.values() if (m := re.match(r"keys=(\d+),", text))),
-        "deletions": sum(map(int, deletions)),
         "is_replica": info["role"] != "master",
-        "flushes": sum(map(int, flushes)),
+        **_removals(command_statistics),
         "replaced_data": is_source and not (is_promoted or has_loaded_aof),
+    }
+
+
+def _removals(command_statistics: str) -> dict[str, int]:
+    commands = {"flushes": "flushall|flushdb|swapdb", "deletions": "del|unlink|getdel"}
+    return {
+        name: sum(map(int, re.findall(rf"cmdstat_(?:{names}):calls=(\d+)", command_statistics)))
+        for name, names in commands.items()
     }
 
 

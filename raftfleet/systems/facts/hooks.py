@@ -46,7 +46,7 @@ def is_script_host(arguments: Sequence[str]) -> bool:
 
 def candidates(lines: Sequence[str]) -> list[str]:
     """Return the words of command lines that can name a script. Option values can be secrets."""
-    names = []
+    names: list[str] = []
     for words in map(_words, lines):
         names += takewhile(lambda word: word == "--" or not word.startswith("-"), words)
         names += (word for word in words if word.startswith(("/", "./")) or word.endswith(".sh"))

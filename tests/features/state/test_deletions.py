@@ -292,6 +292,16 @@ def test_only_an_object_of_this_drill_is_a_marker(topics, survived) -> None:
     assert replica.has_marker is survived
 
 
+@pytest.mark.parametrize(
+    ("flushes", "deletions", "lost"), [(2, 0, 0), (1, 100, 0), (1, 99, 2), (0, 0, 2)]
+)
+def test_a_restarted_source_has_to_have_counted_the_deletions(flushes, deletions, lost) -> None:
+    log = replace(LOG, has_seeded=True, flushes=flushes, deletions=deletions)
+    evidence = confirming(("table", "a"), ("table", "b"))
+    evidence.replicas["n1"] = replace(evidence.replicas["n1"], log=log, restarted=True)
+    assert len(losses(state(table(name="a"), table(name="b")), state(), evidence)) == lost
+
+
 def recorded_in(text, log):
     return replace(confirming(log=log), logged=(*logged_deletions(text, log),))
 
