@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from raftfleet.analysis.failovers import Outcome
+from raftfleet.drill_names import listed_name
 from raftfleet.journal.tuning import Figure
 
 from .finding import Severity
@@ -58,7 +59,7 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
 
         The labels are "evidence", "trade-off", "how" and "nodes". Empty rows are omitted.
         """
-        evidence = f"{self.evidence} ({self.drill})" if self.drill else self.evidence
+        evidence = f"{self.evidence} ({listed_name(self.drill)})" if self.drill else self.evidence
         rows = [("evidence", evidence), ("trade-off", self.trade_off), ("how", self.how)]
         return [row for row in [*rows, ("nodes", ", ".join(self.nodes))] if row[1]]
 

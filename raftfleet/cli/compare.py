@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
+from raftfleet.drill_names import listed_name
 from raftfleet.errors import ExitCode, UsageError
 
 from .completion import run_names
 from .json_option import json_option, print_json, wants_json
 from .options import RUNS
+
+if TYPE_CHECKING:
+    from raftfleet.report.comparison import Drills
 
 _TITLES: Final = {
     "changed": "changed between the runs",
@@ -89,6 +93,8 @@ def _compare_runs(old: str, new: str, runs: Path) -> int:
     before, after = comparison.by_drill(
         *(comparison.read_executions(find_run(run, runs)) for run in (old, new))
     )
+    if not wants_json():
+        before, after = _with_names(before), _with_names(after)
     if reason := comparison.why_incomparable(before, after):
         raise UsageError(reason, hint="choose two runs of the same product: `raftfleet runs`")
     if not before.keys() & after.keys():
@@ -119,6 +125,16 @@ def _compare_runs(old: str, new: str, runs: Path) -> int:
     else:
         _show(rows, closing)
     return code
+
+
+def _with_names(drills: Drills) -> Drills:
+    """Replace the id at the end of each key with the drill's name, unless another drill has that name."""
+    named = {}
+    for label, executions in drills.items():
+        cluster, space, drill = label.rpartition(" ")
+        name = cluster + space + listed_name(drill)
+        named[label if name in drills else name] = executions
+    return named
 
 
 def _show(rows: dict[str, list[str]], closing: list[str]) -> None:

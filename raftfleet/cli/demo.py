@@ -57,7 +57,7 @@ def _product_names(_: click.Context, __: click.Parameter, typed: str) -> list[st
 @click.option(
     "--full",
     is_flag=True,
-    help="Run the complete set of drills A, B, D, E, C and F, with ten rounds of E and F.",
+    help="Run the drills of `drill full`, with ten rounds of restart-stress and restart-durability.",
 )
 @click.option(
     "--build-check",

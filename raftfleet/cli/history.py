@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from raftfleet.drill_names import drill_id
+from raftfleet.drill_names import drill_id, listed_name
 from raftfleet.errors import ExitCode, UsageError
 
 from .options import RUNS
@@ -113,9 +113,10 @@ def _read(cluster: str | None, drill: str | None) -> History:
         ("drill", drill and drill_id(drill, drills), drills),
     ):
         if name is not None and name not in names:
+            listed = sorted(map(listed_name, names) if names is drills else names)
             raise UsageError(
                 f"the history {history_path()} has no {noun} {name!r}",
-                hint=f"its {noun}s are {', '.join(sorted(names))}" if names else "it has no runs",
+                hint=f"its {noun}s are {', '.join(listed)}" if names else "it has no runs",
             )
     return history
 
@@ -155,7 +156,9 @@ def accept(
     acceptance = Acceptance(reason.strip(), by or "an unknown user", time.time())
     writer.accept(history_path(), selected.regressions, acceptance)
     for change in selected.regressions:
-        click.echo(one_line(f"accepted: {change.cluster} {change.drill}: {change.text}"))
+        click.echo(
+            one_line(f"accepted: {change.cluster} {listed_name(change.drill)}: {change.text}")
+        )
     click.echo("A textfile or Pushgateway shows this after the next run, or `raftfleet export`.")
 
 

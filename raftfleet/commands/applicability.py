@@ -56,6 +56,7 @@ __all__ = [
     "declarations",
     "refusal_of",
     "refused_drills",
+    "unsupported_requirements",
     "why_fault_inapplicable",
 ]
 
@@ -193,6 +194,19 @@ def why_fault_inapplicable(control: Control, module: str, requirements: Iterable
         fault.why_unsupported(control, node) for fault in injected_by([module]) for node in names
     )
     return str(_why_unmet(control, requirements) or _first(unsupported))
+
+
+def unsupported_requirements(control: Control) -> tuple[str, ...]:
+    """Return the requirements of drills that the product can never meet. No host is contacted."""
+    system = control.system
+    supported = {
+        "data-leaders": not _data_leaders(control),
+        "dcs-hosts": system.votes(control.nodes[0]).elsewhere,
+        "known-log-size": not _known_log_size(control),
+        "membership-changes": system.membership is not None,
+        "several-processes": not _several_processes(control),
+    }
+    return tuple(name for name, is_supported in supported.items() if not is_supported)
 
 
 def _is_inherent(reason: str) -> bool:

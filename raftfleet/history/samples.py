@@ -10,9 +10,24 @@ import msgspec
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = ["MEASURES", "Sample", "duration_text", "factor_text", "median_text", "timing_name"]
+__all__ = [
+    "MEASURES",
+    "OUTAGE_NAMES",
+    "Sample",
+    "duration_text",
+    "factor_text",
+    "median_text",
+    "timing_name",
+]
 
 MEASURES: Final = ("failover", "exit", "outage", "rejoin")
+OUTAGE_NAMES: Final = {
+    "": "nodes",
+    "no failover": "nodes, no failover",
+    "endpoint client": "standard client",
+    "endpoint client, no failover": "standard client, no failover",
+}
+"""The text for each stored kind of outage that does not make clear whose outage it is."""
 
 
 class Sample(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
@@ -53,7 +68,9 @@ class Sample(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
 
 
 def timing_name(measure: str, kind: str) -> str:
-    """Return the name of a series of timings, such as "exit (leader)"."""
+    """Return the name of a series of timings, such as "exit (leader)" or "outage (nodes)"."""
+    if measure == "outage":
+        kind = OUTAGE_NAMES.get(kind, kind)
     return f"{measure} ({kind})" if kind else measure
 
 

@@ -11,7 +11,9 @@ import msgspec
 from msgspec.structs import asdict
 
 from raftfleet.claims import Unknown
+from raftfleet.drill_names import listed_name
 from raftfleet.history import Status
+from raftfleet.history.detection import RUNS_TO_COMPARE
 from raftfleet.history.regression_claims import regression_claims, regressions_text, series_claims
 from raftfleet.history.samples import factor_text, median_text
 
@@ -66,17 +68,16 @@ def _row(series: Series, claim: Claim) -> list[str]:
         change.summary + " (accepted)" * (change.status is Status.ACCEPTED)
         for change in series.regressions[-2:] or lasting
     ]
-    names = map(one_line, (series.cluster, series.drill, series.name))
+    names = map(one_line, (series.cluster, listed_name(series.drill), series.name))
     figures = (
         str(len(series.points)),
         median_text([point.sample for point in series.current]),
         _trend(series),
     )
-    return [
-        *names,
-        *figures,
-        claim.reason if isinstance(claim, Unknown) else ", another ".join(remarks),
-    ]
+    # The last line of the output counts the timings with too few runs.
+    if isinstance(claim, Unknown) and series.total >= RUNS_TO_COMPARE:
+        remarks = [claim.reason]
+    return [*names, *figures, ", another ".join(remarks)]
 
 
 def _trend(series: Series) -> str:
@@ -93,7 +94,9 @@ def _change_lines(change: Change) -> Iterator[str]:
         status += f" on {_timestamp(change.recovered)[:10]}"
     elif accepted := change.acceptance:
         status += f" by {accepted.by} on {_timestamp(accepted.at)[:10]}: {accepted.reason}"
-    yield "  " + one_line(f"{change.drill}, {change.name}: {factor_text(change.ratio)}, {status}")
+    yield "  " + one_line(
+        f"{listed_name(change.drill)}, {change.name}: {factor_text(change.ratio)}, {status}"
+    )
     for seconds, count, run in (
         (change.before, change.runs_before, f"up to {change.last_before}"),
         (change.after, change.runs_after, f"from {change.first_after}"),

@@ -19,6 +19,7 @@ import msgspec
 from raftfleet.checks import Severity
 from raftfleet.clock import SystemClock
 from raftfleet.commands.audit import audit_clusters, read_rules
+from raftfleet.drill_names import listed_name
 from raftfleet.drills.declaration import Declaration
 from raftfleet.errors import ExitCode, RaftfleetError, SourceError, UsageError
 from raftfleet.history import history_path
@@ -95,7 +96,7 @@ def check_files(options: ServeOptions) -> Iterator[str]:
     now = files.session.clock.wall()
     for schedule in files.settings.schedules:
         due = _utc(schedule.when.after(now))
-        yield f"schedule {schedule.name}: {', '.join(schedule.drills)}, next due {due}"
+        yield f"schedule {schedule.name}: {', '.join(map(listed_name, schedule.drills))}, next due {due}"
 
 
 def serve(options: ServeOptions) -> ExitCode:

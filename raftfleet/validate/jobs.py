@@ -14,7 +14,7 @@ import msgspec
 from raftfleet.analysis.roles import DATA_LEADER, FOLLOWER, LEADER, LEARNER
 from raftfleet.checks.recommendations import Recommendation, from_configuration
 from raftfleet.cluster import is_setup_missing, without_status
-from raftfleet.commands.applicability import assess, refusal_of
+from raftfleet.commands.applicability import assess, refusal_of, unsupported_requirements
 from raftfleet.commands.audit import audit
 from raftfleet.commands.heal import heal, nodes_left_down
 from raftfleet.errors import ExitCode, RaftfleetError, TaskError, UnreachableError, UsageError
@@ -136,6 +136,7 @@ class Survey(Record, frozen=True):
             raise refusal
         trouble = _why_unhealthy(session)
         plan.roles = _roles(session.control())
+        plan.unsupported = unsupported_requirements(session.control())
         if described := session.recorder.cluster_state.cluster:
             plan.product = described.product
             plan.recommendations = from_configuration(described.settings)

@@ -12,6 +12,7 @@ from raftfleet.analysis.scope import MessagingScope
 from raftfleet.analysis.settings_state import State
 from raftfleet.checks import Severity, Verdict
 from raftfleet.checks.recommendations import Recommendation
+from raftfleet.drill_names import listed_name
 from raftfleet.errors import ExitCode
 from raftfleet.history.samples import Sample
 from raftfleet.journal.audit import Audit
@@ -47,6 +48,11 @@ class Outcome(enum.StrEnum):
     NOT_APPLICABLE = "not applicable"
     NOT_RUN = "not run"
 
+    @property
+    def text(self) -> str:
+        """The word for tables, which is the same as for the verdict of a single drill."""
+        return {Outcome.PASSED: "pass", Outcome.FAILED: "fail"}.get(self, self.value)
+
 
 class Problem(msgspec.Struct, frozen=True):
     """A violation, a gap in the evidence or a warning that a check reported in a drill.
@@ -77,6 +83,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
         untimed_failover: Whether a leader was replaced, or may have been, without a measured failover.
         expected_failover: The longest failover that the cluster's election timeouts predict.
         outage: The longest write outage, without the time in which the drill left no quorum.
+        outage_of: The client that had this outage, such as "endpoint app", or "" for the nodes.
         exit: The longest exit latency after a request to shut down.
         exits: The same for each node, slowest node first.
         latency: The p99 write latency that counts against `max_latency`, if that limit is set.
@@ -114,6 +121,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     untimed_failover: bool = False
     expected_failover: float | None = None
     outage: Bounds | None = None
+    outage_of: str = ""
     exit: Bounds | None = None
     exits: dict[str, Bounds] = {}
     latency: Bounds | None = None
@@ -166,6 +174,11 @@ class DrillResult(msgspec.Struct, frozen=True, kw_only=True):
     irrelevant: bool = False
 
     @property
+    def name(self) -> str:
+        """The drill's descriptive name."""
+        return listed_name(self.drill)
+
+    @property
     def completed(self) -> list[AttemptResult]:
         """The runs of this drill that reached a verdict, rather than being interrupted."""
         return [attempt for attempt in self.attempts if attempt.outcome is not Outcome.NOT_RUN]
@@ -182,11 +195,11 @@ class DrillResult(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def label(self) -> str:
-        """The outcome for display, such as "failed (accepted)" or "passed (retried)"."""
+        """The outcome for display, such as "fail (accepted)" or "pass (retried)"."""
         if self.refused:
             return "refused"
         remarks = ["accepted"] * bool(self.accepted) + ["retried"] * (len(self.completed) > 1)
-        return f"{self.outcome} ({', '.join(remarks)})" if remarks else str(self.outcome)
+        return f"{self.outcome.text} ({', '.join(remarks)})" if remarks else self.outcome.text
 
 
 class Objective(msgspec.Struct, frozen=True, kw_only=True):

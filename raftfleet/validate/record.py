@@ -86,6 +86,7 @@ class ClusterPlan(msgspec.Struct, kw_only=True):
         recommendations: The changes of settings that follow from the configuration alone.
         audit: The audit before the drills, or None if the cluster was not audited.
         roles: The roles that the cluster's nodes have, such as "leader".
+        unsupported: The requirements of drills that the product can never meet, such as "dcs-hosts".
     """
 
     name: str
@@ -101,6 +102,7 @@ class ClusterPlan(msgspec.Struct, kw_only=True):
     recommendations: tuple[Recommendation, ...] = ()
     audit: Audit | None = None
     roles: tuple[str, ...] = ()
+    unsupported: tuple[str, ...] = ()
 
 
 class Validation(msgspec.Struct, kw_only=True):

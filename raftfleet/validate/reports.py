@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from raftfleet.checks import Severity, Verdict, judge
+from raftfleet.drill_names import listed_name
 from raftfleet.errors import UsageError
 from raftfleet.journal import read_journal, write_file
 from raftfleet.journal.run_folder import REPORT
@@ -140,7 +141,7 @@ def _markdown_lines(result: Result) -> Iterator[str]:
     yield f"| drill | {' | '.join(escaped(cluster.name) for cluster in result.clusters)} |"
     yield f"|{'---|' * (len(result.clusters) + 1)}"
     for name, drills in _matrix(result).items():
-        yield f"| {escaped(name)} | {' | '.join(map(_markdown_cell, drills))} |"
+        yield f"| {escaped(listed_name(name))} | {' | '.join(map(_markdown_cell, drills))} |"
     yield ""
     if result.baseline:
         yield f"#### Compared with {escaped(wording.baseline_text(result))}\n"
@@ -149,7 +150,7 @@ def _markdown_lines(result: Result) -> Iterator[str]:
             yield f"- {kind}: {escaped(wording.change_text(change))}"
         yield ""
     for cluster in result.clusters:
-        title = escaped(f"{cluster.name} ({cluster.product})")
+        title = escaped(wording.cluster_title(cluster.name, cluster.product))
         yield f"#### {title}: {wording.cluster_verdict(cluster)}\n"
         yield from (f"- {escaped(text)}" for text in _details(cluster))
         if cluster.audit:
@@ -180,7 +181,7 @@ def _details(cluster: ClusterResult) -> Iterator[str]:
         None, [wording.scope(cluster), wording.not_faulted(cluster), wording.assistance(cluster)]
     )
     for drill in cluster.drills:
-        yield from (f"{drill.drill}, {label}: {text}" for label, text in wording.remarks(drill))
+        yield from (f"{drill.name}, {label}: {text}" for label, text in wording.remarks(drill))
     yield from (recommendation.sentence for recommendation in wording.recommendations(cluster))
     for (outcome, reason), names in wording.omitted_drills(cluster).items():
         yield f"{', '.join(names)}, {outcome}: {reason}"

@@ -136,6 +136,7 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         untimed_failover=not all(isinstance(c, Holds) for c in summary.unchanged_leaders),
         expected_failover=max(filter(math.isfinite, expected), default=None),
         outage=_worst([_bounds(drill.longest.get("worst outage")) for drill in drills]),
+        outage_of=_worst_client(drills),
         undecided_limits=tuple(limit.key for limit in summary.limits if limit.is_undecided),
         exit=_worst([_bounds(drill.longest.get("exit")) for drill in drills]),
         exits={
@@ -183,6 +184,15 @@ def _worst(values: Sequence[Bounds | None]) -> Bounds | None:
     """Return the bounds of the longest duration. Its two bounds can come from different values."""
     known = [bounds for bounds in values if bounds]
     return (max(lo for lo, _ in known), max(known, key=_severity)[1]) if known else None
+
+
+def _worst_client(drills: Sequence[DrillJudgement]) -> str:
+    """Return the label of the client with the longest outage, or "" for the direct writes."""
+    direct = (drill for drill in drills if not drill.features.scope.messaging.only_messages)
+    outages = [(drill.longest.get("outage"), "") for drill in direct]
+    outages += [(c.counted, c.label) for drill in drills for c in drill.features.clients]
+    measured = {label: o.hi if math.isfinite(o.hi) else o.lo for o, label in outages if o}
+    return max(measured, key=measured.__getitem__, default="")
 
 
 def _data_loss(drill: DrillJudgement) -> Bounds | None:

@@ -97,7 +97,7 @@ def _show(terminal: Terminal, result: Result, folder: Path, layout: _Layout) -> 
 def _show_cluster(terminal: Terminal, cluster: ClusterResult, layout: _Layout) -> None:
     verdict = wording.cluster_verdict(cluster)
     terminal.parts(
-        (one_line(f"{cluster.name} ({cluster.product}):") + " ", "bold"),
+        (one_line(f"{wording.cluster_title(cluster.name, cluster.product)}:") + " ", "bold"),
         (verdict, f"bold {STYLES.get(verdict.lower(), 'dim')}"),
     )
     ran = [drill for drill in cluster.drills if drill.final]
@@ -106,7 +106,7 @@ def _show_cluster(terminal: Terminal, cluster: ClusterResult, layout: _Layout) -
     listed = [d for d in cluster.drills if layout.everything or cluster.problem or not d.irrelevant]
     for outcome in (Outcome.NOT_APPLICABLE, Outcome.NOT_RUN):
         reasons = {
-            drill.drill: "" if drill.reason == cluster.problem else drill.reason
+            drill.name: "" if drill.reason == cluster.problem else drill.reason
             for drill in listed
             if drill.outcome is outcome
         }
@@ -128,14 +128,18 @@ def _show_cluster(terminal: Terminal, cluster: ClusterResult, layout: _Layout) -
         show_wrapped(terminal, assistance, 2)
     show_recommendations(terminal, wording.recommendations(cluster))
     if cluster.audit:
-        show_cluster_audit(terminal, cluster.audit, wording.audit_findings(cluster))
+        show_cluster_audit(
+            terminal, cluster.audit, wording.audit_findings(cluster), details=layout.everything
+        )
 
 
 def _show_table(terminal: Terminal, ran: Sequence[DrillResult], layout: _Layout) -> None:
     kept = _by_importance(ran)[: layout.rows]
     shown = [drill for drill in ran if drill in kept]
-    rows = [(drill.drill, drill.label, *wording.figures(drill.final)) for drill in shown]
-    head, *lines = aligned([("drill", "outcome", "failover", "outage", "lost", "exit"), *rows])
+    rows = [(drill.name, drill.label, *wording.figures(drill.final)) for drill in shown]
+    head, *lines = aligned(
+        [("drill", "verdict", "failover", "longest outage", "lost", "exit"), *rows]
+    )
     terminal.line(f"  {head}", "dim")
     for drill, line in zip(shown, lines, strict=True):
         style = "yellow" if drill.accepted else STYLES[drill.outcome]
@@ -161,11 +165,11 @@ def _by_importance(drills: Sequence[DrillResult]) -> list[DrillResult]:
 
 
 def _show_remarks_briefly(terminal: Terminal, cluster: ClusterResult) -> None:
-    assisted = [drill.drill for drill in cluster.drills if drill.final and drill.final.assistance]
+    assisted = [drill.name for drill in cluster.drills if drill.final and drill.final.assistance]
     _show_names(terminal, "assisted in", assisted)
-    regressed = [drill.drill for drill in cluster.drills if wording.regressions(drill)]
+    regressed = [drill.name for drill in cluster.drills if wording.regressions(drill)]
     _show_names(terminal, "open regressions (see `raftfleet history`) in", regressed, "yellow")
-    remarked = [drill.drill for drill in cluster.drills if any(wording.remarks(drill))]
+    remarked = [drill.name for drill in cluster.drills if any(wording.remarks(drill))]
     _show_names(terminal, "warnings in", remarked, "yellow")
     settings = [f"`{advice.setting}`" for advice in wording.recommendations(cluster)]
     _show_names(terminal, "recommended changes", settings, "bold")

@@ -10,6 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from raftfleet.checks import CHECKS, Severity, halting_checks
+from raftfleet.drill_names import listed_name
 from raftfleet.errors import ExitCode, UsageError
 from raftfleet.reasons import Cause
 from raftfleet.record import Record
@@ -336,7 +337,7 @@ class _Run:
             result = drill_result(activity.drill, activity.cluster, self.validation, self._evaluate)
             if result.outcome is Outcome.FAILED and not result.accepted:
                 self.validation.failed_fast = (
-                    f"--fail-fast ended the validation after {result.drill} failed on {name}"
+                    f"--fail-fast ended the validation after {result.name} failed on {name}"
                 )
         if isinstance(reply, Finished) and reply.result is True:
             self._expected += activity.drill.seconds
@@ -356,14 +357,12 @@ class _Run:
         """
         del self.running[activity.cluster.name]
         if trouble:
-            problem = (
-                f"the cluster did not recover after the drill {activity.drill.name}: {trouble}"
-            )
+            problem = f"the cluster did not recover after the drill {listed_name(activity.drill.name)}: {trouble}"
             self._give_up(activity.cluster, problem)
         elif self._queues[activity.cluster.name] and (why := self._why_halted(activity)):
             self._give_up(
                 activity.cluster,
-                f"the remaining drills were not run after the drill {activity.drill.name}: {why}",
+                f"the remaining drills were not run after the drill {listed_name(activity.drill.name)}: {why}",
             )
         return activity.cluster.problem
 
@@ -421,7 +420,9 @@ class _Run:
             total=total,
             seconds_left=scale * self._schedule.seconds(self._queues, elapsed),
             running={
-                name: "checking recovery" if activity.recovering else activity.drill.name
+                name: "checking recovery"
+                if activity.recovering
+                else listed_name(activity.drill.name)
                 for name, activity in self.running.items()
             },
         )

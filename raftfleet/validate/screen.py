@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from raftfleet.checks import Verdict
+from raftfleet.drill_names import listed_name
 from raftfleet.messages import say
 from raftfleet.report.audit import finding_line, show_finding, show_restart_advice, unchecked_line
 from raftfleet.report.text import aligned, one_line, wrapped
@@ -15,6 +16,7 @@ from .baseline import REGRESSED
 from .outcomes import Outcome
 from .record import blocker
 from .wording import (
+    cluster_title,
     duration,
     limit_text,
     opt_in_lines,
@@ -69,7 +71,7 @@ def show_by_reason(terminal: Terminal, label: str, reasons: Iterable[tuple[str, 
     """Print (drill, reason) pairs as "LABEL: drill1, drill2 (reason)", one line per reason."""
     drills: dict[str, list[str]] = {}
     for drill, reason in reasons:
-        drills.setdefault(reason, []).append(drill)
+        drills.setdefault(reason, []).append(listed_name(drill))
     for reason, names in drills.items():
         because = f" ({reason})" if reason else ""
         show_wrapped(terminal, f"{label}: {', '.join(names)}{because}", 2, STYLES.get(label, "dim"))
@@ -83,10 +85,13 @@ def show_recommendations(terminal: Terminal, advice: Iterable[Recommendation]) -
             show_wrapped(terminal, f"{label}: {text}", 4)
 
 
-def show_cluster_audit(terminal: Terminal, audit: Audit, findings: Sequence[AuditFinding]) -> None:
-    """Print the findings that fail a validation in full, and the others briefly."""
+def show_cluster_audit(
+    terminal: Terminal, audit: Audit, findings: Sequence[AuditFinding], *, details: bool
+) -> None:
+    """Print the findings that fail a validation in full. Without ``details``, only name warnings."""
     show_wrapped(terminal, f"audit: {audit.tally}", 2, "red" if audit.fails else "")
-    for finding in findings:
+    named = [f for f in findings if not (details or f.critical or f.accepted)]
+    for finding in (finding for finding in findings if finding not in named):
         if finding.fails:
             show_finding(terminal, finding, 4)
             continue
@@ -95,6 +100,8 @@ def show_cluster_audit(terminal: Terminal, audit: Audit, findings: Sequence[Audi
         text = f"{finding_line(finding)}. {remark}"
         show_wrapped(terminal, text, 4, "dim" if entry else "")
     show_restart_advice(terminal, (finding for finding in findings if finding.fails), 4)
+    if rules := ", ".join(dict.fromkeys(finding.rule for finding in named)):
+        show_wrapped(terminal, f"warnings: {rules} (`raftfleet audit` has their fixes)", 4)
     if unchecked := unchecked_line(audit):
         show_wrapped(terminal, unchecked, 4, "yellow")
 
@@ -124,11 +131,10 @@ def show_plan(
         drills = [drill for drill in plan.drills if not (drill.inapplicable or drill.refusal)]
         seconds = sum(drill.seconds for drill in drills)
         about = f", about {duration(seconds)}" if seconds else ""
-        title = (
-            f"{plan.name} ({plan.product}): {len(drills)} drill{'s' * (len(drills) != 1)}{about}"
-        )
+        title = f"{cluster_title(plan.name, plan.product)}: {len(drills)} drill{'s' * (len(drills) != 1)}{about}"
         show_wrapped(terminal, title, style="bold")
-        for line in aligned([(d.name, duration(d.seconds) if d.seconds else "") for d in drills]):
+        rows = [(listed_name(d.name), duration(d.seconds) if d.seconds else "") for d in drills]
+        for line in aligned(rows):
             terminal.line(f"  {line}")
         problem = blocker(plan, plans)
         listed = [d for d in plan.drills if verbose or problem or not d.irrelevant]
@@ -139,13 +145,13 @@ def show_plan(
             limits = (limit_text(name, limit) for name, limit in plan.limits.items())
             show_wrapped(terminal, f"limits: {', '.join(limits)}", 2)
         for entry in plan.accepted:
-            failure = " ".join(filter(None, (entry.drill, entry.check)))
+            failure = " ".join(filter(None, (listed_name(entry.drill), entry.check)))
             show_wrapped(terminal, f"accepted until {entry.expires}: {failure} ({entry.reason})", 2)
         if conflicts := schedule.conflicts[plan.name]:
             text = f"not in parallel with: {', '.join(conflicts)} (a shared host or a dependency)"
             show_wrapped(terminal, text, 2)
         if plan.audit:
-            show_cluster_audit(terminal, plan.audit, plan.audit.findings)
+            show_cluster_audit(terminal, plan.audit, plan.audit.findings, details=bool(verbose))
         else:
             show_recommendations(terminal, plan.recommendations)
         if problem:
@@ -154,7 +160,7 @@ def show_plan(
     for line in opt_in_lines(selection.needs_opt_in):
         show_wrapped(terminal, line)
     for level, names in selection.higher_levels.items():
-        added = ", ".join(names) if verbose else f"up to {len(names)} drills"
+        added = ", ".join(map(listed_name, names)) if verbose else f"up to {len(names)} drills"
         show_wrapped(terminal, f"--level {level} adds {added}")
     terminal.line(f"expected duration: about {duration(expected_seconds(plans, schedule))}", "bold")
 
@@ -215,11 +221,11 @@ class ProgressDisplay:
                 seconds_left=round(progress.seconds_left),
             )
         elif not (self._quiet and attempt.outcome is Outcome.PASSED):
-            outcome = "interrupted" if attempt.outcome is Outcome.NOT_RUN else attempt.outcome.value
+            outcome = "interrupted" if attempt.outcome is Outcome.NOT_RUN else attempt.outcome.text
             outcome = "refused" if attempt.refused else outcome
             left = f", {_left(progress)}" if progress.seconds_left else ""
             self._terminal.parts(
-                (f"[{progress.done}/{progress.total}] {cluster} {drill}: ", ""),
+                (f"[{progress.done}/{progress.total}] {cluster} {listed_name(drill)}: ", ""),
                 (outcome, STYLES[attempt.outcome]),
                 (f" ({duration(attempt.seconds)}{left})", "dim"),
             )

@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 
     from raftfleet.drills.suite import Suite
 
+    from .record import ClusterPlan
+
 __all__ = ["Selection", "SuiteDrill", "select_drills", "suite_drill"]
 
 
@@ -34,6 +36,7 @@ class SuiteDrill(Record, frozen=True):
     path: Path
     suite: Suite
     named: bool = False
+    requires: tuple[str, ...] = ()
     id: str = ""
 
     def step(self, extra_vars: Collection[str]) -> Step:
@@ -52,11 +55,27 @@ class Selection(Record, frozen=True):
         needs_opt_in: For each drill that was left out as risky, the `--allow` values that it needs.
         higher_levels: For each level above the chosen one, such as "thorough", the drills that it
             would add.
+        requires: The requirements under `requires:` of each of these drills.
     """
 
     drills: tuple[SuiteDrill, ...]
     needs_opt_in: Mapping[str, tuple[str, ...]]
     higher_levels: Mapping[str, tuple[str, ...]]
+    requires: Mapping[str, tuple[str, ...]]
+
+    def offered_to(self, plans: Sequence[ClusterPlan]) -> Selection:
+        """Return the selection without offers of further drills that no cluster's product supports."""
+
+        def applies(name: str) -> bool:
+            requirements = set(self.requires[name])
+            return any(requirements.isdisjoint(plan.unsupported) for plan in plans)
+
+        return Selection(
+            self.drills,
+            {name: risks for name, risks in self.needs_opt_in.items() if applies(name)},
+            {level: tuple(filter(applies, names)) for level, names in self.higher_levels.items()},
+            self.requires,
+        )
 
 
 def suite_drill(name: str) -> SuiteDrill:
@@ -71,7 +90,9 @@ def suite_drill(name: str) -> SuiteDrill:
             hint="put each drill into a playbook of its own, and pass each with `--drill`",
         )
     drill = parse_declaration(declared[0]["drill"], mark_of(declared[0]))
-    return SuiteDrill(path.stem, path, drill.suite, id=str(drill.id))
+    return SuiteDrill(
+        path.stem, path, drill.suite, requires=tuple(drill.requires), id=str(drill.id)
+    )
 
 
 def select_drills(
@@ -89,7 +110,9 @@ def select_drills(
     """
     higher: dict[str, tuple[str, ...]] = {}
     if only:
-        candidates = [replace(suite_drill(name), named=True) for name in dict.fromkeys(only)]
+        members = candidates = [
+            replace(suite_drill(name), named=True) for name in dict.fromkeys(only)
+        ]
         _refuse_equal_names(candidates)
     else:
         members = [drill for drill in map(suite_drill, drills()) if drill.suite.level]
@@ -112,7 +135,8 @@ def select_drills(
             hint=f"add `--allow {','.join(missing)}`",
         )
     chosen = [drill for drill in candidates if drill.name not in needs_opt_in]
-    return Selection(tuple(_permitted(drill, allowed) for drill in chosen), needs_opt_in, higher)
+    permitted = tuple(_permitted(drill, allowed) for drill in chosen)
+    return Selection(permitted, needs_opt_in, higher, {d.name: d.requires for d in members})
 
 
 def _permitted(drill: SuiteDrill, allowed: Collection[str]) -> SuiteDrill:

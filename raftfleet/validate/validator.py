@@ -105,10 +105,11 @@ class Validator:
             audits = {plan.name: plan.audit for plan in plans if plan.audit}
             points = single_points(self._options, audits.values())
         schedule = Schedule(plans, self._parallel)
+        selection = self._selection.offered_to(plans)
         planned = {
             "clusters": msgspec.to_builtins(plans),
             "single_points": msgspec.to_builtins(points),
-            "needs_opt_in": self._selection.needs_opt_in,
+            "needs_opt_in": selection.needs_opt_in,
             "seconds": round(expected_seconds(plans, schedule)),
         }
         publish(planned)
@@ -116,7 +117,7 @@ class Validator:
             for point in points:
                 if point.cluster not in audits:
                     show_wrapped(terminal, f"warning: {point}", style="yellow")
-            show_plan(terminal, plans, self._selection, schedule, verbose=self._options.verbose)
+            show_plan(terminal, plans, selection, schedule, verbose=self._options.verbose)
         else:
             lines.more("validation.planned", **planned)
         return not any(blocker(p, plans) or any(d.refusal for d in p.drills) for p in plans)
@@ -154,12 +155,13 @@ class Validator:
         return Exports(msgspec.structs.replace(self._options.exports, metrics_port=None), PROJECT)
 
     def _begin(self) -> tuple[Path, Validation]:
+        started, plans = self._clock.wall(), self._runner.survey(self._clusters)
         validation = Validation(
             level="custom" if self._request.only else self._request.level,
-            started=self._clock.wall(),
-            clusters=self._runner.survey(self._clusters),
+            started=started,
+            clusters=plans,
             options=self._fixed_options(),
-            needs_opt_in=dict(self._selection.needs_opt_in),
+            needs_opt_in=dict(self._selection.offered_to(plans).needs_opt_in),
             drill_ids={d.name: d.id for d in self._selection.drills if d.id != d.name},
         )
         return make_run_folder(self._options.runs, "validate", self._clock), validation

@@ -9,6 +9,7 @@ from raftfleet.analysis.scope import MessagingScope, Scope, combined_scope
 from raftfleet.checks import Severity, Verdict
 from raftfleet.checks.data_loss_limit import LOST_WRITES
 from raftfleet.checks.finding import count_of
+from raftfleet.drill_names import listed_name
 from raftfleet.journal.history_events import REGRESSION_CHECK
 from raftfleet.journal.values import Interval
 from raftfleet.report.scope_text import scope_text
@@ -40,6 +41,7 @@ __all__ = [
     "audit_findings",
     "baseline_text",
     "change_text",
+    "cluster_title",
     "cluster_verdict",
     "duration",
     "figures",
@@ -97,12 +99,14 @@ def figures(attempt: AttemptResult | None) -> tuple[str, str, str, str]:
     """Return a run's slowest failover, longest outage, number of lost writes and slowest exit."""
     if attempt is None:
         return "", "", "", ""
-    lost = str(attempt.lost_writes) if attempt.lost_writes or attempt.is_read_back else "-"
+    lost = str(attempt.lost_writes or ("none" if attempt.is_read_back else "-"))
+    client = attempt.outage_of.partition(" ")[2] or attempt.outage_of or "nodes"
+    outage = f"{measured(attempt.outage)} ({client})" if attempt.outage else "-"
     failover = HANDOVER if attempt.handover else measured(attempt.failover)
     if attempt.failover is None and attempt.outcome is Outcome.PASSED:
         failover = "not timed" if attempt.untimed_failover else "none"
     exit_ = precise_range(_interval(attempt.exit)) if attempt.exit else "-"
-    return failover, measured(attempt.outage), lost, exit_
+    return failover, outage, lost, exit_
 
 
 def headline(result: Result) -> str:
@@ -152,14 +156,14 @@ def objective_text(objective: Objective) -> str:
     if objective.worst == (0, 0) and objective.status == "met":
         return f"{text}: met"
     if objective.worst == (0, None):
-        return f"{text}: {objective.status} in {objective.drill}"
+        return f"{text}: {objective.status} in {listed_name(objective.drill)}"
     worst = measured(objective.worst, 3 if objective.name == "latency" else 1)
     if objective.name == "exit":
         worst = precise_range(_interval(objective.worst))
     if objective.name == LOST_WRITES:
         worst = f"{objective.worst[0]:.0f} lost"
     where = " on the nodes" * (objective.only_on_nodes and objective.status == "met")
-    return f"{text}: {objective.status}{where}, {worst} in {objective.drill}"
+    return f"{text}: {objective.status}{where}, {worst} in {listed_name(objective.drill)}"
 
 
 def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:
@@ -198,7 +202,7 @@ def omitted_drills(cluster: ClusterResult) -> dict[tuple[Outcome, str], list[str
     for drill in cluster.drills:
         is_relevant = cluster.problem or not drill.irrelevant
         if is_relevant and not drill.final and drill.reason != cluster.problem:
-            names.setdefault((drill.outcome, drill.reason), []).append(drill.drill)
+            names.setdefault((drill.outcome, drill.reason), []).append(drill.name)
     return names
 
 
@@ -232,6 +236,11 @@ def audit_findings(cluster: ClusterResult) -> list[AuditFinding]:
     return [f for f in findings if f.critical or f.accepted or f.rule not in measured]
 
 
+def cluster_title(name: str, product: str) -> str:
+    """Return a cluster's name with its product, or only the product if the cluster is named after it."""
+    return product if name in product.split() else f"{name} ({product})"
+
+
 def cluster_verdict(cluster: ClusterResult) -> str:
     """Return a cluster's verdict for reports, or "NOT DRILLED" if it passes without any drill.
 
@@ -258,13 +267,13 @@ def scope(cluster: ClusterResult) -> str:
 def not_faulted(cluster: ClusterResult) -> str:
     """Return a line that names the roles which a cluster's drills did not target, or ""."""
     roles = cluster.roles_not_faulted if any(drill.final for drill in cluster.drills) else ()
-    return f"roles not faulted: {', '.join(roles)}" if roles else ""
+    return f"no drill targeted a {' or a '.join(roles)}" if roles else ""
 
 
 def assistance(cluster: ClusterResult) -> str:
     """Return a line that names the drills in which raftfleet repaired the cluster itself, or ""."""
     assisted = {
-        d.drill: d.final.assistance for d in cluster.drills if d.final and d.final.assistance
+        d.name: d.final.assistance for d in cluster.drills if d.final and d.final.assistance
     }
     if not assisted:
         return ""
@@ -285,7 +294,7 @@ def baseline_text(result: Result) -> str:
 
 def change_text(change: Change) -> str:
     """Describe a difference from an earlier result (`--baseline`), as "CLUSTER DRILL: what changed"."""
-    return f"{' '.join(filter(None, (change.cluster, change.drill)))}: {change.text}"
+    return f"{' '.join(filter(None, (change.cluster, listed_name(change.drill))))}: {change.text}"
 
 
 def opt_in_lines(needs_opt_in: Mapping[str, tuple[str, ...]]) -> Iterator[str]:

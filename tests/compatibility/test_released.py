@@ -247,6 +247,6 @@ def test_a_handover_before_the_exit_is_not_shown_as_zero_seconds(
 ) -> None:
     project = fleet_project({})
     shutil.copytree(VALIDATION, project.folder / "validation")
-    assert re.search(r"a-remove +passed +handover ", project.run("report", "validation").out)
+    assert re.search(r"stop-node +pass +handover ", project.run("report", "validation").out)
     (run,) = (project.folder / "validation").glob("*-a-remove-*")
     assert "failover  handover before the leader exited: n1 -> n3" in project.run("report", run).out

@@ -36,6 +36,16 @@ def test_the_table_shows_a_regression_and_then_its_acceptance(
     assert "a new region" in capsys.readouterr().out
 
 
+def test_the_table_names_the_drill_and_the_client_and_counts_new_timings_once(
+    path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    make_history(path, nightly("new", "a-remove", failover=[1.0], outage=[1.2]))
+    assert run(["history", "--cluster", "new"]) == 0
+    table = capsys.readouterr().out
+    assert "stop-node  outage (nodes)" in table
+    assert table.count("fewer than 4") == 1
+
+
 def test_json_and_csv_cover_the_period_including_its_last_day(
     capsys: pytest.CaptureFixture[str],
 ) -> None:

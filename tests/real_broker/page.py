@@ -9,6 +9,7 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from raftfleet.drill_names import listed_name
 from raftfleet.report.verdict_lines import table_cells
 
 from .recorded import recorded_answers, recorded_drills
@@ -31,7 +32,7 @@ def page(text: str) -> str:
 
 def _lines() -> Iterator[str]:
     """Yield one row per set of drills with the same outcome, with the range of measurements."""
-    yield "| drills | verdict | failover | outage | lost writes | note |"
+    yield "| drills | verdict | failover | outage on the nodes | lost writes | note |"
     yield "|---|---|---|---|---|---|"
     notes: dict[str, str] = {}
     alike: dict[tuple[str, ...], list[tuple[str, dict[str, str]]]] = {}
@@ -42,7 +43,8 @@ def _lines() -> Iterator[str]:
         notes[expected.drill] = why = notes.get(expected.why.removeprefix("As "), expected.why)
         kinds = (_NUMBER.sub("", words[name]) for name in _FIGURES)
         same = (words["verdict"], why, words["expected"], *kinds)
-        alike.setdefault(same, []).append((expected.name, words))
+        name = expected.name.replace(expected.drill, listed_name(expected.drill), 1)
+        alike.setdefault(same, []).append((name, words))
     for (verdict, why, *_), rows in alike.items():
         names = ", ".join(f"`{name}`" for name, _ in rows)
         figures = (_range([words[name] for _, words in rows]) for name in _FIGURES)

@@ -73,7 +73,7 @@ def test_every_report_has_the_audit_and_only_a_critical_finding_fails(
     plant(project, audit)
     assert project.validate("--drill", "crash", "--junit", "r.xml") == code, project.text
     assert project.outcomes("east") == ["passed"]
-    assert shown in project.unwrapped
+    assert ("warnings: missing-file" if WARNING in audit.findings else shown) in project.unwrapped
     assert [line for line in project.text.splitlines()[2:] if len(line) > 80] == []
     for name in ("runs/latest/report.html", "runs/latest/summary.md", "r.xml"):
         text = (project.folder / name).read_text()
@@ -95,7 +95,7 @@ def test_the_plan_shows_findings_and_fails_only_for_a_refusal(project: Project) 
     assert "critical missing-file (n1) evidence the key <b> does not exist" in project.unwrapped
     project.workers.change_plan = lambda plan: setattr(plan.drills[0], "refusal", "no key")
     assert project.validate("--plan") == 6
-    assert "refused: a-remove (no key)" in project.unwrapped
+    assert "refused: stop-node (no key)" in project.unwrapped
 
 
 def test_the_audit_is_printed_as_json_and_exported_before_the_drills(project: Project) -> None:

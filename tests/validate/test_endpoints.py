@@ -11,7 +11,7 @@ from raftfleet.testing.journal import Story
 from raftfleet.validate.outcomes import DrillResult
 from raftfleet.validate.record import Attempt
 from raftfleet.validate.result import attempt_result
-from raftfleet.validate.wording import remarks
+from raftfleet.validate.wording import figures, remarks
 from tests.features.endpoints.story import BOTH, EndpointStory
 
 if TYPE_CHECKING:
@@ -31,6 +31,14 @@ def test_controller_stalls_do_not_shorten_an_outage_that_never_ended() -> None:
         late = {"connection": "new", "key": "p-new-0", "outcome": "refused", "reason": "down"}
         endpoint.record(ev.EndpointWrite, intended=intended, sent=endpoint.story.now, **late)
     assert result_of(endpoint.wait(*BOTH)).outage == (pytest.approx(27, abs=0.2), None)
+
+
+@pytest.mark.parametrize(("seconds", "client"), [(1, "app"), (20, "nodes")])
+def test_the_table_names_the_client_with_the_longest_outage(seconds: int, client: str) -> None:
+    story = Story().running().drill().writer("n1").writes(1).writes(seconds, "refused").writes(1)
+    endpoint = EndpointStory(story.writer_stops("n1"))
+    endpoint.run(6, *BOTH)
+    assert figures(result_of(endpoint.wait()))[1].endswith(f" s ({client})")
 
 
 def test_a_short_outage_without_an_end_does_not_hide_a_long_one() -> None:

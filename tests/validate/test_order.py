@@ -19,7 +19,9 @@ OWN_DRILL = """
 """
 
 
-def test_the_dry_run_decides_which_drills_come_last(tmp_path, monkeypatch) -> None:
+def test_the_survey_decides_which_drills_come_last_and_which_are_offered(
+    tmp_path, monkeypatch
+) -> None:
     (own := tmp_path / "blackout.yml").write_text(OWN_DRILL)
     names = [str(own), "d-rolling", "c-shutdown", "quorum-loss", "crash"]
     session = offline_session(tmp_path)
@@ -34,3 +36,6 @@ def test_the_dry_run_decides_which_drills_come_last(tmp_path, monkeypatch) -> No
         *("d-rolling", "quorum-loss", "crash"),
         *("blackout", "c-shutdown"),
     ]
+    standard = select_drills("standard", [])
+    offered = standard.offered_to([plan]).needs_opt_in
+    assert standard.needs_opt_in.keys() - offered.keys() == {"store-quorum-loss"}

@@ -25,7 +25,7 @@ def test_healthy_clusters_pass_in_parallel(project: Project) -> None:
     assert project.outcomes("east") == project.outcomes("west") == PASSED
     assert frozenset({"east", "west"}) in project.workers.overlaps
     assert "verdict: PASS" in project.text
-    assert "[6/6] west isolate-leader: passed" in project.text
+    assert "[6/6] west isolate-leader: pass " in project.text
 
 
 def test_continuing_a_complete_validation_states_that_nothing_ran(project: Project) -> None:
@@ -89,7 +89,7 @@ def test_only_an_inconclusive_drill_is_retried_and_only_once(
     assert project.outcomes("east") == ["passed", outcome, "passed"]
     assert project.workers.started.count("east crash") == attempts
     assert project.workers.started.count("east recovery") == len(runs)
-    assert (f"{outcome} (retried)" in project.text) == (attempts == 2)
+    assert (f"{outcome.removesuffix('ed')} (retried)" in project.text) == (attempts == 2)
     assert ("first attempt: inconclusive" in project.text) == (attempts == 2)
 
 
@@ -140,7 +140,7 @@ def test_fail_fast_restores_the_cluster_and_leaves_the_rest_to_continue(project:
     assert project.validate("--fail-fast") == 3
     assert project.workers.started == [*project.workers.failing_fast, "east recovery"]
     assert project.outcomes("west") == ["passed", "not run", "not run"]
-    assert "--fail-fast ended the validation after a-remove failed on east" in project.unwrapped
+    assert "--fail-fast ended the validation after stop-node failed on east" in project.unwrapped
     assert project.validate("--continue") == 3
     assert project.outcomes("west") == PASSED
 

@@ -60,7 +60,7 @@ def test_the_plan_shows_drills_reasons_and_duration_and_runs_nothing(project: Pr
 
 def test_the_summary_fits_into_80_columns(mixed: Project) -> None:
     assert [line for line in mixed.text.splitlines() if len(line) > 80] == []
-    assert re.search(r"crash +failed +\d\.\d-\d\.\d s +.* 1 +-\n", mixed.text)
+    assert re.search(r"crash +fail +\d\.\d-\d\.\d s +.* 1 +-\n", mixed.text)
 
 
 def test_a_failed_drill_shows_one_violation_of_every_check() -> None:
@@ -104,7 +104,7 @@ def test_junit_lists_each_violation_once(mixed: Project) -> None:
 def test_markdown_has_the_matrix(mixed: Project) -> None:
     text = (mixed.folder / "out/r.md").read_text()
     assert "| drill | east | west |" in text
-    assert re.search(r"\| crash \| \*\*failed\*\*.* \| \*\*inconclusive \(retried\)\*\*", text)
+    assert re.search(r"\| crash \| \*\*fail\*\*.* \| \*\*inconclusive \(retried\)\*\*", text)
     assert r"\<toy\> \| 1.0" in text
 
 
@@ -169,7 +169,7 @@ def test_the_baseline_shows_what_regressed_and_what_improved(
         ("improved", "west", "crash", "lost"),
         ("changed", "east", "", "nothing"),
     ]
-    assert "regressed: east a-remove: failed, was passed" in project.text
+    assert "regressed: east stop-node: failed, was passed" in project.text
 
 
 def test_a_baseline_of_1_1_0_is_compared_and_junit_shows_the_regression(project: Project) -> None:

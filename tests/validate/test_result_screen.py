@@ -29,7 +29,7 @@ def test_a_passing_result_of_one_cluster_fits_on_25_lines(project: Project) -> N
         assert expected in "\n".join(lines)
     (command,) = re.findall(r"^details  raftfleet (.*)", project.text, re.MULTILINE)
     assert project.raftfleet(*command.split()) == 0
-    assert project.text.count(" passed  ") == len(project.workers.started)
+    assert project.text.count(" pass  ") == len(project.workers.started)
     assert "zone-loss (nft is not installed)" in project.text
 
 
@@ -42,7 +42,7 @@ def test_a_drill_that_cannot_be_made_applicable_is_listed_only_on_request(projec
         assert project.validate(*words) == 0
         assert "not applicable" not in project.text
         assert project.validate(*words, "-v") == 0
-        assert "not applicable: a-remove (it has no DCS)" in project.text
+        assert "not applicable: stop-node (it has no DCS)" in project.text
     assert project.outcomes("east")[0] == "not applicable"
 
 

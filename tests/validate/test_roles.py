@@ -21,7 +21,7 @@ def test_a_limit_is_met_only_if_all_serving_roles_were_faulted(project, other, s
     assert ("not tested with a fault of the data leader" in project.unwrapped) == (status != "met")
     reports = [project.folder / "runs/latest" / name for name in ("summary.md", "report.html")]
     for text in (project.text, *(report.read_text() for report in reports)):
-        assert f"roles not faulted: {other}" in text
+        assert f"no drill targeted a {other}" in text
 
 
 def test_an_impossible_fault_is_tried_again_only_by_continue(project) -> None:

@@ -11,6 +11,7 @@ import shlex
 from typing import TYPE_CHECKING
 
 from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.drill_names import listed_name
 from raftfleet.journal.history_events import (
     REGRESSION_CHECK,
     HistoryUnavailable,
@@ -36,7 +37,9 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     severity = Severity.VIOLATION if fails else Severity.WARNING
     for event in window.run.journal.of(RegressionOpen):
         if event.drill_seq == window.drill.seq:
-            options = shlex.join(["--cluster", event.cluster, "--drill", window.drill.drill])
+            options = shlex.join(
+                ["--cluster", event.cluster, "--drill", listed_name(window.drill.drill)]
+            )
             hint = f"if the slowdown is intended, run `raftfleet history accept {options} --reason TEXT`"
             yield Finding(
                 REGRESSION_CHECK, severity, event.text, stated=True, hint=hint, has_cause=True
