@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import asdict
 
+from raftfleet.drill_names import listed_name
 from raftfleet.journal.run_folder import REPORT
 from raftfleet.record import Record
 from raftfleet.report.run_list import run_rows
@@ -67,6 +68,8 @@ def _run(row: RunRow) -> _Run:
     drills = named[2] if named else folder.name
     parent = f"{row.validation}/" if row.validation else ""
     drills = drills.removeprefix(f"{row.cluster}-") if row.validation else drills
+    ids = drills.removesuffix("-series")
+    drills = "+".join(map(listed_name, ids.split("+"))) + drills.removeprefix(ids)
     return _Run(
         name=folder.name,
         what=f"{drills} (simulated)" if row.simulated else drills,

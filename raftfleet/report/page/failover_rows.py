@@ -11,10 +11,12 @@ from raftfleet.record import Record
 from raftfleet.report.many_failovers import notable
 from raftfleet.report.text import seconds
 
+from .exceeded_limits import exceeded_limits
+
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.checks import Failover, GroupMoved, Judgement, Timeline
+    from raftfleet.checks import DrillJudgement, Failover, GroupMoved, Judgement, Timeline
 
 __all__ = ["FailoverRow", "Phase", "failover_rows"]
 
@@ -42,12 +44,15 @@ class FailoverRow(Record, frozen=True):
     phases: tuple[Phase, ...]
     folded: bool = False
     """Whether it is one of many ordinary failovers, which are hidden until the reader expands them."""
+    exceeded: float | None = None
+    """The limit in seconds, if the drill has exceeded it and this failover took longer."""
 
     @property
     def until(self) -> float:
         """The length in seconds that a chart's time axis needs to show this whole failover."""
         expected = self.failover.predicted.hi if self.failover.predicted else 0.0
         known = [phase.end for phase in self.phases] + [expected, _elected(self.failover)]
+        known.append(self.exceeded or 0.0)
         return max(end for end in known if math.isfinite(end))
 
 
@@ -55,13 +60,24 @@ def failover_rows(judgement: Judgement) -> list[FailoverRow]:
     """Return the measured failovers of all drills, in chronological order."""
     return [
         FailoverRow(
-            drill.drill, failover, tuple(_phases(failover, drill.timelines)), failover not in shown
+            drill.drill,
+            failover,
+            tuple(_phases(failover, drill.timelines)),
+            failover not in shown,
+            _exceeded(failover, drill),
         )
         for drill in judgement.drills
         for shown in [notable(drill.failovers)]
         for failover in drill.failovers
         if failover.outcome in _MEASURED
     ]
+
+
+def _exceeded(failover: Failover, drill: DrillJudgement) -> float | None:
+    limits = (each.limit for each in exceeded_limits([drill]) if each.key == "failover")
+    return next(
+        (limit for limit in limits if failover.elected and failover.elected.lo > limit), None
+    )
 
 
 def _elected(failover: Failover) -> float:

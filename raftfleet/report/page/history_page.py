@@ -11,6 +11,7 @@ from urllib.parse import quote
 
 from raftfleet.checks.finding import count_of
 from raftfleet.claims import unknowns
+from raftfleet.drill_names import listed_name
 from raftfleet.history import MEASURES, Status
 from raftfleet.history.regression_claims import is_unmeasured, regression_claims, regressions_text
 from raftfleet.history.samples import factor_text, median_text
@@ -64,11 +65,15 @@ class _Plot(Record, frozen=True):
         return cls(series, len(limited), exceeded, undecided, unmeasured)
 
     @property
-    def order(self) -> tuple[bool, bool, bool, int]:
-        """The sort key. Problems come first, and timings that were too short to measure last."""
-        is_measurable = any(point.sample.lo for point in self.series.points)
-        measure = MEASURES.index(self.series.measure)
-        return not self.series.regressions, not self.exceeded, not is_measurable, measure
+    def is_drawn(self) -> bool:
+        """Whether there is more to plot than durations that were all too short to measure."""
+        has_problem = self.series.changes or self.undecided or self.unmeasured
+        return bool(has_problem or any(point.sample.lo for point in self.series.points))
+
+    @property
+    def order(self) -> tuple[bool, bool, int]:
+        """The sort key. Problems come first."""
+        return not self.series.regressions, not self.exceeded, MEASURES.index(self.series.measure)
 
     @property
     def median_text(self) -> str:
@@ -130,6 +135,9 @@ def history_page(
         drills[run.cluster][run.drill].append(run)
     plots = [_Plot.of(series, drills[series.cluster][series.drill]) for series in history.series]
     plots.sort(key=lambda plot: plot.order)
+    by_drill: dict[str, dict[str, list[tuple[int, _Plot]]]] = {label: {} for label in drills}
+    for number, plot in enumerate(plots):
+        by_drill[plot.series.cluster].setdefault(plot.series.drill, []).append((number, plot))
     claims = regression_claims(history)
     return render(
         "history.html",
@@ -138,7 +146,7 @@ def history_page(
         period=_period(history, since, until),
         changes=sorted(history.changes, key=lambda c: (c.status is not Status.OPEN, -c.at)),
         drills=drills,
-        plots=list(enumerate(plots)),
+        plots=by_drill,
         exceeded=sum(bool(plot.exceeded) for plot in plots),
         has_limits=any(plot.limited for plot in plots),
         compared=len(claims) > len(unknowns(claims)),
@@ -162,7 +170,7 @@ def _plot_data(
     index = {(run.id, run.drill, run.started): n for n, run in enumerate(history.runs)}
     return {
         "runs": [
-            (run.started, run.cluster, run.drill, run.verdict, links.get(run.id))
+            (run.started, run.cluster, listed_name(run.drill), run.verdict, links.get(run.id))
             for run in history.runs
         ],
         "plots": [

@@ -14,6 +14,7 @@ from markupsafe import Markup, escape
 
 from raftfleet.analysis.exits import describe_status
 from raftfleet.disk_cache import DiskCache
+from raftfleet.drill_names import listed_name
 from raftfleet.report.finding_labels import check_name
 from raftfleet.report.text import seconds
 from raftfleet.suggestions import runnable
@@ -49,6 +50,7 @@ def _environment() -> Environment:
         "check_name": check_name,
         "code": _code,
         "describe_status": describe_status,
+        "drill_name": listed_name,
         "runnable": runnable,
         "seconds": seconds,
     }

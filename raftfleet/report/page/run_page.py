@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shlex
+import time
 from pathlib import PurePath
 from typing import TYPE_CHECKING, Final
 from urllib.parse import quote
@@ -12,9 +13,10 @@ from raftfleet.claims import Holds, Violated
 from raftfleet.journal import events as ev
 from raftfleet.report.feature_report import feature_reports
 from raftfleet.report.many_failovers import describe_dynamic
-from raftfleet.report.verdict_lines import headline, result_rows, table_cells
+from raftfleet.report.verdict_lines import headline, result_rows, wide_table_cells
 from raftfleet.report.verdict_summary import summarize_verdict
 
+from .exceeded_limits import exceeded_limits
 from .failover_rows import failover_rows
 from .render import render
 from .roles import leader_kind
@@ -41,7 +43,7 @@ _LEGEND: Final = (
     ("write late", "acknowledged slowly"),
     ("write refused", "refused"),
     ("write unknown", "outcome unknown"),
-    ("outage", "outage"),
+    ("outage", "outage of that lane's clients"),
 )
 _IF_DRAWN: Final = (("write skipped", "writes not sent"),)
 
@@ -73,9 +75,12 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
         "report.html",
         ("charts.js", "timeline.js"),
         summary=summary,
+        cluster=_cluster(journal),
+        started=time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(drawn.wall)),
+        exceeded=exceeded_limits(judgement.drills),
         headline=headline(summary) if judgement.has_verdict else "no drill",
         answers=result_rows(summary),
-        drills=[table_cells(drill) for drill in summary.drills],
+        drills=[wide_table_cells(drill) for drill in summary.drills],
         judgement=judgement,
         claim_cells=_claim_cells,
         by_severity=_by_severity,
@@ -90,6 +95,12 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
         repeat=_command(summary.argv),
         run=run,
     )
+
+
+def _cluster(journal: Journal) -> str:
+    names = [event.cluster for event in journal.of(ev.DrillsRequested)]
+    names += [event.cluster or event.system for event in journal.of(ev.ClusterDescribed)]
+    return names[-1] if names else ""
 
 
 def _claim_cells(claim: Claim) -> tuple[str, str, str]:

@@ -35,6 +35,7 @@ def series_page(series: Series) -> str:
         "series.html",
         "series.js",
         name=series.name,
+        cluster=next((run.cluster.cluster for run in series.runs if run.cluster), ""),
         verdict=str(series.judgement().verdict),
         headline=headline(series),
         scope=scope_text(series.judgement().features.scope),

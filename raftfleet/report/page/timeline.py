@@ -9,12 +9,14 @@ import msgspec
 
 from raftfleet.analysis.operations import SWITCHOVER
 from raftfleet.checks import Outcome
+from raftfleet.drill_names import listed_name
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
 from raftfleet.report.feature_report import feature_reports, time_origin
 from raftfleet.report.marks import Curve, Lane, Mark, in_rows
 from raftfleet.report.text import duration_range
 
+from .exceeded_limits import limit_lanes
 from .group_lanes import dynamic_lane, folded_groups, main_groups
 from .node_states import NodeStates
 from .roles import Roles
@@ -70,6 +72,7 @@ def timeline(judgement: Judgement, journal: Journal) -> Timeline:
         *(lane for report in feature_reports() for lane in report.lanes(judgement, journal)),
         *_finding_lanes(judgement, journal),
     ]
+    lanes[2:2] = limit_lanes(judgement.drills, lanes)  # below the drills and the faults
     charts = [report.charts(judgement, zero) for report in feature_reports()]
     return Timeline(
         zero=zero,
@@ -157,14 +160,14 @@ def _finding_lanes(judgement: Judgement, journal: Journal) -> Iterator[Lane]:
 
 
 def _drill(drill: DrillJudgement) -> Mark:
-    seconds = drill.end - drill.start
+    name, seconds = listed_name(drill.drill), drill.end - drill.start
     return Mark(
         kind=f"drill {drill.verdict}",
         start=Interval(drill.start, drill.start),
         end=Interval(drill.end, drill.end),
-        text=f"drill {drill.drill}, {seconds:.1f} s: {drill.verdict}",
-        label=f"{drill.drill}: {drill.verdict}",
-        brief=drill.drill,
+        text=f"drill {name}, {seconds:.1f} s: {drill.verdict}",
+        label=f"{name}: {drill.verdict}",
+        brief=name,
     )
 
 

@@ -1,4 +1,4 @@
-"""Sixty generated nights of one cluster, for the tests and the picture of the history page."""
+"""Sixty generated nights of one cluster, for the tests of the history page."""
 
 from __future__ import annotations
 

@@ -1,12 +1,11 @@
 """Records the runs on real clusters from which the manual's pictures are drawn. This needs root.
 
-`python -m tests.report.page.example_runs [CLUSTER...]` adds them to dist/example-runs/.
+They are kept in dist/example-runs/. Delete that directory to record them again.
 """
 
 from __future__ import annotations
 
-import sys
-
+from raftfleet.journal import Journal, read_journal
 from tests.e2e.conftest import REPOSITORY, shipped_fleet
 
 DIRECTORY = REPOSITORY / "dist/example-runs"
@@ -21,11 +20,11 @@ def record(name: str) -> None:
     variables = {"raft_cluster": name, "raft_standard_client": True}
     with shipped_fleet(folder, product, systemd=product != "etcd", **variables) as cluster:
 
-        def run(line: str) -> str:
-            return cluster.run(*line.split(), "-i", "hosts.yml", timeout=600).text
+        def run(line: str) -> None:
+            cluster.run(*line.split(), "-i", "hosts.yml", timeout=600)
 
         limits = f"--max-failover {limit} --max-exit 2s"
-        (folder / "audit.json").write_text(run("audit --json"))
+        run("audit --json audit.json")
         if product != "etcd":
             run(f"drill crash stop-node {limits}")
             return
@@ -36,6 +35,10 @@ def record(name: str) -> None:
             run(f"{line} {slower}")
 
 
-if __name__ == "__main__":
-    for cluster_name in sys.argv[1:] or CLUSTERS:
-        record(cluster_name)
+def journals(name: str) -> list[Journal]:
+    """Return the journals of a cluster's drills, oldest first. Record them if there are none."""
+    if not (DIRECTORY / name).exists():
+        record(name)
+    folders = {file.parent.resolve() for file in (DIRECTORY / name).glob("runs/**/journal.jsonl*")}
+    recorded = map(read_journal, sorted(folders, key=lambda folder: folder.name))
+    return [journal for journal in recorded if journal.spans]

@@ -1,4 +1,4 @@
-"""Generate the pictures in docs/images from drills on real etcd and a generated history. This needs root.
+"""Generate the pictures in docs/images from the demo and the runs of `example_runs`. This needs root.
 
 make screenshots
 """
@@ -9,19 +9,18 @@ import html
 import re
 import tempfile
 from pathlib import Path
-from typing import TYPE_CHECKING
 
+from raftfleet.checks import Verdict, judge
 from raftfleet.errors import ExitCode
+from raftfleet.history import read_history
+from raftfleet.history.extract import entries_of
+from raftfleet.history.writer import add_entries
 from raftfleet.report.page.history_page import write_history_page
-from tests.e2e.conftest import REPOSITORY, Fleet, shipped_fleet
+from raftfleet.report.page.run_page import run_page
+from tests.e2e.conftest import REPOSITORY, Fleet
 
 from .browser import offline_browser
-from .example_history import example_history
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from playwright.sync_api import Browser
+from .example_runs import journals
 
 IMAGES = REPOSITORY / "docs" / "images"
 COLUMNS, CELL, LINE, MARGIN = 80, 8.4, 19, 18
@@ -63,42 +62,36 @@ def demo_output(folder: Path) -> str:
     return "\x1b[2m$\x1b[0m \x1b[1mraftfleet demo etcd\x1b[0m\n" + output.text
 
 
-def reports(folder: Path) -> Iterator[tuple[str, Path]]:
-    """Run the tutorial's passing and failing drill. Yield each picture's name and its report."""
-    for name, timeout, code in (
-        ("report-light", 1000, ExitCode.PASSED),
-        ("report-failed", 5000, ExitCode.DRILL_FAILED),
-    ):
-        with shipped_fleet(folder, "etcd", systemd=False, etcd_election_timeout=timeout) as etcd:
-            output = etcd.run("drill", "crash", "-i", "hosts.yml", "--max-failover", "4s")
-        assert output.code == code, output.text
-        yield name, (etcd.runs / "latest/report.html").resolve()
+def write_pages(folder: Path) -> None:
+    """Write the history of `crash` on etcd, and the reports of its last pass and its first failure."""
+    for journal in journals("orders"):
+        judgement = judge(journal)
+        if judgement.drills[0].drill == "crash":
+            add_entries(folder / "history.sqlite", entries_of(judgement, journal))
+            name = {Verdict.PASS: "report-light", Verdict.FAIL: "report-failed"}.get(
+                judgement.verdict
+            )
+            if name and not (folder / "report-failed.html").exists():
+                (folder / f"{name}.html").write_text(run_page(judgement, journal))
+    write_history_page(folder / "history.html", read_history(folder / "history.sqlite"))
 
 
-def history_picture(browser: Browser, folder: Path) -> None:
-    page = folder / "history.html"
-    write_history_page(page, example_history(folder))
-    size = {"width": 1200, "height": 900}
-    tab = browser.new_page(viewport=size, color_scheme="light", device_scale_factor=1.5)
-    tab.goto(page.as_uri())
-    cluster = tab.locator("#cluster-1").bounding_box()
-    clip = {"x": 0, "y": 0, **size, "height": cluster["y"] + cluster["height"] + 14}
-    tab.screenshot(path=IMAGES / "history.png", clip=clip, full_page=True)
+def draw_pages(folder: Path) -> None:
+    write_pages(folder)
+    with offline_browser() as browser:
+        for page in folder.glob("*.html"):
+            size = {"width": 1440 if page.stem == "history" else 1200, "height": 900}
+            tab = browser.new_page(viewport=size, color_scheme="light", device_scale_factor=1.5)
+            tab.goto(page.as_uri())
+            last = tab.locator("#timeline ~ .legend, #cluster-1").last.bounding_box()
+            clip = {"x": 0, "y": 0, **size, "height": last["y"] + last["height"] + 6}
+            tab.screenshot(path=IMAGES / f"{page.stem}.png", clip=clip, full_page=True)
 
 
 def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
         (IMAGES / "demo.svg").write_text(terminal_svg(demo_output(Path(folder))))
-        pages = dict(reports(Path(folder)))
-        with offline_browser() as browser:
-            history_picture(browser, Path(folder))
-            for name, page in pages.items():
-                size = {"width": 1200, "height": 900}
-                tab = browser.new_page(viewport=size, color_scheme="light", device_scale_factor=1.5)
-                tab.goto(page.as_uri())
-                legend = tab.locator("#timeline ~ .legend").last.bounding_box()
-                clip = {"x": 0, "y": 0, **size, "height": legend["y"] + legend["height"] + 6}
-                tab.screenshot(path=IMAGES / f"{name}.png", clip=clip, full_page=True)
+        draw_pages(Path(folder))
 
 
 if __name__ == "__main__":

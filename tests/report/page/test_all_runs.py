@@ -31,7 +31,7 @@ def test_every_run_has_a_mark_a_row_and_a_link(tmp_path: Path, open_page: Open) 
     page = open_page(all_runs_page(tmp_path))
     marks, rows = page.locator("#history a"), page.locator("tbody tr:visible")
     assert (marks.count(), rows.count()) == (3, 3)
-    assert rows.first.inner_text().split("\t")[:2] == ["2026-12-01 12:00", "a-remove"]
+    assert rows.first.inner_text().split("\t")[:2] == ["2026-12-01 12:00", "stop-node"]
     page.get_by_label("Drill").select_option("crash")
     assert (marks.count(), rows.count()) == (2, 2)
     assert marks.last.get_attribute("href") == "20261001T120000Z-crash-0001/report.html"

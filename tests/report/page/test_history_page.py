@@ -55,9 +55,21 @@ def centre(page: Page, selector: str) -> tuple[float, float]:
     return box["x"] + box["width"] / 2, box["y"] + box["height"] / 2
 
 
+def test_plots_are_grouped_by_drill_and_none_is_constantly_zero(
+    tmp_path: Path, open_page: Open
+) -> None:
+    crash = nightly(failover=[1.0, 1.1], rejoin=[2.0, 2.1])
+    stop = nightly(drill="a-remove", start=START + 60, failover=[0.0, 0.0], exit=[0.1, 0.1])
+    page = open_page(history_page(make_history(tmp_path / "history", crash, stop), lambda *_: ""))
+    titles = " ".join(text.split()[0] for text in page.locator("h3, figcaption").all_inner_texts())
+    assert "crash failover rejoin" in titles
+    assert "stop-node exit" in titles
+    assert "too short to measure in 2 runs" in page.inner_text("#cluster-1")
+
+
 def test_each_timing_is_plotted_with_its_limit_and_changes(project: Path, open_page: Open) -> None:
     page = open_page(written(project))
-    assert dots(page) == [59, 60, 59], "an inconclusive run is no sample"
+    assert dots(page) == [59, 59, 60], "an inconclusive run is no sample"
     assert centre(page, ".dots.fail")[1] < centre(page, ".limit")[1] < centre(page, ".median")[1]
     assert page.locator(".change.open").count() == 1
     expect(page.locator("figure").first).to_contain_text("limit of 5 s exceeded in 1 of 59")
@@ -91,7 +103,7 @@ def test_a_report_for_a_period_counts_only_its_runs(project: Path, open_page: Op
 
 
 def test_a_cluster_without_runs_in_the_period_is_named(tmp_path: Path, open_page: Open) -> None:
-    entries = nightly("idle", failover=[1]), nightly("busy", failover=[1, 0])
+    entries = nightly("idle", failover=[1]), nightly("busy", failover=[1, 1])
     history = make_history(tmp_path / "history.sqlite", *entries).select(since=START + DAY)
     page = open_page(history_page(history, lambda *_: ""))
     assert dots(page) == [1]
@@ -104,7 +116,7 @@ def test_an_undetected_outage_is_shown_as_a_bound(tmp_path: Path, open_page: Ope
     page = open_page(
         history_page(make_history(tmp_path / "history.sqlite", [entry]), lambda *_: "")
     )
-    assert "median < 750 ms, worst < 750 ms" in page.inner_text("figure")
+    assert "worst < 750 ms" in page.inner_text("#cluster-1")
 
 
 def test_an_empty_history_explains_how_to_fill_it(open_page: Open) -> None:

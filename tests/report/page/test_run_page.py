@@ -12,6 +12,7 @@ from raftfleet.checks import Judgement, judge
 from raftfleet.journal import Journal, read_journal
 from raftfleet.report.page import run_page
 from raftfleet.testing.journal import Story
+from tests.grafana.fleet import dated, leader_stop
 
 if TYPE_CHECKING:
     from playwright.sync_api import Page
@@ -61,6 +62,24 @@ def test_pointing_at_a_failover_shows_its_exact_interval(
     shown = page.locator("#about").inner_text()
     elected = [failover.elected for failover in judgement.failovers if failover.elected]
     assert any(f"{failover.lo:.3f} to {failover.hi:.3f} s" in shown for failover in elected)
+
+
+@pytest.mark.parametrize("seconds", [2, 10])
+def test_the_report_has_the_cluster_the_time_of_day_and_an_exceeded_limit(
+    seconds: int, open_page: Open
+) -> None:
+    journal = dated(leader_stop("a-remove", seconds), "payments", 0)
+    page = open_page(run_page(judge(journal), journal))
+    assert "Cluster payments (n1, n2, n3) · 2025-01-01 02:10:00 UTC" in page.inner_text("header")
+    assert "stop-node on payments" in page.title()
+    assert "02:10:02" in " ".join(page.locator(".axis text").all_text_contents())
+    for drawn in (".exceeded", ".plot .excess", "#failovers td .limit-line"):
+        assert page.locator(drawn).count() == (seconds > 5)
+    if seconds > 5:
+        whole, excess = (
+            page.locator(f".plot .{k}").bounding_box() for k in ("leaderless", "excess")
+        )
+        assert excess["x"] == pytest.approx(whole["x"] + whole["width"] / 2, abs=10)
 
 
 def test_the_view_zooms_and_moves_by_wheel_drag_and_keys(html: str, open_page: Open) -> None:

@@ -9,7 +9,7 @@
   const filter = document.getElementById("group");
   const unfold = document.getElementById("unfold");
 
-  const LANE = 22, GROUP_ROW = 7, GAP = 4, SECTION = 20, STRIP = 26, AXIS = 24, SHORTEST = 0.002;
+  const LANE = 22, GROUP_ROW = 7, GAP = 4, SECTION = 20, STRIP = 26, AXIS = 38, SHORTEST = 0.002;
   // The vertical extent of a mark as fractions of its row. Kinds that are not listed fill the row.
   const PART = { write: [0.28, 0.72], expected: [0.84, 1], strained: [0.8, 1], term: [0, 0.4],
     attempt: [0.28, 0.72], read: [0, 0.3] };
@@ -32,6 +32,7 @@
     : number(lo) === number(hi) ? `${number(lo)} s`
     : `${number(lo)}–${number(hi)} s`;
   const clock = (t) => new Date((data.wall + t) * 1000).toISOString().slice(11, 23) + " UTC";
+  const timeOfDay = (t, step) => clock(t).slice(0, step >= 1 ? 8 : 12);
 
   function times(mark) {
     const { start, end } = mark;
@@ -79,8 +80,8 @@
       const at = to - from < 120 ? x.ticks(count)
         : d3.utcTicks(date(from), date(to), count).map((moment) => moment / 1000);
       const step = at.length > 1 ? at[1] - at[0] : 1;
-      const result = at.map((t) => ({ t, text: tick(t, step) }));
-      const widest = d3.max(result, ({ text }) => widthOf(text)) || 0;
+      const result = at.map((t) => ({ t, text: tick(t, step), time: timeOfDay(t, step) }));
+      const widest = d3.max(result, ({ text, time }) => Math.max(widthOf(text), widthOf(time))) || 0;
       if (count < 2 || x(from + step) - x(from) > 1.5 * widest + 8) return result;
     }
   }
@@ -155,6 +156,7 @@
   const strip = svg.append("g").attr("class", "strip");
   const names = svg.append("g").attr("class", "names");
   const axis = svg.append("g").attr("class", "axis");
+  svg.append("g").attr("class", "axis").append("text").attr("y", STRIP + 30).text("UTC");
   const grid = svg.append("g").attr("class", "grid");
   const charts = writeCharts(svg, data, () => draw());
   const sections = svg.append("g").attr("class", "sections");
@@ -260,8 +262,8 @@
     x = d3.scaleLinear(view, [left, width - 1]);
     const at = ticks();
     const bottom = svg.attr("height") - GAP - 2;
-    axis.selectAll("text").data(at).join("text")
-      .attr("x", ({ t }) => x(t)).attr("y", STRIP + 16).text(({ text }) => text)
+    axis.selectAll("text").data([...at, ...at.map(({ t, time }) => ({ t, text: time, below: 14 }))]).join("text")
+      .attr("x", ({ t }) => x(t)).attr("y", ({ below = 0 }) => STRIP + 16 + below).text(({ text }) => text)
       .attr("text-anchor", ({ t, text }) =>
         x(t) + widthOf(text) / 2 > width ? "end" : x(t) - widthOf(text) / 2 < left ? "start" : "middle");
     grid.selectAll("line").data(at).join("line")
