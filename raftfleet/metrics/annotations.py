@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.drill_names import listed_name
 from raftfleet.journal import ClusterState
 from raftfleet.journal.events import (
     ClusterDescribed,
@@ -65,7 +66,7 @@ def marks(judgement: Judgement, journal: Journal) -> tuple[Annotation, ...]:
 
 def _drills(judgement: Judgement) -> Iterator[Annotation]:
     for drill in judgement.drills:
-        text = f"drill {drill.drill}: {drill.verdict}"
+        text = f"drill {listed_name(drill.drill)}: {drill.verdict}"
         yield Annotation(drill.start, text, ("drill", drill.drill), drill.end)
 
 

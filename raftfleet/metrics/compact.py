@@ -35,9 +35,9 @@ REQUIRED = _names("""
 _REQUIRED_TOPICS = ("Audits", "Pushgateway", "Serve")
 
 OPTIONAL = _names("""
-    drill_run drill_run_timing_seconds drill_run_start_timestamp_seconds exit_latency_node_seconds
-    exit_budget_seconds timing_change_timestamp_seconds drill_findings timing_seconds
-    rejoin_last_seconds drill_active faults_active raft_role raft_term
+    drill_title drill_run drill_run_timing_seconds drill_run_start_timestamp_seconds
+    exit_latency_node_seconds exit_budget_seconds timing_change_timestamp_seconds drill_findings
+    timing_seconds rejoin_last_seconds drill_active faults_active raft_role raft_term
     endpoint_outage_min_seconds time_to_detection_min_seconds alert_deadline_seconds
     time_to_redundancy_min_seconds time_to_redundancy_budget_seconds
     messaging_stall_min_seconds messaging_anomalies failover_predicted_min_seconds

@@ -19,6 +19,7 @@ __all__ = ["FIRST_OBSERVED", "LABELS", "METRICS", "TABLE"]
 _LABELS = {
     "cluster": "the cluster's name: `raft_cluster` in the inventory, or else its inventory group",
     "drill": "the id of the drill",
+    "title": "the descriptive name of the drill, followed by its id in parentheses if that differs",
     "group": "a Raft group, or `(dynamic)` for all queues and partitions together",
     "node": "a node, by its name in the inventory; only on gauges",
     "cause": "stop, kill, crash, or the kind of fault (pause, partition...); for a rejoin also gone or start",
@@ -104,6 +105,8 @@ _TABLE = {
     "Drills": (
         Metric("raftfleet_drill", I, (*_DRILL, "system", "build"),
                help="The product and build that the drill's latest run tested."),
+        Metric("raftfleet_drill_title", I, (*_DRILL, "title"),
+               help="The name under which dashboards show the drill."),
         Metric("raftfleet_drill_run", I, _RUN,
                help="The drill's latest run, with the URL of its report."),
         Metric("raftfleet_drill_run_start_timestamp_seconds", G, _RUN,

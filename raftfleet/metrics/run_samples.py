@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from raftfleet import __version__
 from raftfleet.analysis.overhead import overhead
+from raftfleet.drill_names import listed_name
 from raftfleet.errors import ExitCode
 from raftfleet.history.extract import entries_of
 from raftfleet.journal import ClusterState, advance
@@ -102,6 +103,9 @@ def per_run_samples(
     report = (report_url or _REPORT_URL).replace("{run}", quote(judgement.run, safe=""))
     for run in {entry.run.drill: entry.run for entry in entries_of(judgement, journal)}.values():
         labels = (cluster_of(journal), run.drill, run.verdict, run.id, report)
+        name = listed_name(run.drill)
+        title = name if name == run.drill else f"{name} ({run.drill})"
+        yield Sample("raftfleet_drill_title", (*labels[:2], title), 1)
         yield Sample("raftfleet_drill_run", labels, 1)
         yield Sample("raftfleet_drill_run_start_timestamp_seconds", labels, run.started)
         started = dt.datetime.fromtimestamp(run.started, dt.UTC).isoformat(timespec="milliseconds")

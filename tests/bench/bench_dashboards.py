@@ -41,7 +41,7 @@ from raftfleet.metrics.zero_counters import group_labels, zeros
 from raftfleet.testing.history import nightly
 from tests.bench.tsdb_block import SeriesLabels, write_day
 from tests.compatibility.derived import BASELINE
-from tests.grafana.dashboard import DIRECTORY
+from tests.grafana.dashboard import DIRECTORY, all_panels
 from tests.metrics.servers import fetch, prometheus
 from tests.metrics.test_audit_samples import expiring_certificate
 from tests.metrics.test_live import watched
@@ -92,6 +92,7 @@ def nights(directory: Path, count: int) -> Iterator[MetricValues]:
             run_samples = [replayed(s, drill, started, factor) for s in runs[number % len(runs)][0]]
             of_run = (CLUSTER, drill, "pass", str(started), f"/runs/{started}")
             run_samples += [
+                Sample("raftfleet_drill_title", (CLUSTER, drill, drill), 1),
                 Sample("raftfleet_drill_run", of_run, 1),
                 Sample("raftfleet_drill_run_start_timestamp_seconds", of_run, started),
                 *(
@@ -151,7 +152,7 @@ def refresh(url: str, name: str, dashboard: dict[str, Any], end: int, days: int 
         "__rate_interval": f"{step + 15}s",
         "__range": f"{days}d",
     }
-    targets = [target for panel in dashboard["panels"] for target in panel.get("targets", ())]
+    targets = [target for panel in all_panels(dashboard) for target in panel.get("targets", ())]
     targets += [target for target in dashboard["annotations"]["list"] if "expr" in target]
     before, with_data = cpu_seconds(url), 0
     for target in targets:

@@ -2,12 +2,33 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from tests.grafana import status
 from tests.grafana.panels import GREY, numbers, points
-from tests.grafana.queries import CLUSTER, DRILL, labelled, last, of_selected, peak, run_timings
-from tests.grafana.tables import AGE, CHANGE, DATE, REPORT_LINK, VERDICT, Column, coloured, rows
+from tests.grafana.queries import (
+    CLUSTER,
+    DRILL,
+    labelled,
+    last,
+    of_selected,
+    peak,
+    run_timings,
+    with_title,
+)
+from tests.grafana.tables import (
+    AGE,
+    CHANGE,
+    DATE,
+    DRILL_NAME,
+    KIND,
+    REPORT_LINK,
+    VERDICT,
+    Column,
+    coloured,
+    rows,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -17,19 +38,23 @@ if TYPE_CHECKING:
 
 _DAY = 86400
 _RUN = "raftfleet_drill_run_start_timestamp_seconds"
-_CHANGES = last("raftfleet_timing_change_timestamp_seconds", "drill, measure, change", DRILL)
-_NOT_PASSED = {
-    verdict: peak(_RUN, "drill, run_id", f'{DRILL},verdict="{verdict}"')
-    for verdict in ("fail", "inconclusive")
-}
+_CHANGES = "1e3 * " + last(
+    "raftfleet_timing_change_timestamp_seconds", "drill, measure, kind, change", DRILL
+)
+
+
+def _runs(verdict: str) -> str:
+    return with_title("1e3 * " + peak(_RUN, "drill, run_id", f'{DRILL},verdict="{verdict}"'))
+
+
 ANNOTATIONS = {
-    "Failed runs": (f"1000 * {_NOT_PASSED['fail']}", "{{drill}} failed", "red"),
-    "Inconclusive runs": (
-        f"1000 * {_NOT_PASSED['inconclusive']}",
-        "{{drill}} was inconclusive",
-        GREY,
+    "Failed runs": (_runs("fail"), "{{title}} failed", "red"),
+    "Inconclusive runs": (_runs("inconclusive"), "{{title}} was inconclusive", GREY),
+    "Changes": (
+        with_title(labelled(_CHANGES, "kind", "nodes")),
+        "{{title}}: {{measure}} ({{kind}}) is {{change}}",
+        "orange",
     ),
-    "Changes": (f"1000 * {_CHANGES}", "{{drill}}: {{measure}} is {{change}}", "orange"),
     "Simulated": (
         f"{peak('raftfleet_cluster_simulated', 'cluster', CLUSTER)} == 1",
         "{{cluster}} is simulated",
@@ -49,7 +74,11 @@ def timings() -> Iterator[Builder[Panel]]:
     for title, measure, text in (
         ("Failover time", "failover", "The slowest failover or handover"),
         ("Exit latency", "exit", "The longest time from a signal to the process exit"),
-        ("Write outage", "outage", "The longest outage of the direct writes or of any client"),
+        (
+            "Longest outage of any client",
+            "outage",
+            "The longest outage of the direct writes or of any client",
+        ),
         ("Time to rejoin", "rejoin", "The longest time until a restarted node had caught up"),
     ):
         limit = "" if measure == "rejoin" else f"raftfleet_{measure}_budget_seconds"
@@ -64,9 +93,10 @@ def timings() -> Iterator[Builder[Panel]]:
         "Changes",
         "The latest changes of timings, and what changed in the cluster at the same time.",
         [
-            Column("first run", 150, f"1000 * {_CHANGES}", DATE),
-            Column("drill", 150),
+            Column("first run", 150, labelled(_CHANGES, "kind", "nodes"), DATE),
+            replace(DRILL_NAME, width=150),
             Column("measure", 90),
+            KIND,
             CHANGE,
         ],
         order=("-first run", "measure"),
@@ -75,7 +105,7 @@ def timings() -> Iterator[Builder[Panel]]:
 
 
 def _timing(metric: str, labels: str = "") -> str:
-    return labelled(last(metric, "drill, measure, kind", f"{DRILL},{labels}"), "kind", "-")
+    return labelled(last(metric, "drill, measure, kind", f"{DRILL},{labels}"), "kind", "nodes")
 
 
 def _from_now(event: str) -> str:
@@ -90,7 +120,7 @@ def drills() -> Iterator[Builder[Panel]]:
         "The latest run of each drill, with a link to its report.",
         [
             Column("run", query=latest, hidden=True),
-            Column("drill"),
+            DRILL_NAME,
             VERDICT,
             Column("started", 125, _from_now("last_start"), AGE),
             Column("last pass", 125, _from_now("last_success"), AGE, missing="never"),
@@ -105,7 +135,7 @@ def drills() -> Iterator[Builder[Panel]]:
         "Findings",
         "The findings of each drill's latest run.",
         [
-            Column("drill", 130),
+            replace(DRILL_NAME, width=130),
             Column("check"),
             Column("severity", 90, looks=coloured(violation="red", gap=GREY, warning="yellow")),
             Column("count", 70, last("raftfleet_drill_findings", "drill, check, severity", DRILL)),
@@ -117,7 +147,7 @@ def drills() -> Iterator[Builder[Panel]]:
     yield rows(
         "All runs",
         "The runs in the displayed range, the newest first. Select the heading `verdict` to list the failures first.",
-        [Column("started", 150, f"1000 * {runs}", DATE), Column("drill"), VERDICT, REPORT_LINK],
+        [Column("started", 150, f"1000 * {runs}", DATE), DRILL_NAME, VERDICT, REPORT_LINK],
         order=("-started",),
         size=(10, 10),
     )
@@ -125,9 +155,9 @@ def drills() -> Iterator[Builder[Panel]]:
         "Percentiles",
         "Over the runs since the timing last changed, and over at most 30 runs.",
         [
-            Column("drill"),
+            DRILL_NAME,
             Column("measure", 90),
-            Column("kind"),
+            replace(KIND, width=0),
             Column("median", 90, _timing("raftfleet_timing_seconds", 'statistic="p50"'), "s"),
             Column("p95", 90, _timing("raftfleet_timing_seconds", 'statistic="p95"'), "s"),
             Column(
@@ -147,20 +177,23 @@ def drills() -> Iterator[Builder[Panel]]:
 def audit() -> Iterator[Builder[Panel]]:
     """Yield the panels of the row "Audit"."""
     unchecked = labelled("-raftfleet_audit_rule_unchecked", "result", "unchecked")
-    findings = f"(raftfleet_audit_finding_nodes or {status.CRITICAL} or {unchecked})"
-    findings = f"max by (rule, result) {of_selected(findings)}"
+    findings = (
+        "raftfleet_audit_finding_nodes or cluster_rule:raftfleet_audit_critical_nodes:last > 0"
+    )
+    accepted = 'raftfleet_audit_finding_nodes{result="accepted"}'
+    is_open = f"max by (rule) (0 * {accepted} or sgn({findings} or raftfleet_audit_rule_unchecked))"
+    findings = of_selected(f"max by (rule, result) ({findings} or {unchecked})")
     results = coloured(critical="red", warning="yellow", unchecked=GREY, accepted="blue")
-    for rank, result in enumerate(results):
-        findings = labelled(findings, "rank", str(rank), "result", result)
     yield rows(
         "Findings of the latest audit",
         "The findings, and the rules that could not be checked. `raftfleet audit` shows the evidence and the fixes.",
         [
             Column("result", 110, looks=results),
             Column("rule"),
+            Column("open", query=of_selected(is_open), hidden=True),
             Column("nodes", 70, findings, looks={-1: ("-", GREY)}),
         ],
-        order=("rank", "rule"),
+        order=("-open", "result", "rule"),
         size=(10, 7),
     )
     yield rows(

@@ -17,7 +17,7 @@ PHASES = ("exit", "detection", "election", "agreement", "write")
 _DOWN = f'{CLUSTER},standing=~"stopping|down"'
 _TERM = f"raftfleet_raft_term{{{RAFT}}}"
 ANNOTATIONS = {
-    "Drills": (f"{peak('raftfleet_drill_active', 'drill', DRILL)} == 1", "drill {{drill}}", "blue"),
+    "Drills": (f"{peak('raftfleet_drill_active', 'drill', DRILL)} == 1", "a drill ran", "blue"),
     "Faults": (f"{peak('raftfleet_faults_active', 'kind', CLUSTER)} > 0", "{{kind}}", "red"),
     "Nodes down": (
         f"{peak('raftfleet_node_standing', 'node, standing', _DOWN)} == 1",
@@ -42,11 +42,11 @@ def failovers() -> Iterator[Builder[Panel]]:
         "Failover by group",
         "The latest failover of every drill, and the range expected from the cluster's configuration.",
         {
-            "{{group}} {{cause}} {{drill}}": peak(
+            "{{cause}} {{group}} {{drill}}": peak(
                 "raftfleet_failover_last_seconds", f"{by}, drill", FAILOVER
             ),
-            "{{group}} {{cause}} expected max": most,
-            "{{group}} {{cause}} expected min": least,
+            "{{cause}} {{group}} expected max": most,
+            "{{cause}} {{group}} expected min": least,
         },
         dashed=".*expected.*",
         size=(12, 9),
@@ -59,13 +59,17 @@ def failovers() -> Iterator[Builder[Panel]]:
         "failover",
         ("phase", PHASES),
     )
-    by = "drill"
     yield lines(
         "Exit latency by node",
         "Each node's slowest shutdown in the latest runs of the selected drills.",
         {"{{node}}": peak("raftfleet_exit_latency_node_seconds", "node", DRILL)},
-        size=(8, 8),
+        size=(24, 8),
     )
+
+
+def detection() -> Iterator[Builder[Panel]]:
+    """Yield the panel for the user's alerts."""
+    by = "drill"
     yield lines(
         "Time to detection",
         "The time from a drill's fault until each alert of raft_alerts fired (lower bound), and the alert's deadline. An alert that never fired is at or above its deadline.",
@@ -78,8 +82,13 @@ def failovers() -> Iterator[Builder[Panel]]:
             ),
         },
         dashed=".* deadline",
-        size=(8, 8),
+        size=(24, 8),
     )
+
+
+def redundancy() -> Iterator[Builder[Panel]]:
+    """Yield the panel for the drills in which nodes have to return by themselves."""
+    by = "drill"
     yield lines(
         "Time to full redundancy",
         "The time from a crash or reboot until every node was back by itself and had caught up (lower bound), and the limit. If a node did not return, it is the time that the drill waited.",
@@ -88,12 +97,12 @@ def failovers() -> Iterator[Builder[Panel]]:
             "{{drill}} limit": peak("raftfleet_time_to_redundancy_budget_seconds", by, DRILL),
         },
         dashed=".* limit",
-        size=(8, 8),
+        size=(24, 8),
     )
 
 
-def clients() -> Iterator[Builder[Panel]]:
-    """Yield the panels of the row "Clients"."""
+def endpoints() -> Iterator[Builder[Panel]]:
+    """Yield the panel for the standard client and the user's endpoints."""
     by = "drill"
     yield lines(
         "Outage through client endpoints",
@@ -105,11 +114,10 @@ def clients() -> Iterator[Builder[Panel]]:
         },
         size=(24, 8),
     )
-    yield from _messages()
-    yield from _latency()
 
 
-def _messages() -> Iterator[Builder[Panel]]:
+def messages() -> Iterator[Builder[Panel]]:
+    """Yield the panels for producers and consumers."""
     by, series = "drill, workload", "{{drill}} {{workload}}"
     yield lines(
         "Stalls of producers and consumers",
@@ -134,14 +142,15 @@ def _messages() -> Iterator[Builder[Panel]]:
     )
 
 
-def _latency() -> Iterator[Builder[Panel]]:
+def latency() -> Iterator[Builder[Panel]]:
+    """Yield the panels of the row "Writes"."""
     by, series = "drill, endpoint", "{{drill}} {{endpoint}}"
-    latency = peak("raftfleet_latency_seconds", f"{by}, phase, statistic", DRILL)
+    seconds = peak("raftfleet_latency_seconds", f"{by}, phase, statistic", DRILL)
     yield lines(
         "Write latency",
         "Latency before, during and after a fault, for direct writes and each client endpoint. A p99 needs 100 writes. The dashed line is the drill's limit for the p99.",
         {
-            f"{series} {{{{phase}}}} {{{{statistic}}}}": latency,
+            f"{series} {{{{phase}}}} {{{{statistic}}}}": seconds,
             "{{drill}} limit": peak("raftfleet_latency_budget_seconds", "drill", DRILL),
         },
         size=(24, 8),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -11,6 +12,7 @@ from raftfleet.checks import judge
 from raftfleet.history.extract import entries_of
 from raftfleet.history.writer import add_entries
 from raftfleet.journal import events as ev
+from raftfleet.journal import read_journal
 from raftfleet.journal.values import Role, Timing
 from raftfleet.metrics import METRICS, MetricValues, run_metrics
 from raftfleet.metrics.audit_samples import audit_metrics
@@ -27,7 +29,6 @@ from tests.metrics.test_live import watched
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from pathlib import Path
 
     from raftfleet.journal import Journal
     from raftfleet.journal.audit import Audit
@@ -132,6 +133,14 @@ def _runs(night: int) -> Iterator[tuple[str, Journal]]:
         ):
             if night <= last:
                 yield cluster, leader_stop("a-remove", seconds * next(noise), exit_ * next(noise))
+
+
+def write_recorded_run(directory: Path, night: int) -> None:
+    """Add the metrics of one recorded run on real etcd, without any optional feature."""
+    file = Path(__file__).parents[1] / "history/journals/plain/journal.jsonl.gz"
+    run = dated(read_journal(file), "recorded", night)
+    metrics = add_night(MetricValues(), run, directory / "recorded.sqlite")
+    write_day(directory / "data", scrape_time(night), series_of(metrics))
 
 
 def write_fleet(directory: Path) -> None:

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from tests.grafana import status
 from tests.grafana.panels import GREY, numbers, points
-from tests.grafana.queries import first_of, labelled, run_timings
+from tests.grafana.queries import labelled, run_timings
 from tests.grafana.tables import (
     AGE,
     CHANGE,
     CLUSTER_LINK,
+    DRILL_NAME,
+    KIND,
     REPORT_LINK,
     VERDICT,
     Column,
@@ -25,89 +28,65 @@ if TYPE_CHECKING:
     from grafana_foundation_sdk.models.dashboard import Panel
 
 
-def _tile(
-    title: str, problem: str, query: str, colour: str, *, evidence: str, gaps: dict[str, str]
-) -> Builder[Panel]:
-    """Return the number of clusters in ``query``. It is 0 only with ``evidence`` and without gaps."""
-    gaps = {"cluster not reporting": status.SILENT, **gaps}
-    unknown, looks = status.states({(reason, GREY): gap for reason, gap in gaps.items()}, by="")
+_DUE = "raftfleet_drill_due_timestamp_seconds"
+_WITHOUT_RULES = f"-{status.NO_RULES} * group({status.EXPORTED})"
+
+
+def _tile(title: str, problem: str, name: str, exported: str, last: int = 1) -> Builder[Panel]:
+    """Return the number of clusters whose state ``name`` is at most ``last``.
+
+    If there are none, the value is the negated worst state. ``exported`` selects the same clusters
+    without the rules.
+    """
+    rule, states = f"cluster:raftfleet_{name}:state", status.STATES[name]
+    looks = {
+        -code: (state.gap, GREY) if state.gap else ("0", "green")
+        for code, state in states.items()
+        if code > last
+    }
+    fallback = f"count(group by (cluster) ({exported})) or {_WITHOUT_RULES}"
     return numbers(
         title,
         f"The number of clusters with {problem}. If none is known but results are missing, the tile is grey and gives the reason.",
-        {
-            "clusters": f"count(group by (cluster) ({query}))\nor {unknown}\nor 0 * group({evidence})"
-        },
-        {0: "green", 1: colour},
-        looks=looks,
+        {"clusters": f"count({rule} <= {last}) or -min({rule})\nor {fallback}"},
+        {1: states[1].colour},
+        looks=looks | {-status.NO_RULES: status.NEEDS_RULES},
         size=(5, 3),
         missing="no results",
     )
 
 
 def _tiles() -> Iterator[Builder[Panel]]:
-    outdated = {"results outdated": f"{status.OVERDUE} or {status.OUTDATED}"}
-    yield _tile(
-        "Failing",
-        "a failed drill that is not in accepted_failures",
-        status.FAILING,
-        "red",
-        evidence=status.verdict(".+"),
-        gaps={"drill inconclusive": status.verdict("inconclusive"), **outdated},
-    )
-    yield _tile(
-        "Critical findings",
-        "a critical audit finding",
-        status.CRITICAL,
-        "red",
-        evidence=status.AUDITED,
-        gaps={
-            "cluster not audited": f"{status.REPORTING} unless on (cluster) {status.AUDITED}",
-            "audit overdue": status.AUDIT_OVERDUE,
-            "audit incomplete": status.AUDIT_INCOMPLETE,
-        },
-    )
+    failed = "a failed drill that is not in accepted_failures"
+    yield _tile("Failing", failed, "verdict", f"{status.FAILED} == 1", last=2)
+    yield _tile("Critical findings", "a critical audit finding", "audit", status.CRITICAL)
+    silent = f"count(cluster:raftfleet_silent:group) or 0 * group({status.REPORTING})"
     yield numbers(
         "Not reporting",
         "The number of clusters whose metrics have disappeared. Check their exporters, or retire them as described in docs/guides/prometheus.md.",
-        {"clusters": f"count(group by (cluster) {status.SILENT}) or 0 * group{status.REPORTING}"},
+        {"clusters": f"{silent} or {_WITHOUT_RULES}"},
         {0: "green", 1: "orange"},
+        looks={-status.NO_RULES: status.NEEDS_RULES},
         size=(4, 3),
         missing="no results",
     )
-    yield _tile(
-        "Overdue",
-        "a drill that has not run in time",
-        status.OVERDUE,
-        "orange",
-        evidence=status.DUE,
-        gaps={"no schedule": f"{status.OUTDATED} or {status.STARTED} unless on () {status.DUE}"},
-    )
-    yield _tile(
-        "Slower",
-        "an open regression",
-        status.SLOWER,
-        "orange",
-        evidence=status.COMPARED,
-        gaps={"too few results": status.NOT_COMPARED, **outdated},
-    )
+    yield _tile("Overdue", "a drill that has not run in time", "schedule", f"{_DUE} < time()")
+    yield _tile("Slower", "an open regression", "trend", status.SLOWER)
 
 
 def _regressions() -> Builder[Panel]:
-    reasons = f"{status.NOT_COMPARED} or {labelled(status.SILENT, 'comparison', 'not reporting')}"
-    reasons += " or " + labelled(
-        f"{status.OVERDUE} or {status.OUTDATED}", "comparison", "results outdated"
-    )
-    unknown = first_of(
-        {-1: labelled(reasons, "change", "${1}", "comparison", "(.*)")}, "cluster, change"
-    )
-    factors = f"max by (cluster, drill, measure, change) ({status.SLOWER}) or {unknown}"
+    reasons = "-cluster_comparison:raftfleet_not_compared:group"
+    unknown = labelled(reasons, "change", "${1}", "comparison", "(.*)")
+    slower = labelled(status.SLOWER, "kind", "nodes")
+    factors = f"max by (cluster, drill, measure, kind, change) ({slower} or {unknown})"
     return rows(
         "Open regressions",
         "A regression is listed until the timing recovers, or until it is accepted with `raftfleet history accept`. A cluster is listed as unknown if some of its timings could not be compared.",
         [
             CLUSTER_LINK,
-            Column("drill", 150),
+            replace(DRILL_NAME, width=150),
             Column("measure", 90),
+            KIND,
             Column(
                 "factor",
                 90,
@@ -134,51 +113,54 @@ def overview() -> Iterator[Builder[Panel]]:
             "One point per run of a drill, with a link to its report. Failed runs are large and red.",
             run_timings(measure, "cluster", ""),
         )
-    runs = f'raftfleet_drill_run_info{{verdict!="pass"}} {status.NOT_ACCEPTED} {status.NOT_RETIRED}'
     # A refused drill has no run, and the last run of a failed series can have passed.
-    runs += f" or on (cluster, drill) {status.verdict('fail|inconclusive')} {status.NOT_ACCEPTED}"
+    runs = f'(raftfleet_drill_run_info{{verdict!="pass"}} or on (cluster, drill) {status.VERDICTS}{{verdict!="pass"}} == 1)'
+    not_muted = "unless on (cluster, drill) cluster_drill:raftfleet_drill_muted:group"
     started = (
-        f"group by (cluster, drill, verdict, report) ({runs})"
-        f" * on (cluster, drill) group_left () max by (cluster, drill) ({status.STARTED})"
+        f"max by (cluster, drill) ({status.STARTED} and on (cluster, drill) {runs} {not_muted})"
     )
     yield rows(
         "Drills that did not pass",
         "The drills whose latest run failed or was inconclusive, except accepted failures.",
         [
             CLUSTER_LINK,
-            Column("drill"),
+            DRILL_NAME,
             VERDICT,
+            Column(
+                "run",
+                query=f"group by (cluster, drill, verdict, report) ({runs} {not_muted})",
+                hidden=True,
+            ),
             Column("started", 130, f"{started} - time()", AGE),
             REPORT_LINK,
         ],
         order=("verdict", "-started"),
         size=(12, 6),
     )
-    overdue = f"min by (cluster, drill) ({status.OVERDUE})"
+    overdue = f"time() - max by (cluster, drill) ({_DUE} or on (cluster, drill) cluster_drill:{_DUE}:last > 0) > 0"
     yield rows(
         "Overdue drills",
         "The drills that have not run within their schedule, or within --stale-after.",
         [
             CLUSTER_LINK,
-            Column("drill"),
+            DRILL_NAME,
             Column("overdue for", 130, overdue, AGE, colours={0: "orange"}),
         ],
         order=("-overdue for",),
         size=(12, 6),
     )
     yield _regressions()
-    latest = "raftfleet_drill_verdict == 1"
-    late = labelled(
-        f"{latest} and on (cluster, drill) {status.OVERDUE}", "verdict", "overdue", pattern="pass"
-    )
-    unverified = labelled(
-        f"{latest} and on (cluster, drill) {status.UNVERIFIED}",
-        "verdict",
-        "unverified",
-        pattern="pass",
-    )
+    doubts = f"3 * ({_DUE} < bool time()) > 0 or 2 * raftfleet_drill_unverified"
+    verdicts = f'5 * {status.FAILED} or 4 * {status.VERDICTS}{{verdict="inconclusive"}} or {status.VERDICTS}'
     yield verdict_matrix(
         "Last verdict by cluster and drill",
         "The latest verdict of each drill on the clusters that are reporting. A pass is unverified if no write was checked for loss.",
-        f"group by (drill, cluster, verdict) ({late} or on (cluster, drill) {unverified} or on (cluster, drill) {latest})",
+        f"max by (drill, cluster) ({verdicts} or {doubts}) > 0",
+        {
+            1: ("pass", "green"),
+            2: ("unverified", GREY),
+            3: ("overdue", "orange"),
+            4: ("inconclusive", "yellow"),
+            5: ("fail", "red"),
+        },
     )

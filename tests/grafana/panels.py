@@ -17,6 +17,8 @@ from grafana_foundation_sdk.models import common as style
 from grafana_foundation_sdk.models import dashboard as model
 from grafana_foundation_sdk.models.prometheus import PromQueryFormat
 
+from raftfleet.drill_names import DRILL_ALIASES
+
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
@@ -28,6 +30,17 @@ MIN_INTERVAL = "1m"
 _DASHED = {"custom.lineStyle": {"fill": "dash", "dash": [8, 8]}, "custom.showPoints": "never"}
 GREY = "#7b8087"
 """The colour of everything that is unknown."""
+_HUES = {
+    ".*": "#5794f2",
+    r"[bfjnsvz].*[^1-8]|.*[26]": "#e685e0",
+    r"[cgkqtw].*[^1-8]|.*[37]": "#4fd4e8",
+    r"[dhlprx].*[^1-8]|.*[48]": "#a78bfa",
+}
+"""The hue of a series, by the first letter or the last digit of its name.
+
+Grafana's palettes include green, yellow, orange and red, which stand for results here.
+"""
+_NAMES = {rf"/^(.* |){drill}( .*|)$/": f"$1{name}$2" for name, drill in DRILL_ALIASES.items()}
 Look: TypeAlias = "tuple[str, str]"
 """The text and the colour that replace a value."""
 Targets: TypeAlias = "dict[str, str]"
@@ -61,6 +74,17 @@ def equipped(
     return panel.interval(MIN_INTERVAL)
 
 
+def _style_series(panel: timeseries.Panel, *, of_drills: bool) -> None:
+    """Give the series neutral colours, and replace the drills' ids with their descriptive names."""
+    for pattern, hue in _HUES.items():
+        panel.override_by_regexp(
+            f"({pattern})", properties({"color": {"mode": "shades", "fixedColor": hue}})
+        )
+    for pattern, name in _NAMES.items() if of_drills else ():
+        options = {"regex": pattern, "renamePattern": name}
+        panel.with_transformation(model.DataTransformerConfig("renameByRegex", options=options))
+
+
 def lines(
     title: str,
     text: str,
@@ -78,6 +102,7 @@ def lines(
         style.LineInterpolation.STEP_AFTER
     )
     panel = panel.min(0).no_value("Not measured in this time range")
+    _style_series(panel, of_drills="{{drill}}" in "".join(targets))
     return panel.override_by_regexp(dashed, properties(_DASHED)) if dashed else panel
 
 
@@ -147,8 +172,9 @@ def points(title: str, text: str, runs: str, limits: str = "") -> Builder[model.
     # An override cannot remove a default link, and a limit has no report.
     link = {"title": "Open the run's report", "url": "${__data.fields.report}", "targetBlank": True}
     panel.override_by_regexp("(?!.* limit$).*", properties({"links": [link]}))
+    _style_series(panel, of_drills="$drill" in runs)
     failed = {"color": fixed("red"), "custom.pointSize": 14}
-    panel.override_by_regexp(r".* \(failed\)", properties(failed))
+    panel.override_by_regexp(".* fail", properties(failed))
     if limits:
         panel.with_target(target(limits, "{{drill}} limit", 1))
         line = {
@@ -177,6 +203,13 @@ def parts(
     panel = panel.with_transformation(
         model.DataTransformerConfig("organize", options={"indexByName": index})
     )
+    names = [
+        {"type": "regex", "options": {"pattern": pattern, "result": {"text": name}}}
+        for pattern, name in _NAMES.items()
+    ]
+    panel.override_by_name(first, properties({"mappings": names}))
+    for part, hue in zip(order, (*_HUES.values(), "#c7d0d9"), strict=True):
+        panel.override_by_name(part, properties({"color": fixed(hue)}))
     panel = panel.x_field(first).stacking(style.StackingMode.NORMAL).unit("s").fill_opacity(80)
     return panel.orientation(style.VizOrientation.HORIZONTAL)
 
@@ -207,8 +240,3 @@ def value_map(looks: Mapping[Any, Look]) -> model.ValueMap:
 def properties(values: Mapping[str, object]) -> list[model.DynamicConfigValue]:
     """Return the properties of a field override."""
     return [model.DynamicConfigValue(*item) for item in values.items()]
-
-
-def row(title: str) -> build.Row:
-    """Return a dashboard row, which is the heading of the panels that follow it."""
-    return build.Row(title)

@@ -35,9 +35,9 @@ def labelled(query: str, label: str, text: str, source: str = "", pattern: str =
     return f'label_replace({query}, "{label}", "{text}", "{source or label}", "{pattern}")'
 
 
-def first_of(cases: dict[int, str], by: str = "cluster") -> str:
-    """Return a query whose value is the key of the first query in ``cases`` that has a result."""
-    return "\nor ".join(f"{code} * group by ({by}) ({query})" for code, query in cases.items())
+def with_title(query: str) -> str:
+    """Add the label `title`, which has the drill's descriptive name."""
+    return f"{query} * on(drill) group_left(title) max by(drill,title) (last_over_time(raftfleet_drill_title_info[1d] @ end()))"
 
 
 def run_timings(measure: str, name: str, labels: str) -> str:
@@ -45,10 +45,11 @@ def run_timings(measure: str, name: str, labels: str) -> str:
     timings = f'raftfleet_drill_run_timing_seconds{{measure="{measure}",{labels}}}'
     named = f'label_join(last_over_time({timings}[$__range]), "series", " ", "{name}", "verdict")'
     named = labelled(named, "series", "${1}", pattern="(.*) pass")
-    named = labelled(named, "series", "${1} (failed)", pattern="(.*) fail")
     return f"max by (series, started, report) ({named})"
 
 
 def of_selected(query: str) -> str:
     """Restrict every selector in a query to the cluster in `$cluster`."""
-    return re.sub(r"(raftfleet_[\w:]+)(?:\{([^}]*)\})?", rf"\1{{{CLUSTER},\2}}", query)
+    return re.sub(r"(raftfleet_[\w:]+)(?:\{([^}]*)\})?", rf"\1{{{CLUSTER},\2}}", query).replace(
+        ",}", "}"
+    )

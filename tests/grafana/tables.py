@@ -9,6 +9,8 @@ from grafana_foundation_sdk.builders import table
 from grafana_foundation_sdk.models import dashboard as model
 from grafana_foundation_sdk.models.prometheus import PromQueryFormat
 
+from raftfleet.drill_names import DRILL_ALIASES
+from raftfleet.history.samples import OUTAGE_NAMES
 from tests.grafana.panels import GREY, Look, equipped, properties, target, thresholds, value_map
 
 if TYPE_CHECKING:
@@ -84,6 +86,10 @@ REPORT_LINK = Column(
         "mappings": [{"type": "regex", "options": {"pattern": ".+", "result": {"text": "open"}}}],
     },
 )
+DRILL_NAME = Column("drill", looks={drill: (name, "text") for name, drill in DRILL_ALIASES.items()})
+KIND = Column(
+    "kind", 150, looks={kind: (name, "text") for kind, name in OUTAGE_NAMES.items() if kind}
+)
 VERDICT = Column(
     "verdict", 110, looks=coloured(**{"pass": "green"}, inconclusive="yellow", fail="red")
 )
@@ -127,21 +133,24 @@ def rows(
     )
 
 
-def verdict_matrix(title: str, text: str, query: str) -> Builder[model.Panel]:
+def verdict_matrix(
+    title: str, text: str, query: str, looks: Mapping[int, Look]
+) -> Builder[model.Panel]:
     """Return a table of verdicts, with a row for each drill and a column for each cluster."""
     panel: table.Panel = equipped(table.Panel(), title, text, {}, (24, 8))
     panel.with_target(target(query, "", 0, PromQueryFormat.TABLE))
-    cell = Column(
-        "",
-        looks={**VERDICT.looks, **coloured(overdue="orange", unverified=GREY)},
-        missing="not run",
-    )
+    panel.override_by_regexp("(?!drill$).*", Column("", looks=looks, missing="not run").override())
     return _transformed(
-        panel.override_by_regexp(".*", cell.override()),
+        panel.override_by_name("drill", DRILL_NAME.override()),
         ("sortBy", {"sort": [{"field": "cluster"}]}),
         (
             "groupingToMatrix",
-            {"rowField": "drill", "columnField": "cluster", "valueField": "verdict"},
+            {
+                "rowField": "drill",
+                "columnField": "cluster",
+                "valueField": "Value",
+                "emptyValue": "null",
+            },
         ),
         ("organize", {"renameByName": {"drill\\cluster": "drill"}}),
         ("sortBy", {"sort": [{"field": "drill"}]}),

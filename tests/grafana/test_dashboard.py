@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from colorsys import rgb_to_hsv
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +14,8 @@ import yaml
 from raftfleet.metrics import METRICS, TABLE
 from raftfleet.metrics.compact import OPTIONAL, REQUIRED
 from raftfleet.shipped import shipped
-from tests.grafana.dashboard import DIRECTORY, rendered
+from tests.grafana.dashboard import DIRECTORY, TITLE, all_panels, rendered
+from tests.grafana.details import PHASES
 from tests.grafana.viewer import SCRIPTS
 from tests.metrics.test_prometheus_files import unknown, wrong_labels
 
@@ -21,7 +23,7 @@ CONFIG = shipped("config", "grafana")
 DASHBOARDS: dict[str, Any] = {
     file.stem: json.loads(file.read_text()) for file in sorted(DIRECTORY.glob("*.json"))
 }
-PANELS = [panel for dashboard in DASHBOARDS.values() for panel in dashboard["panels"]]
+PANELS = [panel for dashboard in DASHBOARDS.values() for panel in all_panels(dashboard)]
 
 
 def test_the_dashboard_file_is_up_to_date() -> None:
@@ -36,6 +38,32 @@ def test_queries_need_only_compact_metrics_and_the_rules_of_alerts() -> None:
     assert set(re.findall(r"(?<!:)raftfleet_\w+", text)) <= {m.series[0] for m in compact}
     assert unknown(text) == set()
     assert wrong_labels(text) <= {""}
+
+
+def test_no_query_is_too_long_to_edit() -> None:
+    queries = [target for panel in PANELS for target in panel.get("targets", ())]
+    queries += [each for content in DASHBOARDS.values() for each in content["annotations"]["list"]]
+    assert [query["expr"] for query in queries if len(query.get("expr", "")) > 300] == []
+
+
+def test_no_series_has_the_colour_of_a_result() -> None:
+    for panel in (panel for panel in PANELS if panel["type"] in {"timeseries", "barchart"}):
+        colours = {
+            override["matcher"]["options"]: option["value"]["fixedColor"]
+            for override in panel["fieldConfig"]["overrides"]
+            for option in override["properties"]
+            if option["id"] == "color"
+        }
+        assert "(.*)" in colours or set(colours) == set(PHASES), panel["title"]
+        colours.pop(".* fail", None)
+        for colour in set(colours.values()) - {"text"}:
+            assert 180 < 360 * rgb_to_hsv(*bytes.fromhex(colour[1:]))[0] < 310, panel["title"]
+
+
+@pytest.mark.parametrize(("title", "drill"), [("stop-node (a-remove)", "a-remove"), ("mix", "mix")])
+def test_the_menu_of_drills_shows_the_title_and_selects_the_id(title: str, drill: str) -> None:
+    match = re.match(TITLE.strip("/").replace("?<", "?P<"), title)
+    assert match.groupdict() == {"text": title, "value": drill}
 
 
 def test_tables_fit_a_laptop() -> None:
@@ -72,7 +100,7 @@ def test_a_legend_names_labels_that_its_query_keeps() -> None:
 def test_panels_have_room_names_and_the_chosen_data_source(uid: str) -> None:
     seen: set[tuple[int, int]] = set()
     panels = [panel for panel in DASHBOARDS[uid]["panels"] if panel["type"] != "row"]
-    assert len(panels) <= (20 if uid == "raftfleet-details" else 13)
+    assert len(panels) <= 13
     assert set(re.findall(r"/d/([\w-]+)", json.dumps(panels))) <= DASHBOARDS.keys()
     for panel in panels:
         at = panel["gridPos"]
@@ -87,9 +115,8 @@ def test_panels_have_room_names_and_the_chosen_data_source(uid: str) -> None:
         assert panel["description"]
         assert panel["datasource"] == {"type": "prometheus", "uid": "${datasource}"}
         assert panel["targets"]
-    assert len({panel["id"] for panel in DASHBOARDS[uid]["panels"]}) == len(
-        DASHBOARDS[uid]["panels"]
-    )
+    ids = [panel["id"] for panel in all_panels(DASHBOARDS[uid])]
+    assert len(set(ids)) == len(ids)
 
 
 def test_what_is_provisioned_is_there() -> None:

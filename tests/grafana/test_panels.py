@@ -14,6 +14,7 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from raftfleet.checks import judge
+from raftfleet.drill_names import listed_name
 from raftfleet.features.messaging.events import DrainEnded
 from raftfleet.history import history_path, read_history
 from raftfleet.journal.events import ClusterDescribed, ReturnAwaited
@@ -39,7 +40,9 @@ from tests.grafana.fleet import (
     dated,
     scrape_time,
     write_fleet,
+    write_recorded_run,
 )
+from tests.grafana.test_dashboard import DASHBOARDS
 from tests.grafana.viewer import SCRIPTS, viewer
 from tests.metrics.servers import fetch, prometheus, promtool
 from tests.metrics.test_publication import add_history
@@ -57,7 +60,7 @@ Show: TypeAlias = "Callable[..., dict[str, Any]]"
 OVERVIEW, CLUSTER, DETAILS = "raftfleet", "raftfleet-cluster", "raftfleet-details"
 TILES = ("Failing", "Critical findings", "Not reporting", "Overdue", "Slower")
 MORNING = scrape_time(LAST_NIGHT) + 7 * 3600
-EXPORTED, BACKFILLED, INCIDENT, FIRST_STATE = 130, 170, 210, 250
+EXPORTED, BACKFILLED, ORDINARY, INCIDENT, FIRST_STATE = 130, 170, 190, 210, 250
 """The nights of the other scenarios."""
 NOT_MEASURED = "Not measured in this time range"
 
@@ -254,6 +257,7 @@ def show(directory: Path) -> Iterator[Show]:
         unavailable("run: make set-up")
     data = directory / "data"
     write_fleet(directory)
+    write_recorded_run(directory, ORDINARY)
     write_scrape(data, EXPORTED, "".join(exported(directory)))
     for state, (changes, *_) in STATES.items():
         for night, series in ((night_of(state) - 5, HEALTHY), (night_of(state), HEALTHY | changes)):
@@ -292,8 +296,8 @@ def test_a_first_run_is_shown_at_once_and_proves_no_trend(show: Show) -> None:
         show(uid, scrape_time(0) + 1) for uid in (OVERVIEW, CLUSTER, DETAILS)
     )
     point = [scrape_time(0) - 60, f"1.29 s {report('20250101-orders-a-remove')}"]
-    assert overview["Failover time"]["orders"] == cluster["Failover time"]["a-remove"] == [point]
-    assert details["Failover by group"]["data stop a-remove"][0][1] == "1.29 s"
+    assert overview["Failover time"]["orders"] == cluster["Failover time"]["stop-node"] == [point]
+    assert details["Failover by group"]["stop data stop-node"][0][1] == "1.29 s"
     assert (
         "pass [green] | not audited [grey] | too few results [grey] | 1.29 s"
         in cluster["Status"][1]
@@ -327,17 +331,17 @@ def test_the_overview_lists_the_worst_cluster_first(show: Show) -> None:
     assert failed.endswith(
         f"fail [red] | 7 hours ago | open {report('20250331-payments-a-remove')}"
     )
-    assert without_links(panels["Overdue drills"])[1:] == ["sessions | a-remove | 3 days [orange]"]
+    assert without_links(panels["Overdue drills"])[1:] == ["sessions | stop-node | 3 days [orange]"]
     cause = "slower since 2025-03-22: the version changed from 3.5.17 to 3.5.21 on n1, n2 and n3"
     assert without_links(panels["Open regressions"])[1:] == [
-        f"orders | a-remove | failover | 2.7 x [orange] | {cause}",
-        f"orders | a-remove | outage | 2.3 x [orange] | {cause}",
-        "queues | - | - | unknown [grey] | not reporting",
-        "sessions | - | - | unknown [grey] | results outdated",
+        f"orders | stop-node | failover | stop | 2.7 x [orange] | {cause}",
+        f"orders | stop-node | outage | nodes | 2.3 x [orange] | {cause}",
+        "queues | - [grey] | - | - [grey] | unknown [grey] | not reporting",
+        "sessions | - [grey] | - | - [grey] | unknown [grey] | results outdated",
     ]
     assert panels["Last verdict by cluster and drill"][:2] == [
         "drill | events | orders | payments | secrets | sessions",
-        "a-remove | pass [green] | pass [green] | fail [red] | pass [green] | overdue [orange]",
+        "stop-node | pass [green] | pass [green] | fail [red] | pass [green] | overdue [orange]",
     ]
 
 
@@ -348,14 +352,15 @@ def test_each_of_ninety_runs_is_one_point_with_the_value_in_the_history(
     titles = {
         "failover": "Failover time",
         "exit": "Exit latency",
-        "outage": "Write outage",
+        "outage": "Longest outage of any client",
         "rejoin": "Time to rejoin",
     }
     history = read_history(directory / "history.sqlite").select(cluster="orders")
     assert [len(series.points) for series in history.series] == 4 * [90] + 4 * [14]
     for series in history.series:
         graph = panels[titles[series.measure]]
-        shown = sorted(graph[series.drill] + graph.get(f"{series.drill} (failed)", []))
+        name = listed_name(series.drill)
+        shown = sorted(graph[name] + graph.get(f"{name} fail", []))
         for (at, text), point in zip(shown, series.points, strict=True):
             number, unit, *colour, link = text.split()
             assert float(number) / {"s": 1, "ms": 1000}[unit] == pytest.approx(
@@ -363,29 +368,31 @@ def test_each_of_ninety_runs_is_one_point_with_the_value_in_the_history(
             )
             assert (at, link) == (point.run.started, report(point.run.id))
             assert colour == ["[red]"] * (point.run.verdict == "fail")
-    assert {text for _, text in panels["Failover time"]["a-remove limit"]} == {"5 s"}
+    assert {text for _, text in panels["Failover time"]["stop-node limit"]} == {"5 s"}
     assert [
         (at + 60, text.partition(" since")[0]) for at, text in sorted(panels["annotations"])
     ] == [
-        (scrape_time(70), "a-remove failed"),
-        (scrape_time(80), "a-remove: failover is slower"),
-        (scrape_time(80), "a-remove: outage is slower"),
+        (scrape_time(70), "stop-node (a-remove) failed"),
+        (scrape_time(80), "stop-node (a-remove): failover (stop) is slower"),
+        (scrape_time(80), "stop-node (a-remove): outage (nodes) is slower"),
     ]
     _, *runs = panels["All runs"]
     assert (len(runs), runs) == (104, sorted(runs, reverse=True))
     assert (
         runs[0]
-        == f"2025-03-31 02:10 | a-remove | pass [green] | open {report('20250331-orders-a-remove')}"
+        == f"2025-03-31 02:10 | stop-node | pass [green] | open {report('20250331-orders-a-remove')}"
     )
-    assert panels["Changes"][1].startswith("2025-03-22 02:10 | a-remove | failover | slower since")
+    assert panels["Changes"][1].startswith(
+        "2025-03-22 02:10 | stop-node | failover | stop | slower since"
+    )
     assert (
         without_links(panels["Latest runs"])[1]
-        == "a-remove | pass [green] | 7 hours ago | 7 hours ago | 3 days | - [grey] | open"
+        == "stop-node | pass [green] | 7 hours ago | 7 hours ago | 3 days | - [grey] | open"
     )
     assert panels["Percentiles"][1:4] == [
-        "a-remove | exit | leader | 201 ms | 226 ms | - [grey]",
-        "a-remove | failover | stop | 3.24 s | 3.69 s | 2.7 x [orange]",
-        "a-remove | outage | - | 3.56 s | 3.99 s | 2.3 x [orange]",
+        "stop-node | exit | leader | 201 ms | 226 ms | - [grey]",
+        "stop-node | failover | stop | 3.24 s | 3.69 s | 2.7 x [orange]",
+        "stop-node | outage | nodes | 3.56 s | 3.99 s | 2.3 x [orange]",
     ]
     assert panels["Time until a certificate expires"] == "6 months [green]"
 
@@ -408,6 +415,31 @@ def test_the_state_of_a_cluster_beside_a_healthy_cluster(show: Show, state: str)
     assert STATES["healthy"][1] in other
     assert [cells in row for row in rows] == [True] * bool(cells), rows
     assert " ".join(panels[title].rpartition("[")[2][:-1] for title in TILES) == colours
+
+
+def test_without_the_rules_timings_and_verdicts_appear_but_no_state_is_green(show: Show) -> None:
+    panels = show(OVERVIEW, MORNING, rules=False)
+    assert [panels[title] for title in TILES] == [
+        *2 * ["1 [red]"],
+        "needs alerts.yml [grey]",
+        *2 * ["1 [orange]"],
+    ]
+    rows = dict(row.split(" | ", 1) for row in without_links(panels["Clusters"][1:]))
+    assert next(iter(rows)) == "payments"
+    assert re.match(r"fail \[red\] .* 6.69 s .* 1.33 s", rows["payments"])
+    assert rows["secrets"].startswith("last run passed [grey] | critical finding [red]")
+    assert rows["queues"].startswith("unknown [grey]")
+    assert len(panels["Failover time"]["orders"]) == 29
+    for state in STATES:
+        panels = show(OVERVIEW, scrape_time(night_of(state)) + 60, rules=False)
+        assert "green" not in str([panels[title] for title in (*TILES, "Clusters")]), state
+
+
+def test_an_ordinary_drill_fills_every_open_panel_of_the_details(show: Show) -> None:
+    panels = show(DETAILS, scrape_time(ORDINARY) + 60)
+    shown = [panel["title"] for panel in DASHBOARDS[DETAILS]["panels"] if panel["type"] != "row"]
+    assert [title for title in shown if isinstance(panels[title], str)] == []
+    assert "a-remove" not in json.dumps(panels)
 
 
 def test_compact_metrics_show_the_same_with_every_export_method(show: Show) -> None:
@@ -452,7 +484,7 @@ def test_a_short_incident_is_shown_at_a_range_of_seven_days(show: Show) -> None:
     assert {key: {text for _, text in panels[key[0]][key[1]]} for key in expected} == expected
     assert panels["Time without a leader"] == "40 s [red]"
     assert {text for _, text in panels["annotations"]} == {
-        "drill crash",
+        "a drill ran",
         "partition",
         "n1 is down",
         "data: a new term",

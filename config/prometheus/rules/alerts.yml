@@ -242,3 +242,163 @@ groups:
         annotations:
           summary: "{{ $labels.group }} of {{ $labels.cluster }} has no leader"
           description: "No node is reported as leader of this Raft group by a majority of the live voters. Run `raftfleet status -i INVENTORY` to see the state of each node."
+
+  # The dashboards use these rules. No alert depends on them. A rule can only use the rules above it.
+  - name: raftfleet-dashboards
+    rules:
+      # The drills that ran over four days ago, and are not expected to run again.
+      - record: cluster_drill:raftfleet_drill_retired:group
+        expr: |
+          group by (cluster, drill) (
+            raftfleet_drill_stale_after_seconds == 0
+            unless raftfleet_drill_last_start_timestamp_seconds > time() - 4 * 86400
+          )
+
+      - record: cluster_drill_verdict:raftfleet_drill_current:group
+        expr: |
+          group by (cluster, drill, verdict) (raftfleet_drill_verdict == 1)
+          unless on (cluster, drill) cluster_drill:raftfleet_drill_retired:group
+
+      - record: cluster:raftfleet_reporting:group
+        expr: group by (cluster) (raftfleet_cluster_info or raftfleet_audit_errors)
+
+      # The subqueries find the clusters that stopped reporting before this file was loaded.
+      - record: cluster:raftfleet_silent:group
+        expr: |
+          group by (cluster) (
+            cluster:raftfleet_seen_timestamp_seconds:last > 0
+            or last_over_time(raftfleet_cluster_info[30d:6h])
+            or last_over_time(raftfleet_audit_errors[30d:6h])
+          )
+          unless on (cluster) (cluster:raftfleet_reporting:group or cluster:raftfleet_retired:group)
+
+      - record: cluster:raftfleet_failing:group
+        expr: |
+          group by (cluster) (
+            cluster_drill_verdict:raftfleet_drill_current:group{verdict="fail"}
+              unless on (cluster, drill) raftfleet_drill_accepted_until_timestamp_seconds > time()
+            or cluster_drill:raftfleet_drill_failed:last > 0
+          )
+
+      - record: cluster:raftfleet_drill_due_timestamp_seconds:min
+        expr: |
+          min by (cluster) (
+            raftfleet_drill_due_timestamp_seconds
+            or on (cluster, drill) cluster_drill:raftfleet_drill_due_timestamp_seconds:last > 0
+          )
+
+      # The clusters with an overdue drill, or with neither a schedule nor a run within four days.
+      - record: cluster:raftfleet_outdated:group
+        expr: |
+          group by (cluster) (
+            (
+              cluster:raftfleet_drill_due_timestamp_seconds:min
+              or max by (cluster) (raftfleet_drill_last_start_timestamp_seconds) + 4 * 86400
+            ) < time()
+          )
+
+      # The reasons why a regression could go unnoticed.
+      - record: cluster_comparison:raftfleet_not_compared:group
+        expr: |
+          group by (cluster, comparison) (
+            raftfleet_history_timings{comparison!="compared"}
+              unless on (cluster, drill) cluster_drill:raftfleet_drill_retired:group
+            or label_replace(
+              cluster_drill_verdict:raftfleet_drill_current:group unless on (cluster, drill) raftfleet_history_timings,
+              "comparison", "no timings in the history", "", ""
+            )
+            or label_replace(cluster:raftfleet_silent:group, "comparison", "not reporting", "", "")
+            or label_replace(cluster:raftfleet_outdated:group, "comparison", "results outdated", "", "")
+          )
+
+      # A `:state` is the number of the first line that applies. The panels map it to a text and a colour.
+      - record: cluster:raftfleet_verdict:state
+        expr: |
+          1 * (cluster:raftfleet_failing:group and cluster:raftfleet_reporting:group)
+          or 2 * cluster:raftfleet_failing:group
+          or 3 * cluster:raftfleet_silent:group
+          or 4 * group by (cluster) (cluster_drill_verdict:raftfleet_drill_current:group{verdict="inconclusive"})
+          or 5 * (cluster:raftfleet_outdated:group and cluster:raftfleet_drill_due_timestamp_seconds:min)
+          or 6 * cluster:raftfleet_outdated:group
+          or 7 * group by (cluster) (cluster_drill_verdict:raftfleet_drill_current:group{verdict="fail"})
+          or 8 * group by (cluster) (
+            cluster_drill_verdict:raftfleet_drill_current:group unless on (cluster, drill) raftfleet_drill_unverified
+          )
+          or 9 * group by (cluster) (cluster_drill_verdict:raftfleet_drill_current:group)
+          or 10 * cluster:raftfleet_reporting:group
+
+      - record: cluster:raftfleet_audit_incomplete:group
+        expr: group by (cluster) (raftfleet_audit_errors > 0 or raftfleet_audit_rules{result="unchecked"} > 0)
+
+      - record: cluster:raftfleet_audit:state
+        expr: |
+          1 * group by (cluster) (
+            raftfleet_audit_finding_nodes{result="critical"} or cluster_rule:raftfleet_audit_critical_nodes:last > 0
+          )
+          or 2 * cluster:raftfleet_silent:group
+          or 3 * (cluster:raftfleet_reporting:group unless on (cluster) raftfleet_audit_rules{result="critical"} == 0)
+          or 4 * group by (cluster) (raftfleet_audit_due_timestamp_seconds < time())
+          or 5 * (cluster:raftfleet_audit_incomplete:group and on (cluster) raftfleet_audit_rules{result="warning"} > 0)
+          or 6 * cluster:raftfleet_audit_incomplete:group
+          or 7 * group by (cluster) (raftfleet_audit_rules{result="warning"} > 0)
+          or 8 * cluster:raftfleet_reporting:group
+
+      - record: cluster:raftfleet_trend:state
+        expr: |
+          1 * group by (cluster) (raftfleet_timing_regression_ratio)
+          or 2 * cluster:raftfleet_silent:group
+          or 3 * cluster:raftfleet_outdated:group
+          or 4 * group by (cluster) (cluster_comparison:raftfleet_not_compared:group)
+          or 5 * group by (cluster) (raftfleet_history_timings{comparison="compared"})
+          or 6 * cluster:raftfleet_reporting:group
+
+      - record: cluster:raftfleet_schedule:state
+        expr: |
+          1 * (cluster:raftfleet_outdated:group and cluster:raftfleet_drill_due_timestamp_seconds:min)
+          or 2 * cluster:raftfleet_silent:group
+          or 3 * cluster:raftfleet_outdated:group
+          or 4 * group by (cluster) (cluster:raftfleet_drill_due_timestamp_seconds:min)
+          or 5 * cluster:raftfleet_reporting:group
+
+      # The order of the overview, with the worst cluster first.
+      - record: cluster:raftfleet_urgency:state
+        expr: |
+          1 * cluster:raftfleet_failing:group
+          or 2 * (cluster:raftfleet_audit:state == 1)
+          or cluster:raftfleet_verdict:state <= 5
+          or 6 * group by (cluster) (raftfleet_timing_regression_ratio)
+          or 7 * group by (cluster) (cluster:raftfleet_verdict:state <= 7 or cluster:raftfleet_audit:state == 4)
+          or 8 * group by (cluster) (cluster:raftfleet_verdict:state > 8)
+          or 9 * cluster:raftfleet_reporting:group
+
+      # 1e9 stands for an election that never completed.
+      - record: cluster_drill:raftfleet_failover_seconds:max
+        expr: |
+          max by (cluster, drill) (
+            raftfleet_drill_run_timing_seconds{measure="failover"}
+            or raftfleet_failover_counted_min_seconds
+            or 1e9 * (raftfleet_drill_censored_failovers > bool 0)
+          )
+          unless cluster_drill:raftfleet_drill_retired:group
+
+      - record: cluster_drill:raftfleet_exit_seconds:max
+        expr: |
+          max by (cluster, drill) (raftfleet_drill_run_timing_seconds{measure="exit"} or raftfleet_exit_latency_node_seconds)
+          unless cluster_drill:raftfleet_drill_retired:group
+
+      # A `:worst` is the slowest drill that exceeds its limit, or else the slowest drill.
+      - record: cluster_drill:raftfleet_failover_seconds:worst
+        expr: |
+          topk by (cluster) (
+            1,
+            cluster_drill:raftfleet_failover_seconds:max > min by (cluster, drill) (raftfleet_failover_budget_seconds)
+            or on (cluster) cluster_drill:raftfleet_failover_seconds:max
+          )
+
+      - record: cluster_drill:raftfleet_exit_seconds:worst
+        expr: |
+          topk by (cluster) (
+            1,
+            cluster_drill:raftfleet_exit_seconds:max > min by (cluster, drill) (raftfleet_exit_budget_seconds)
+            or on (cluster) cluster_drill:raftfleet_exit_seconds:max
+          )

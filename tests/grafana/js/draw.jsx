@@ -70,7 +70,7 @@ window.draw = async ({ view, dashboard }) => {
           <PanelChrome title={panel.title} width={w * column - GAP} height={h * ROW_HEIGHT - GAP} padding={padding}>
             {(width, height) => <Content {...result} {...{ view, annotations, width, height }} />}
           </PanelChrome>
-        ) : <h5 style={{ padding: 6 }}>{panel.title}</h5>}
+        ) : <h5 style={{ padding: 6 }}>{panel.collapsed && '› '}{panel.title}</h5>}
       </div>
     );
   });
