@@ -52,8 +52,8 @@ facts:
     value: none
   stop_obstacles:
     about: >-
-      The conditions that a graceful stop would wait for, each with `name`, `text`, `fix`, `effect` (`blocks` or `delays`) and
-      `step_down` (whether it also keeps a leader from handing over its role).
+      The conditions that a graceful stop would wait for, each with `name`, `text`, `fix`, `effect` (`blocks` or `delays`),
+      `step_down` (whether a leader that steps down also waits) and `outage` (whether no other node can become leader meanwhile).
     value: none
   stop_duration:
     about: The longest predictable `step` of a graceful stop, and its `seconds`.
@@ -186,12 +186,18 @@ facts:
     command: {file: scripts/stop_policy.sh, with: {service: service}}
     value: Stop.policy(answer) if status == 0 else undef('cannot read the unit or its process')
   unit_stop_problems: {applies: stop_policy, function: stop.unit_problems, if_unknown: {stop_duration: null}}
+  init_problems:
+    about: Why PID 1 of the node's container would not pass the stop signal on.
+    applies: supervisor in ['container', 'pod']
+    command: {file: scripts/init_process.sh}
+    value: Stop.init_problems(answer) if status == 0 else undef('the process is not running or is hidden')
+  container_stop_problems: {applies: "supervisor in ['container', 'pod'] and running", value: init_problems}
   stopping_node:
     about: The processes and TCP connections of a node. A drill reads them while a stop or switchover is unfinished.
     secret: true
     command: {file: scripts/stopping_node.sh, with: {supervisor: supervisor}}
     value: Stop.stopping_node(answer) if status == 0 else undef('the main process has exited or is hidden')
-  process_waits: {function: stop.process_waits}
+  process_waits: {function: stop.process_waits, if_unknown: {init_problems: null}}
 
 rules:
   quorum-on-one-host:
@@ -497,15 +503,15 @@ rules:
     kind: stop
     applies: stop_obstacles is not none
     for_each: stop_obstacles | selectattr('effect', 'eq', 'blocks')
-    critical: &blocks_handover leader and items | selectattr('step_down') | list
+    critical: leader and items | selectattr('outage') | list
     evidence: "{{ item.text }}"
     consequence: >-
-      {% if leader and items | selectattr('step_down') | list %}a switchover or a restart of this node hangs, and no node accepts
+      {% if leader and items | selectattr('outage') | list %}a switchover or a restart of this node hangs, and no node accepts
       writes meanwhile{% else %}a restart of this node hangs until the cause is removed or the node is killed{% endif %}
     fix: &remove_obstacles "{{ items | map(attribute='fix') | unique | join('. Also, ') }}"
     refuses:
       stop: true
-      step-down: *blocks_handover
+      step-down: leader and items | selectattr('step_down') | list
 
   stop-would-be-slow:
     about: A graceful stop would wait for a timeout or for lengthy work.
@@ -517,12 +523,12 @@ rules:
     fix: *remove_obstacles
 
   stop-not-graceful:
-    about: The node's unit sends a signal that starts no shutdown, or kills the node before its shutdown can finish.
+    about: The supervisor's stop signal starts no shutdown, or the node's unit kills it before its shutdown can finish.
     kind: stop
-    for_each: unit_stop_problems
+    for_each: unit_stop_problems if container_stop_problems is none else container_stop_problems
     evidence: "{{ item.text }}"
     consequence: a planned restart does not complete the node's shutdown, so it can have the effects of a crash
-    fix: "in the unit, {{ items | map(attribute='fix') | join(', and ') }}. Then run `systemctl daemon-reload`"
+    fix: *remove_obstacles
 
   unit-cannot-start:
     about: The node's unit or a unit that it requires is masked or deleted, its binary is missing or not executable, or its environment file or working directory does not exist.

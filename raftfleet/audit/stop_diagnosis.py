@@ -27,14 +27,16 @@ class Diagnosis(Record, frozen=True):
 
 
 def diagnose(target: Target, rules: RuleSet, node: str, operation: str) -> Diagnosis:
-    """Describe the waits of a node whose "stop" or "switchover" is in progress."""
-    names = (*keys.WHILE_STOPPING, f"{operation}_sequence")
+    """Describe the waits of a node whose "stop", "switchover" or "demotion" is in progress."""
+    names = (
+        *keys.WHILE_STOPPING,
+        "stop_sequence" if operation == "stop" else "switchover_sequence",
+    )
     snapshot, *lists, sequence = read_facts(target, rules, [node], *names)[node]
     waits = {
         f"{wait['text']}. {wait['fix']}": wait.get("routine")
         for waits in lists
-        if isinstance(waits, list)
-        for wait in waits
+        for wait in (waits.partial if isinstance(waits, UnknownFactError) else waits) or ()
         if operation == "stop" or wait.get("step_down")
     }
     causes = [text for text, is_routine in waits.items() if not is_routine]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import signal
 import subprocess
 from unittest.mock import MagicMock
@@ -35,7 +36,7 @@ def sampled(sender, timeout: float = 60) -> tuple[int, list]:
     usual = {"pid": 7, "application_name": "connector", "client": "10.0.0.9", "state": "streaming"}
     usual |= {"slot_name": "feed", "slot_type": "logical", "wait_event": "WalSenderWaitForWAL"}
     usual |= {"sent": 900, "received": 0, "confirmed": 100, "confirmation_lag": 0}
-    node = reader("patroni")
+    node = reader("patroni", archiver_problem="")
     for t in range(90):
         senders = [usual | {"reply_time": t} | sender(t)]
         page = {"time": t, "timeout": timeout, "senders": senders}
@@ -91,6 +92,51 @@ def test_a_blocked_stop_is_refused_and_a_crash_is_not(leader) -> None:
     assert check_rule("patroni", "stop-would-be-slow", node).refuses == ()
 
 
+def test_only_an_archiver_that_hangs_blocks_a_stop() -> None:
+    query = rules_of("patroni").facts["archiver_problem"].script.text
+    senders = [{"time": 0, "timeout": 60, "senders": []}]
+    (obstacle,) = (
+        entry
+        for result in re.findall("THEN '(.*?)'", query)
+        for entry in reader("patroni", wal_senders=senders, archiver_problem=result).get(
+            "stop_obstacles"
+        )
+    )
+    node = {"running": True, "leader": True, "stop_obstacles": [obstacle]}
+    finding = check_rule("patroni", "stop-would-hang", node)
+    assert (finding.critical, finding.refuses) == (False, (Hazard.STOP, Hazard.STEP_DOWN))
+
+
+@pytest.mark.covers("init_problems", "container_stop_problems")
+@pytest.mark.parametrize(
+    ("name", "pids", "handlers", "count"),
+    [
+        ("sh", "90 1", 10002, 1),
+        ("sh", "90 1", 14002, 0),
+        ("tini", "90 1", 0, 0),
+        ("sh", "90", 0, 0),
+    ],
+)
+def test_a_shell_as_pid_1_needs_a_handler(name, pids, handlers, count) -> None:
+    assert len(stop.init_problems(f"Name: {name}\nNSpid: {pids}\nSigCgt: {handlers}")) == count
+
+
+@pytest.mark.covers("snapshot_waits", "server_waits")
+@pytest.mark.parametrize(
+    ("files", "info", "command"),
+    [
+        ("file /data/temp-7.rdb", {}, "kill -KILL 7"),
+        ("", {"shutdown_in_milliseconds": "900"}, "SHUTDOWN NOW"),
+        ("", {"rdb_last_bgsave_status": "err"}, "SHUTDOWN NOSAVE"),
+    ],
+)
+def test_the_waits_of_redis(files, info, command) -> None:
+    info = {"aof_enabled": "0", "aof_rewrite_in_progress": "0", **info}
+    node, live = stop.stopping_node(f"main 7\n{files}"), {"save": "60 1", "dir": "/data"}
+    (wait,) = reader("redis", stopping_node=node, info=info, live=live).get("stop_waits")
+    assert command in wait["fix"]
+
+
 def in_flight(path: str) -> dict:
     requests = {
         "a": {"start_time": "2027-01-01T10:00:00.123456789Z", "request_path": path},
@@ -115,6 +161,12 @@ REWRITE = {"aof_current_rewrite_time_sec": "20", "aof_rewrites": "1"}
         ),
         ("galera", {"unfinished_work": "", "server": {"innodb_fast_shutdown": "0"}}, ["delays"]),
         ("galera", {"unfinished_work": "", "server": {"innodb_fast_shutdown": "1"}}, []),
+        ("redis", {"info": {"rdb_current_bgsave_time_sec": "90"}}, ["delays"]),
+        (
+            "redis",
+            {"info": {"rdb_current_bgsave_time_sec": "90", "rdb_last_bgsave_time_sec": "95"}},
+            [],
+        ),
         ("vault", in_flight("/v1/database/creds/app"), ["delays"]),
         ("vault", in_flight("/v1/sys/monitor"), []),
     ],
@@ -151,7 +203,11 @@ WATCHED = {
 )
 def test_a_unit_has_to_let_the_shutdown_finish(system, unit, facts, setting) -> None:
     node = reader(system, stop_policy=stop.policy(UNIT + unit), **facts)
-    values = {"running": True, "unit_stop_problems": node.get("unit_stop_problems")}
+    values = {
+        "running": True,
+        "container_stop_problems": None,
+        "unit_stop_problems": node.get("unit_stop_problems"),
+    }
     finding = check_rule(system, "stop-not-graceful", values)
     assert (finding and finding.items[0]) == setting
 
@@ -202,7 +258,7 @@ def test_a_paused_process_is_found() -> None:
             output = subprocess.check_output(["sh", "-c", code], text=True)
         finally:
             process.kill()
-    (wait,) = stop.process_waits(stop.stopping_node(output))
+    (wait,) = stop.process_waits(stop.stopping_node(output), None)
     assert f"kill -CONT {process.pid}" in wait["fix"]
 
 
@@ -213,13 +269,13 @@ SWITCHOVER = ev.OperationBegan(kind="switchover", name="move", node="n1")
 @pytest.mark.parametrize(
     ("events", "causes", "reports"),
     [
-        ([STOP], ("consumer",), [(5, "consumer")]),
+        ([STOP], ("consumer",), [(10, "consumer")]),
         ([STOP], (), [(15, "usual")]),
         ([ev.NodeStopIntent(node="n1", signal="KILL", grace=30)], ("consumer",), []),
         ([STOP, ev.NodeFound(node="n1", incarnation=None)], ("consumer",), []),
         ([SWITCHOVER, ev.OperationEnded(node="n1", problem="timeout")], (), [(15, "usual")]),
         ([SWITCHOVER, ev.OperationEnded(node="n1", problem="")], (), []),
-        ([SWITCHOVER, ev.OperationEnded(node="n1", problem="")], ("archiver",), [(5, "archiver")]),
+        ([SWITCHOVER, ev.OperationEnded(node="n1", problem="")], ("archiver",), [(10, "archiver")]),
     ],
 )
 def test_a_cause_is_reported_once_while_the_operation_hangs(events, causes, reports) -> None:

@@ -44,7 +44,7 @@ class DrillAudit(FeatureResult, frozen=True):
     def probable_cause(self, check: str, node: str | None) -> str:
         """Name the diagnosis of a hanging stop, or the known defects that explain a violation."""
         for delay in reversed(self.delays):
-            if (_CHECKS[delay.operation], delay.node) == (check, node):
+            if (_CHECKS.get(delay.operation), delay.node) == (check, node):
                 return f"after {delay.waited:.0f} s, {'. Also, '.join(delay.causes)}"
         defects = "; or ".join(
             f"{defect.reference} ({defect.remedy}): {defect.symptom}"

@@ -22,6 +22,8 @@ __all__ = ["StopWatcher"]
 _log = logging.getLogger(__name__)
 
 _PERIOD: Final = 5.0
+_CONFIRMATION: Final = 1.0
+"""The seconds for which a cause has to persist, because a normal shutdown passes through the same steps."""
 _OVERDUE: Final = 15.0
 """The seconds after which even the routine steps of a shutdown are reported."""
 
@@ -30,12 +32,13 @@ class _Operation:
     def __init__(self, node: str, kind: str, began: float) -> None:
         self.node, self.kind, self.began = node, kind, began
         self.has_successor = False
+        self.unconfirmed: set[str] = set()
         self.reported: set[str] = set()
         self.ended = threading.Event()
 
 
 class StopWatcher(Participant):
-    """Calls ``diagnose`` with a node and "stop" or "switchover" for as long as that is unfinished."""
+    """Calls ``diagnose`` with a node and the kind of its operation, for as long as that is unfinished."""
 
     def __init__(
         self, recorder: Recorder, clock: Clock, diagnose: Callable[[str, str], Diagnosis]
@@ -63,6 +66,12 @@ class StopWatcher(Participant):
                 self._begin(_Operation(event.node, "switchover", event.t))
             case ev.OperationEnded(problem="") if operation := self._operations.get(event.node):
                 operation.has_successor = True  # but the former leader can still be shutting down
+            case ev.FaultIntent(kind="lose-store"):
+                for node in filter(self._recorder.cluster_state.leads, event.targets):
+                    self._begin(_Operation(node, "demotion", event.t))
+            case ev.FaultIntent():  # the fault itself must not be reported as a cause
+                for node in event.targets:
+                    self._end(node)
             case ev.NodeExited() | ev.NodeStarted() | ev.NodeFound(incarnation=None):
                 self._end(event.node)
 
@@ -80,7 +89,7 @@ class StopWatcher(Participant):
 
     def _repeat(self, operation: _Operation) -> None:
         try:
-            while not operation.ended.wait(_PERIOD):
+            while not operation.ended.wait(_CONFIRMATION if operation.unconfirmed else _PERIOD):
                 self.poll(operation.node)
         except Exception:  # noqa: BLE001 - the verdict does not depend on the diagnosis
             _log.debug("cannot diagnose %s", operation.node, exc_info=True)
@@ -91,13 +100,16 @@ class StopWatcher(Participant):
             return
         diagnosis = self._diagnose(node, operation.kind)
         waited = self._clock.monotonic() - operation.began
-        causes = tuple(cause for cause in diagnosis.causes if cause not in operation.reported)
-        if waited >= _OVERDUE and not (causes or operation.reported or operation.has_successor):
+        causes = tuple(cause for cause in diagnosis.causes if cause in operation.unconfirmed)
+        operation.unconfirmed = {*diagnosis.causes} - {*causes} - operation.reported
+        # A leader that has lost its DCS is not always demoted, so only a cause shows a delay.
+        is_pending = operation.kind != "demotion" and not operation.has_successor
+        if is_pending and waited >= _OVERDUE and not (diagnosis.causes or operation.reported):
             causes = diagnosis.candidates
         if causes and not operation.ended.is_set():
             operation.reported.update(causes)
             self._recorder.record(
                 ev.StopDelayed(node=node, operation=operation.kind, waited=waited, causes=causes)
             )
-        if operation.has_successor:
+        if operation.has_successor and not operation.unconfirmed:
             operation.ended.set()

@@ -184,7 +184,7 @@ class NodeNotExited(Event, frozen=True, kw_only=True, tag="node.not_exited"):
 
 
 class StopDelayed(Event, frozen=True, kw_only=True, tag="node.stop_delayed"):
-    """A node's ``operation``, "stop" or "switchover", is unfinished after ``waited`` seconds.
+    """A node's "stop", "switchover" or "demotion" is unfinished after ``waited`` seconds.
 
     Each of ``causes`` describes what the node is waiting for, and how the user can release it.
     """

@@ -340,7 +340,7 @@ facts:
     ask: {sql: {file: scripts/wal_senders.sql}}
     value: json
     until: Patroni.senders_are_decided(samples)
-  stop_obstacles: {applies: running, function: patroni.stop_obstacles, needs: *superuser}
+  stop_obstacles: {applies: running, function: patroni.stop_obstacles, if_unknown: {archiver_problem: ''}}
   stop_waits: {function: patroni.stop_waits}
   stop_sequence: >-
     'Patroni waits for `before_stop` and the DCS, and PostgreSQL for its sessions, a checkpoint, its replication clients and the

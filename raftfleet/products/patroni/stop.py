@@ -15,6 +15,8 @@ _STATUS_INTERVAL: Final = 12.0
 """The seconds within which a working receiver reports its position. The usual interval is 10 s."""
 _COMMIT_INTERVAL: Final = 70.0
 """The seconds within which a working logical consumer confirms. Kafka Connect does so every 60 s."""
+_ARCHIVER_HANGS: Final = "the archiver has failed to archive any file for more than a minute"
+"""The result of `archiver_problem.sql` if the command has neither succeeded nor failed."""
 _TITLE: Final = re.compile(
     r"postgres: (?:.*?: )?(walsender|archiver|checkpointer|background writer|startup|)\s*(.*)"
 )
@@ -60,13 +62,18 @@ def _only_responds(rows: Sequence[Entry]) -> bool:
     return last["reply_time"] != rows[0]["reply_time"] and not has_backlog
 
 
-def stop_obstacles(wal_senders: Sequence[Entry]) -> list[Entry]:
-    """Return the replication clients that a shutdown would wait for."""
+def stop_obstacles(wal_senders: Sequence[Entry], archiver_problem: str) -> list[Entry]:
+    """Return the replication clients and the archiver that a shutdown would wait for."""
     first, last = wal_senders[0], wal_senders[-1]
     if any(row["state"] is None for row in last["senders"]):
         raise UnknownFactError("the role cannot read pg_stat_replication")
     observed = last["time"] - first["time"]
-    return [_stalled_client(rows, observed, last["timeout"]) for rows in _stalled(wal_senders)]
+    obstacles = [_stalled_client(rows, observed, last["timeout"]) for rows in _stalled(wal_senders)]
+    if archiver_problem == _ARCHIVER_HANGS:  # a shutdown gives up on a command that fails
+        text = "`archive_command` has not returned for over a minute. A shutdown waits for it without a time limit"
+        fix = "repair the archive, and give `archive_command` a time limit, for example with `timeout`"
+        obstacles.append(obstacle("archive_command", text, fix, "blocks", step_down=True))
+    return obstacles
 
 
 def _stalled_client(rows: Sequence[Entry], observed: float, timeout: float) -> Entry:
@@ -87,10 +94,10 @@ def _stalled_client(rows: Sequence[Entry], observed: float, timeout: float) -> E
     is_silent = row["reply_time"] == rows[0]["reply_time"]
     if is_silent and timeout > observed:
         text += f". A shutdown waits for it until `wal_sender_timeout` ({timeout:g} s)"
-        return obstacle(name, text, fix, "delays", step_down=is_logical)
+        return obstacle(name, text, fix, "delays", step_down=True)
     text += ". A shutdown waits for it without a time limit"
     # Patroni releases the lock after the shutdown checkpoint, which follows the logical senders' exit.
-    return obstacle(name, text, fix, "blocks", step_down=is_logical)
+    return obstacle(name, text, fix, "blocks", step_down=True, outage=is_logical)
 
 
 def stop_waits(stopping_node: Mapping[str, Any]) -> list[Entry]:
@@ -121,7 +128,7 @@ def _step(pid: str, kind: str, title: str) -> tuple[int, Entry] | None:
         fix = "Let it finish, because crash recovery would take longer"
     elif kind == "archiver":
         order, subject = 3, "`archive_command` to archive the remaining WAL"
-        fix = f"Repair the archive, or run `kill -QUIT -- -{pid}` on the node's host and archive the remaining files by hand"
+        fix = f"Repair the archive, or run `kill -s QUIT -- -{pid}` on the node's host and archive the remaining files by hand"
     elif client and activity not in {"", "startup", "authentication"}:
         order, subject = 0, f"the session {client}, which does not react to the request to end"
         fix = f"`kill -QUIT {pid}` on the node's host ends it, but causes crash recovery"

@@ -291,7 +291,9 @@ facts:
   # --- the next stop ---------------------------------------------------------------------------------------------------
   stop_obstacles: {applies: running, function: redis.stop_obstacles}
   stop_duration: {applies: info.rdb_last_bgsave_time_sec | int > 1, function: redis.stop_duration}
-  stop_waits: {function: redis.stop_waits}
+  snapshot_waits: {function: redis.snapshot_waits}
+  server_waits: {applies: not snapshot_waits, function: redis.server_waits}
+  stop_waits: snapshot_waits or server_waits
   stop_sequence: >-
     'a server first finishes the running command or script, which `SCRIPT KILL` ends, and then saves its final snapshot'
   switchover_sequence: >-

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.systems.facts.stop import Entry, obstacle, wait
 
@@ -12,12 +12,18 @@ if TYPE_CHECKING:
 
 _LONG_REWRITE: Final = 5
 """The seconds after which a rewrite counts. A replica has a short one after each synchronization."""
+_LONG_SNAPSHOT: Final = 60
 _FIRST_AOF: Final = "the server is writing its first append-only file, and rejects a shutdown until that is complete"
 _AWAIT_AOF: Final = "until `INFO persistence` reports `aof_rewrite_in_progress:0`"
 
 
 def stop_obstacles(info: Mapping[str, str]) -> list[Entry]:
-    """Return the first rewrite of the append-only file. Other rules report a failing snapshot."""
+    """Return the first rewrite of the append-only file, or a snapshot that is unusually slow."""
+    current, last = (int(info.get(f"rdb_{n}_bgsave_time_sec", -1)) for n in ("current", "last"))
+    is_for_replica = any("state=wait_bgsave" in value for value in info.values())
+    if current >= max(_LONG_SNAPSHOT, 3 * last) and not is_for_replica:
+        text = "a snapshot has been running for over a minute. With `save` points, a shutdown starts it again and blocks all clients"
+        return [obstacle("snapshot", text, "check the host's disk, swap and CPU load", "delays")]
     is_long = int(info.get("aof_current_rewrite_time_sec", -1)) >= _LONG_REWRITE
     # Before Redis 7, a file that was empty at the start also has a base size of 0.
     size = info.get("aof_base_size" if "aof_rewrites" in info else "aof_current_size")
@@ -32,7 +38,18 @@ def stop_duration(info: Mapping[str, str], live: Mapping[str, str]) -> Entry | N
     return {"seconds": seconds, "step": "its final snapshot"} if saves else None
 
 
-def stop_waits(info: Mapping[str, str], live: Mapping[str, str]) -> list[Entry]:
+def snapshot_waits(stopping_node: Mapping[str, Any]) -> list[Entry]:
+    """Return the final snapshot, during which the server responds to no command."""
+    pid = stopping_node["main"]
+    fix = f"Let it finish. `kill -KILL {pid}` on the node's host ends it, and the writes since the last snapshot are then not saved"
+    return [
+        wait(f"the server is saving its final snapshot to {path}", fix)
+        for path in stopping_node["files"]
+        if re.search(r"/temp-\d+[.]rdb$", path)
+    ]
+
+
+def server_waits(info: Mapping[str, str], live: Mapping[str, str]) -> list[Entry]:
     """Return why a server still responds after it was asked to shut down."""
     if "shutdown_in_milliseconds" in info:
         replicas = re.findall(r"ip=([^,]+),\S*?offset=(\d+)", " ".join(info.values()))

@@ -18,13 +18,28 @@ Entry = dict[str, Any]
 _UNITS: Final = {"us": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "min": 60, "h": 3600, "d": 86400}
 _SIGNALS: Final = {int(signal): signal.name for signal in LinuxSignal}
 _USUAL_TIMEOUT: Final = 90
+_SHELLS: Final = ("sh", "ash", "bash", "dash")
+_RELOAD: Final = "in the unit, and run `systemctl daemon-reload`"
 
 
 def obstacle(
-    name: str, text: str, fix: str, effect: Literal["blocks", "delays"], *, step_down: bool = False
+    name: str,
+    text: str,
+    fix: str,
+    effect: Literal["blocks", "delays"],
+    *,
+    step_down: bool = False,
+    outage: bool = False,
 ) -> Entry:
     """Return an entry of the fact `stop_obstacles`."""
-    return {"name": name, "effect": effect, **wait(text, fix, step_down=step_down)}
+    return {
+        "name": name,
+        "text": text,
+        "fix": fix,
+        "effect": effect,
+        "step_down": step_down,
+        "outage": outage,
+    }
 
 
 def wait(text: str, fix: str, *, step_down: bool = False, routine: bool = False) -> Entry:
@@ -59,14 +74,31 @@ def unit_problems(stop_policy: Mapping[str, Any], stop_duration: Entry | None) -
     if not stop_policy["has_command"] and (signal == "SIGKILL" or stop_policy["is_ignored"]):
         result = "ignores" if stop_policy["is_ignored"] else "cannot handle"
         text = f"the unit stops the node with {signal}, which its main process {result}"
-        fix = "set `KillSignal=` to the product's shutdown signal, and let any start script `exec` the server"
+        fix = f"set `KillSignal=` to the product's shutdown signal {_RELOAD}. A start script has to `exec` the server"
         problems.append({"name": "KillSignal", "text": text, "fix": fix})
     if stop_duration and stop_policy["kills"] and timeout and stop_duration["seconds"] > timeout:
         needed = math.ceil(stop_duration["seconds"])
         text = f"systemd kills the node after {timeout:g} s, but {stop_duration['step']} takes about {needed} s"
-        fix = f"set `TimeoutStopSec={max(2 * needed, _USUAL_TIMEOUT)}`"
+        fix = f"set `TimeoutStopSec={max(2 * needed, _USUAL_TIMEOUT)}` {_RELOAD}"
         problems.append({"name": "TimeoutStopSec", "text": text, "fix": fix})
     return problems
+
+
+def init_problems(output: str) -> list[Entry]:
+    """Report a container's PID 1 that has no handler for SIGTERM, so that the kernel discards it."""
+    status = dict(re.findall(r"(?m)^(\w+):\s*(.*)", output))
+    is_init = status.get("NSpid", "").split()[-1:] == ["1"]
+    is_handled = int(status["SigCgt"], 16) >> (LinuxSignal.SIGTERM - 1) & 1
+    if is_handled or not (is_init and _is_shell(status["Name"])):
+        return []
+    text = f"PID 1 of the container is the shell {status['Name']}, which does not pass SIGTERM on to the server"
+    fix = "make the container's command or entry point `exec` the server. That takes effect when the container is next created"
+    return [{"name": "PID 1", "text": text, "fix": fix}]
+
+
+def _is_shell(name: str) -> bool:
+    # The name of a script is cut off after 15 characters.
+    return name in _SHELLS or name.endswith(".sh") or "entrypoi" in name
 
 
 def stopping_node(output: str) -> Entry:
@@ -77,6 +109,7 @@ def stopping_node(output: str) -> Entry:
         **dict(re.findall(r"(?m)^(main|control) (\d+)$", output)),
         "processes": [dict(zip(("pid", "state", "name", "title"), r, strict=True)) for r in rows],
         "connections": [(int(port, 16), _address(peer)) for port, peer in sockets],
+        "files": re.findall(r"(?m)^file (.*)", output),
     }
 
 
@@ -86,9 +119,12 @@ def _address(hexadecimal: str) -> str:
     return str(getattr(address, "ipv4_mapped", None) or address)
 
 
-def process_waits(stopping_node: Mapping[str, Any]) -> list[Entry]:
-    """Return the processes of a node that are paused, are blocked on I/O, or run `ExecStop=`."""
-    waits = []
+def process_waits(
+    stopping_node: Mapping[str, Any], init_problems: list[Entry] | None
+) -> list[Entry]:
+    """Return the processes that withhold the signal, are paused, wait for I/O or run `ExecStop=`."""
+    fix = f"To start the shutdown, run `kill {stopping_node['main']}` on the node's host"
+    waits = [wait(problem["text"], fix) for problem in init_problems or ()]
     for process in stopping_node["processes"]:
         pid, label = process["pid"], f"{process['name']} (pid {process['pid']})"
         if process["state"] == "T":

@@ -6,10 +6,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.journal.events import StopDelayed
+from raftfleet.journal.reader import read_journal
 from tests.products.advice import quoted
 from tests.products.patroni.cluster import (
     CREATE_SLOT,
     DECLARED_SLOT,
+    FILES,
     HAS_SLOT,
     MISTYPED,
     patch_config,
@@ -48,6 +51,33 @@ def recover(cluster: Cluster, crashed: str) -> str:
     cluster.restart(crashed)
     cluster.check_user_data()
     return primary
+
+
+@pytest.mark.proves("all", "stop-would-hang")
+def test_a_consumer_that_confirms_nothing_blocks_a_switchover(cluster: Cluster) -> None:
+    old, new, _ = cluster.settled()
+    cluster.hosts.put(old, "/opt/consumer.py", (FILES / "idle_consumer.py").read_text())
+    with cluster.configured(slots=DECLARED_SLOT):
+        cluster.until_all(HAS_SLOT)
+        cluster.hosts.on(old, "systemd-run -qG --uid postgres /usr/bin/python3 /opt/consumer.py")
+        cluster.sql(old, WRITE, WRITE)
+        cluster.until_true(old, "SELECT active FROM pg_replication_slots WHERE slot_name = 'cdc'")
+        finding = cluster.findings("idle-consumer")["stop-would-hang"]
+        assert (finding.critical, finding.items) == (True, ("cdc",))
+
+        options = ("--ignore-finding", finding.rule, "-e", f"to={cluster.hosts.addresses[new]}")
+        drill = cluster.fleet.start("drill", "switchover", "-i", cluster.fleet.inventory, *options)
+
+        def diagnoses() -> list[StopDelayed]:
+            latest = cluster.fleet.runs / "latest"
+            return [*read_journal(latest, live=True).of(StopDelayed)] if latest.exists() else []
+
+        (cause,) = until(diagnoses, "the diagnosis")[0].causes
+        assert cluster.leader() is None
+        cluster.hosts.on(old, quoted(cause, "kill"))
+        until(lambda: cluster.leader() == new, "the promotion")
+        print(drill.communicate(timeout=180)[0])  # noqa: T201 - shown if the test fails
+        assert "stop-would-hang" not in cluster.findings()
 
 
 @pytest.mark.proves("patroni", "slot-lost-in-failover")
