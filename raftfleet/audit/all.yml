@@ -203,7 +203,6 @@ rules:
   quorum-on-one-host:
     about: The loss of one host would cost the cluster its quorum.
     kind: placement
-    acceptable: true
     for_each: single_points
     when: item.kind == 'host'
     nodes: items | map(attribute='nodes') | flatten
@@ -221,7 +220,6 @@ rules:
   quorum-in-one-zone:
     about: The loss of one zone would cost the cluster its quorum. Zones come from `raft_zone`, or from the product's own settings.
     kind: placement
-    acceptable: true
     applies: nodes | selectattr('declared_zone') | list or nodes | selectattr('zone') | list
     out_of_scope:
       when: General.is_partly_set(nodes | selectattr('node', 'in', voters), 'declared_zone', 'zone')

@@ -8,10 +8,9 @@ from typing import TYPE_CHECKING, Any
 from msgspec.structs import replace
 
 from raftfleet import claims
-from raftfleet.analysis.data_changes import matches
-from raftfleet.checks.accepted import suggested_entry
 from raftfleet.journal.audit import Audit, AuditFinding, Evidence, Gap, Hazard, Unchecked
 
+from .acceptance import with_acceptance, with_entry
 from .advice import with_safe_restarts
 from .derived import with_derived
 from .margin import QuorumMargin
@@ -20,7 +19,7 @@ from .rule_check import RuleCheck
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from raftfleet.journal.audit import AcceptedFinding, ClusterFacts
+    from raftfleet.journal.audit import ClusterFacts
 
     from .rules import RuleSet
 
@@ -44,8 +43,8 @@ def evaluate(facts: ClusterFacts, rules: RuleSet) -> Audit:
     unchecked += _unchecked_recommendations(facts, rules)
     findings = [*with_safe_restarts(findings, {entry.rule for entry in unchecked}, rules, facts)]
     today = dt.datetime.fromtimestamp(facts.collected, tz=dt.UTC).date()
-    findings = [_with_acceptance(finding, facts.accepted, today) for finding in findings]
-    findings = [_with_entry(finding, rules, facts.collected) for finding in findings]
+    findings = [with_acceptance(finding, facts.accepted, today) for finding in findings]
+    findings = [with_entry(finding, rules.rules.get(finding.rule), facts) for finding in findings]
     findings.sort(key=lambda finding: (finding.accepted is not None, not finding.critical))
     outcomes = _claims(evidence, findings, unchecked)
     return Audit(
@@ -127,53 +126,3 @@ def _from_recommendations(
             fix=f"change `{first['setting']}` to {first['proposed']}{how}. Trade-off: {first['trade_off']}",
             fix_restarts=name in rules.recommendations_with_restart,
         )
-
-
-def _with_acceptance(
-    finding: AuditFinding, accepted: Sequence[AcceptedFinding], today: dt.date
-) -> AuditFinding:
-    note, entries = "", [entry for entry in accepted if entry.rule == finding.rule]
-    # Each object can have its own entry, with its own reason.
-    permits = [
-        entry
-        for entry in entries
-        if entry.permit_faults
-        and entry.expires >= today
-        and {*finding.nodes} <= {*(entry.nodes or finding.nodes)}
-    ]
-    covering = [next((e for e in permits if _covers(e, item)), None) for item in finding.items]
-    if covering and all(covering):
-        return replace(
-            finding, accepted=min(filter(None, covering), key=lambda entry: entry.expires)
-        )
-    for entry in entries:
-        others = [node for node in finding.nodes if entry.nodes and node not in entry.nodes]
-        others += [item for item in finding.items if not _covers(entry, item)]
-        if entry.expires < today:
-            note = f"this finding was accepted only until {entry.expires}: {entry.reason}"
-        elif others:
-            note = f"its entry in `accepted_findings` does not cover {others[0]}"
-        elif entry.permit_faults:
-            note = (
-                "its entry in `accepted_findings` has `permit_faults`, but it concerns no objects"
-            )
-        else:
-            return replace(finding, accepted=entry)
-    return replace(finding, note=note)
-
-
-def _covers(entry: AcceptedFinding, item: str) -> bool:
-    if entry.permit_faults:
-        return any(matches(item, pattern) for pattern in entry.items)
-    return not entry.items or item in entry.items
-
-
-def _with_entry(finding: AuditFinding, rules: RuleSet, now: float) -> AuditFinding:
-    rule = rules.rules.get(finding.rule)
-    if not (rule and rule.acceptable):
-        return finding
-    permits = bool(finding.refuses and finding.items)
-    return replace(
-        finding,
-        entry=suggested_entry(now, rule=finding.rule, items=finding.items, permit_faults=permits),
-    )

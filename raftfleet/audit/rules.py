@@ -98,7 +98,7 @@ class Rule(Record, frozen=True, kw_only=True):
     triggered_by: str = ""
     triggered_action: str = ""
     transient: bool = False
-    acceptable: bool = False
+    expendable: bool = False
     out_of_scope: OutOfScope = OutOfScope()
     causes: tuple[CauseFix, ...] = ()
     follows_from: tuple[str, ...] = ()
@@ -338,7 +338,7 @@ def _rule(rules: Section, name: str, names: Collection[str], earlier: Rule | Non
         refuses=_refuses(rule, of_finding),
         out_now=rule.expression("out_now", of_finding),
         out_after_restart=rule.expression("out_after_restart", of_finding),
-        acceptable=rule.switch("acceptable"),
+        expendable=rule.switch("expendable"),
         triggered_by=rule.word("triggered_by", [*map(str, Trigger)], ""),
         triggered_action=rule.template("triggered_action", of_finding),
         transient=rule.switch("transient"),

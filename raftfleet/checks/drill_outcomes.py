@@ -1,10 +1,11 @@
-"""The outcome of each requested drill after the user's acceptances, for monitoring."""
+"""The outcome of each requested drill after the user's acceptances."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .accepted import accepted_until
+from .accepted import accepted_until, suggested_entry
+from .all_checks import CHECKS
 from .verdict import Verdict
 
 if TYPE_CHECKING:
@@ -14,7 +15,7 @@ if TYPE_CHECKING:
 
     from .verdict import Judgement
 
-__all__ = ["not_passed", "worst_by_drill"]
+__all__ = ["not_passed", "offered_entries", "worst_by_drill"]
 
 
 def not_passed(judgement: Judgement, journal: Journal) -> dict[str, Verdict]:
@@ -34,6 +35,17 @@ def not_passed(judgement: Judgement, journal: Journal) -> dict[str, Verdict]:
             yield judgement.drills[-1].drill, Verdict.of(judgement.findings)
 
     return worst_by_drill(verdicts())
+
+
+def offered_entries(drill: str, violated: Iterable[str], now: float) -> tuple[str, ...]:
+    """Return the entries of `accepted_failures` that together accept a drill's violated checks.
+
+    There are none for lasting damage, because that stops further drills even if it is accepted.
+    """
+    checks = dict.fromkeys(violated)
+    if any(name not in CHECKS or CHECKS[name].lasting for name in checks):
+        return ()
+    return tuple(suggested_entry(now, drill=drill, check=name) for name in checks)
 
 
 def worst_by_drill(verdicts: Iterable[tuple[str, Verdict]]) -> dict[str, Verdict]:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from raftfleet.audit import Target, collect, evaluate, load_rules
+from raftfleet.audit.acceptance import unmatched_items
 from raftfleet.audit.client_probes import ClientHosts
 from raftfleet.audit.declared import declared_facts, finds_single_points
 from raftfleet.checks.recommendations import from_configuration
@@ -19,7 +20,7 @@ from raftfleet.project.audit_settings import accepted_findings, application_host
 from raftfleet.project.fleet import offline_fleet
 from raftfleet.project.options import ExportOptions
 from raftfleet.project.secret_variables import system_folders
-from raftfleet.project.unused_settings import warn_about_unused_settings
+from raftfleet.project.unused_settings import warn_about_unused_settings, warn_once
 from raftfleet.session.session import Session
 from raftfleet.systems import system_named
 from raftfleet.systems.unread_config import ASSUME_DEFAULTS
@@ -68,7 +69,10 @@ def audit(
         unlisted=partial(unlisted_members, cluster, command=session.fleet.command_to_add_hosts),
     )
     rules = rules.only(only) if only else rules
-    return evaluate(collect(target, rules), rules)
+    result = evaluate(collect(target, rules), rules)
+    for text in unmatched_items(result, rules):
+        warn_once(text)
+    return result
 
 
 def audit_inventory(session: Session) -> Audit:

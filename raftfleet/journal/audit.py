@@ -279,6 +279,7 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
         accepted: The valid entry of `accepted_findings` that covers this finding, if any.
         note: A remark about an entry of `accepted_findings` that does not cover it.
         entry: The entry of `accepted_findings` for it, if a team can reasonably accept it.
+        entry_permits: Whether that entry also permits the faults that the finding refuses.
     """
 
     rule: str
@@ -298,6 +299,7 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
     accepted: AcceptedFinding | None = None
     note: str = ""
     entry: str = ""
+    entry_permits: bool = False
 
     @property
     def severity(self) -> str:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import datetime as dt
+import re
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -14,22 +16,29 @@ from raftfleet.errors import SourceError, UsageError, nearest_hint
 from raftfleet.inventory import mark_of
 from raftfleet.journal.events import DrillStarted, FailuresAccepted
 from raftfleet.journal.events.drills import Acceptance
-from raftfleet.messages import warn
 
 from .acceptances import AcceptanceList, names_in
+from .playbook_kinds import drill_ids
 from .raftfleet_toml import project_settings
 from .shipped_drills import drills as shipped_drills
 from .unused_settings import warn_once
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
     from raftfleet.errors import Mark
     from raftfleet.journal import Recorder
+    from raftfleet.playbook import Playbook
 
     from .fleet import Fleet
 
-__all__ = ["accepted_failures", "accepted_losses", "parse_acceptances", "record_accepted_failures"]
+__all__ = [
+    "accepted_failures",
+    "accepted_losses",
+    "parse_acceptances",
+    "record_accepted_failures",
+    "warn_about_unused_entries",
+]
 
 _FAILURES: Final = AcceptanceList("accepted_failures", "drill", ("check", "items"))
 _ALL_DRILLS: Final = "*"
@@ -42,12 +51,8 @@ def accepted_failures(fleet: Fleet, drills: Collection[str] = ()) -> tuple[Accep
 
 def accepted_losses(fleet: Fleet, drill: str, now: float, *, observes: bool) -> tuple[str, ...]:
     """Return the `items` of the valid entries for a drill. An observation has to be named."""
-    try:
-        entries = _entries(fleet, ())
-    except UsageError:  # `record_accepted_failures` reports it
-        return ()
     items: list[str] = []
-    for entry in entries:
+    for entry in _valid_entries(fleet):
         is_named = drill in {entry.drill, drill_id(entry.drill)}
         if not (entry.items and (is_named or (entry.drill == _ALL_DRILLS and not observes))):
             continue
@@ -93,32 +98,56 @@ def parse_acceptances(
         )
 
 
-def record_accepted_failures(
-    fleet: Fleet, recorder: Recorder, drill_ids: Mapping[str, str]
-) -> None:
-    """Record the known failures in a run's journal. An invalid entry only causes a warning.
-
-    An entry can name a playbook instead of its drill. ``drill_ids`` maps such names to drill IDs.
-    """
+def _valid_entries(fleet: Fleet) -> tuple[Acceptance, ...]:
+    """Return the entries for any drill. An invalid entry only causes a warning."""
     try:
-        entries = _entries(fleet, ())
+        return _entries(fleet, ())
     except UsageError as error:
-        warn(f"no failure is treated as accepted: {error}")
-        return
-    if entries:
+        warn_once(f"no failure is treated as accepted: {error}")
+        return ()
+
+
+def record_accepted_failures(fleet: Fleet, recorder: Recorder, names: Mapping[str, str]) -> None:
+    """Record the known failures in a run's journal.
+
+    An entry can name a playbook instead of its drill. ``names`` maps such names to drill IDs.
+    """
+    if entries := _valid_entries(fleet):
         started = {event.drill: event.drill for event in recorder.journal().of(DrillStarted)}
-        ids = {**DRILL_ALIASES, **started, **drill_ids}
-        known = [*shipped_drills(), *ids, _ALL_DRILLS]
-        for entry in entries:
-            if entry.items and drill_ids.get(entry.drill, drill_id(entry.drill)) not in {
-                entry.drill,
-                drill_id(entry.drill),
-            }:
-                warn_once(
-                    f"an entry of `accepted_failures` with `items` has to name the drill by its ID, {ids[entry.drill]}"
-                )
-            # Any other name can belong to a playbook of the user.
-            elif entry.drill not in known and (hint := nearest_hint(entry.drill, known, "")):
-                warn_once(f"`accepted_failures` has the unknown drill {entry.drill!r}: {hint}")
+        ids = {**DRILL_ALIASES, **started, **names}
         by_id = (replace(e, drill=ids.get(e.drill, e.drill)) for e in entries if not e.items)
         recorder.record(FailuresAccepted(entries=tuple(by_id)))
+
+
+def warn_about_unused_entries(fleet: Fleet, playbooks: Sequence[Playbook], run_name: str) -> None:
+    """Warn about the entries that can match no drill, before ``playbooks`` or an observation run."""
+    ids = {playbook.path.stem: drill_ids([playbook]) for playbook in playbooks}
+    directories = {Path(), *(playbook.directory for playbook in playbooks)}
+    for entry in _valid_entries(fleet):
+        name = entry.drill
+        known = [
+            *shipped_drills(),
+            *DRILL_ALIASES,
+            *ids,
+            *drill_ids(playbooks),
+            run_name,
+            _ALL_DRILLS,
+        ]
+        if entry.items and name in ids and name not in ids[name]:
+            warn_once(
+                f"an entry of `accepted_failures` with `items` has to name the drill by its ID, {ids[name][0]}"
+            )
+        elif name not in known and not _is_own_drill(name, directories):
+            hint = nearest_hint(name, known, "`raftfleet drill --list` lists the drills")
+            warn_once(f"`accepted_failures` has the unknown drill {name!r}: {hint}")
+
+
+def _is_own_drill(name: str, directories: Iterable[Path]) -> bool:
+    """Return whether a playbook in or just below these directories has this name or ID."""
+    declaration = re.compile(rf"""\bid: *["']?{re.escape(name)}(?![\w-])""")
+    for directory in directories:
+        for path in (*directory.glob("*.y*ml"), *directory.glob("*/*.y*ml")):
+            with suppress(OSError):
+                if path.stem == name or declaration.search(path.read_text("utf-8", "replace")):
+                    return True
+    return False

@@ -48,8 +48,14 @@ def accepted_findings(fleet: Fleet, rules: RuleSet) -> tuple[AcceptedFinding, ..
     accepted = [*parse_accepted_findings(in_inventory, rules, None)]
     if table := project_settings(Path()).table_of(fleet.cluster_names):
         accepted += parse_accepted_findings(table.accepted_findings, rules, table.mark)
+    nodes = {*fleet.hosts, *(name for cluster in fleet.clusters for name in cluster.hosts)}
     for entry in accepted:
-        for node in sorted({*entry.nodes} - fleet.inventory.hosts.keys() - fleet.hosts.keys()):
+        if entry.items and not (entry.rule in rules.rules and rules.rules[entry.rule].for_each):
+            warn_once(
+                f"the `items` of the entry for {entry.rule} in `accepted_findings` match nothing, "
+                "because that rule concerns no objects. To narrow the entry, use `nodes`"
+            )
+        for node in sorted({*entry.nodes} - nodes):
             warn_once(
                 f"the entry for {entry.rule} in `accepted_findings` names the unknown node {node!r}. "
                 f"The cluster's nodes are {', '.join(fleet.hosts)}"

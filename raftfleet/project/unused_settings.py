@@ -6,6 +6,7 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from raftfleet.drills.time_limits import LIMITS
 from raftfleet.messages import warn
 
 from .raftfleet_toml import project_settings
@@ -25,8 +26,8 @@ def warn_once(text: str) -> None:
 
 
 def warn_about_unused_settings(fleet: Fleet) -> None:
-    """Warn about the tables of raftfleet.toml, and the lists of exceptions, that are never read."""
-    for text in (*_unused_tables(fleet), *_unused_lists(fleet)):
+    """Warn about the tables of raftfleet.toml, and the limits and exceptions of hosts, that are never read."""
+    for text in (*_unused_tables(fleet), *_unused_variables(fleet)):
         warn_once(text)
 
 
@@ -42,12 +43,20 @@ def _unused_tables(fleet: Fleet) -> Iterator[str]:
             yield f"{unused} [clusters.{fleet.cluster_names[0]}] is for the same cluster. Merge the two tables"
 
 
-def _unused_lists(fleet: Fleet) -> Iterator[str]:
-    hosts = [*fleet.hosts.values()]
-    for host in hosts[1:]:
-        for name in ("accepted_failures", "accepted_findings"):
-            if (entries := host.variables.get(name)) and entries != hosts[0].variables.get(name):
+def _unused_variables(fleet: Fleet) -> Iterator[str]:
+    if not fleet.hosts:
+        return
+    first, everyone = next(iter(fleet.hosts.values())), {**fleet.inventory.hosts, **fleet.hosts}
+    elsewhere = {name for cluster in fleet.clusters for name in cluster.hosts} - fleet.hosts.keys()
+    for name in ("accepted_failures", "accepted_findings", *LIMITS.values()):
+        values = {host: each.variables.get(name) for host, each in everyone.items()}
+        # A host outside all clusters can inherit a default that the clusters override.
+        checked = fleet.hosts if values[first.name] is not None else everyone
+        for host in checked:
+            used = [first.name, *(() if host in fleet.hosts else elsewhere)]
+            if values[host] not in (None, "", [], *map(values.get, used)):
                 yield (
-                    f"`{name}` of the host {host.name} is not used, because it is read from the cluster's "
-                    f"first host, {hosts[0].name}. Set it on the cluster's inventory group"
+                    f"`{name}` of the host {host} is not used, because it is read from the cluster's "
+                    f"first host, {first.name}. Set it on the cluster's inventory group"
                 )
+                break

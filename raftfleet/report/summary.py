@@ -7,11 +7,14 @@ from typing import TYPE_CHECKING
 
 from raftfleet.analysis.exits import describe_status
 from raftfleet.checks import Outcome, Severity, Verdict, cause_first
+from raftfleet.checks.accepted import accepted_until
+from raftfleet.checks.drill_outcomes import offered_entries
 from raftfleet.checks.finding import count_of
 from raftfleet.claims import unknowns
 from raftfleet.drill_names import listed_name
 from raftfleet.journal.values import Interval
 from raftfleet.reasons import Cause
+from raftfleet.shipped import shipped
 from raftfleet.suggestions import program, runnable
 
 from .feature_report import feature_reports, time_origin
@@ -69,6 +72,8 @@ def show_judgement(
     summary = summarize_verdict(judgement, journal)
     for drill, answers in zip(judgement.drills, summary.drills, strict=True):
         _show_drill(out, drill, answers, summary.argv)
+        if not accepted_until(drill, journal):
+            _show_entries(out, drill)
     out.line()
     if judgement.findings:
         _show_findings(out, judgement.findings, summary.argv)
@@ -111,6 +116,15 @@ def _show_drill(
     for claims in by_reason(unknowns(drill.claims)):
         out.line(f"  {describe_unknowns(claims)}", "dim" if claims[0].minor else "yellow")
     out.line(f"  evidence: {_evidence(drill)}", "dim")
+
+
+def _show_entries(out: Terminal, drill: DrillJudgement) -> None:
+    # `validate` rejects an entry for a user's playbook that it does not run.
+    if (shipped("playbooks") / f"{drill.drill}.yml").is_file():
+        violated = (finding.check for finding in drill.of(Severity.VIOLATION))
+        for entry in offered_entries(listed_name(drill.drill), violated, drill.ended_at):
+            out.line("  to accept this in `validate` and in alerts, add to `accepted_failures`:")
+            out.line(f"    - {entry}")
 
 
 def _show_failovers(out: Terminal, failovers: Sequence[Failover]) -> None:

@@ -52,7 +52,10 @@ def check_variables(
     drills = list(filter(is_drill, playbooks))
     if not ((drills or observes) and fleet.hosts):
         return
+    from raftfleet.project.accepted_failures import warn_about_unused_entries  # noqa: PLC0415 - only for drills
+
     warn_about_unused_settings(fleet)
+    warn_about_unused_entries(fleet, drills, options.name)
     for feature in features():
         feature.check()
     warnings = misspelt_variables.refuse_misspelt(

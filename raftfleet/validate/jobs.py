@@ -82,7 +82,9 @@ class Survey(Record, frozen=True):
         """Return the drills and limits for one cluster, with ``problem`` set if it cannot be drilled."""
         del context
         with _unsaved_session(replace(options, read_only=True)) as session:
-            known = {*drills(), *(drill.name for drill in self.drills)}
+            names = {drill.id: drill.name for drill in self.drills}
+            names |= {name: name for name in (*drills(), *(drill.name for drill in self.drills))}
+            entries = accepted_failures(session.fleet, sorted(names))
             plan = ClusterPlan(
                 name=self.cluster.name,
                 product=self.cluster.system,
@@ -90,7 +92,7 @@ class Survey(Record, frozen=True):
                 depends_on=self.cluster.depends_on,
                 holds_data=bool(session.fleet.system.writes or session.fleet.system.messaging),
                 limits=limits_of(session),
-                accepted=accepted_failures(session.fleet, sorted(known)),
+                accepted=tuple(msgspec.structs.replace(e, drill=names[e.drill]) for e in entries),
                 drills=[
                     PlannedDrill(name=d.name, exclusive=d.suite.exclusive) for d in self.drills
                 ],

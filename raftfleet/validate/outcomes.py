@@ -162,6 +162,7 @@ class DrillResult(msgspec.Struct, frozen=True, kw_only=True):
     ``accepted`` holds the entries of `accepted_failures` that together cover the drill's failure.
     ``note`` reports an entry that has expired or is no longer needed. ``irrelevant`` is true if
     the drill does not apply, and the user neither named it nor could make it applicable.
+    ``offered`` has the entries that would accept its remaining violations.
     """
 
     drill: str
@@ -172,6 +173,7 @@ class DrillResult(msgspec.Struct, frozen=True, kw_only=True):
     accepted: tuple[Acceptance, ...] = ()
     note: str = ""
     irrelevant: bool = False
+    offered: tuple[str, ...] = ()
 
     @property
     def name(self) -> str:

@@ -9,8 +9,10 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.analysis.roles import SERVING
 from raftfleet.analysis.scope import combined_scope
 from raftfleet.checks import Severity, Verdict, judge
+from raftfleet.checks.drill_outcomes import offered_entries
 from raftfleet.checks.recommendations import distinct
 from raftfleet.claims import Holds
+from raftfleet.drill_names import listed_name
 from raftfleet.errors import ExitCode, JournalError
 from raftfleet.history.extract import entries_of
 from raftfleet.journal import read_journal
@@ -339,6 +341,9 @@ def drill_result(
         attempts=attempts,
         accepted=() if uncovered else _covering(valid, final.violated),
         note=_acceptance_note(entries, final, {problem.check for problem in uncovered}),
+        offered=offered_entries(
+            listed_name(drill.name), (p.check for p in uncovered), validation.started
+        ),
     )
 
 

@@ -11,9 +11,12 @@ import yaml
 from msgspec.structs import replace
 
 from raftfleet.audit import evaluate, load_rules
+from raftfleet.audit.acceptance import unmatched_items
 from raftfleet.cli import run
 from raftfleet.errors import RaftfleetError
+from raftfleet.inventory import load_yaml
 from raftfleet.journal.audit import AcceptedFinding, Unknown
+from raftfleet.playbook.templating import Scope
 from raftfleet.project.audit_settings import parse_accepted_findings
 from raftfleet.report.audit import audit_json, audit_junit, audit_markdown
 from raftfleet.systems import system_named
@@ -145,7 +148,7 @@ def test_an_acceptance_covers_only_its_time_nodes_and_items(
 
 
 def test_only_entries_with_permit_faults_for_all_items_permit_faults(tmp_path: Path) -> None:
-    rules = own_rules(tmp_path, for_each="topics", refuses=["failover"], acceptable=True)
+    rules = own_rules(tmp_path, for_each="topics", refuses=["failover"], expendable=True)
     facts = cluster_facts("etcd", {}, {}, topics=["shop.a", "shop.b"])
     offered = yaml.safe_load(evaluate(facts, rules).findings[0].entry)
 
@@ -164,6 +167,39 @@ def test_only_entries_with_permit_faults_for_all_items_permit_faults(tmp_path: P
         assert not permits(change)
     with pytest.raises(RaftfleetError, match="has no `items`"):
         permits({"items": []})
+
+
+@pytest.mark.parametrize("expendable", [False, True])
+@pytest.mark.parametrize("topics", [["{{ 6 * 7 }}", "a*", 'no: "[x]'], [*map(str, range(40))]])
+def test_an_offered_entry_can_be_pasted(tmp_path: Path, topics: list[str], expendable) -> None:
+    rules = own_rules(
+        tmp_path, for_each="topics", kind="data", refuses=["failover"], expendable=expendable
+    )
+    offered, is_short = audited(rules, 3, topics=topics).findings[0], len(topics) < 30
+    (pasted := tmp_path / "pasted.yml").write_text(f"- {offered.entry}")
+    entries = (*parse_accepted_findings(Scope([]).template(load_yaml(pasted)), rules, None),)
+    same, more = (
+        evaluate(replace(cluster_facts("etcd", {}, topics=names), accepted=entries), rules)
+        for names in (topics, [*topics, "ab"])
+    )
+    assert same.findings[0].accepted
+    assert same.findings[0].is_permitted == offered.entry_permits == (expendable and is_short)
+    assert (more.findings[0].accepted is None) == is_short
+    assert not [*unmatched_items(same, rules)]
+
+
+@pytest.mark.parametrize("keys", [{"transient": True}, {"kind": "restart", "refuses": ["restart"]}])
+def test_present_damage_offers_no_entry(tmp_path: Path, keys: dict[str, Any]) -> None:
+    assert not audited(own_rules(tmp_path, when="true", **keys), 3).findings[0].entry
+
+
+@pytest.mark.parametrize(("topics", "hint"), [(["shop.a"], "shop.a"), ([], "remove it")])
+def test_an_item_that_matches_nothing_is_reported(tmp_path: Path, topics, hint: str) -> None:
+    rules = own_rules(tmp_path, for_each="topics")
+    entry = AcceptedFinding(rule="mine", reason="known", expires=TODAY, items=("a",))
+    facts = replace(cluster_facts("etcd", {}, topics=topics), accepted=(entry,))
+    (warning,) = unmatched_items(evaluate(facts, rules), rules)
+    assert hint in warning
 
 
 def test_a_misspelt_rule_cannot_be_accepted() -> None:

@@ -16,6 +16,7 @@ from raftfleet.project.accepted_failures import (
 )
 from raftfleet.project.unused_settings import warn_once
 from raftfleet.session import RunOptions, Session
+from raftfleet.shipped import shipped
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -84,3 +85,35 @@ def test_settings_without_an_effect_cause_one_warning_each(tmp_path, monkeypatch
         read_rules(session)
     warnings = capsys.readouterr().err
     assert [*map(warnings.count, ("[clusters.Raft]", "'n9'", "the host n2"))] == [1, 1, 1]
+
+
+ENTRY = "reason: known, expires: 2099-01-01"
+
+
+@pytest.mark.parametrize(
+    ("host", "variable", "warning"),
+    [
+        ("n1", f"accepted_failures: [{{drill: everything, {ENTRY}}}]", "unknown drill"),
+        ("n1", f"accepted_failures: [{{drill: own, {ENTRY}}}]", ""),
+        ("n1", f"accepted_findings: [{{rule: node-down, items: a, {ENTRY}}}]", "no objects"),
+        ("n1", f"accepted_findings: [{{rule: node-down, nodes: app, {ENTRY}}}]", "unknown node"),
+        ("n1", "max_outage: 5s", ""),
+        ("n2", "max_outage: 5s", "of the host n2 is not used"),
+        ("app", "max_outage: 5s", "of the host app is not used"),
+    ],
+)
+def test_a_drill_warns_when_it_is_loaded(
+    tmp_path, monkeypatch, capsys, host, variable, warning
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    warn_once.cache_clear()
+    (tmp_path / "mine.yml").write_text("- drill: {id: own}")
+    text = "raft: {hosts: {n1: {}, n2: {raft_port_offset: 9, etcd_home: /opt/n2}}, vars: {raft_system: etcd}}\napps: {hosts: {app: {}}}"
+    text += "\nall: {vars: {ansible_connection: local}}"
+    (inventory := tmp_path / "hosts.yml").write_text(
+        text.replace(f"{host}: {{", f"{host}: {{{variable}, ")
+    )
+    with Session(RunOptions(inventories=[inventory], keep=False)) as session:
+        session.load_all([shipped("playbooks", "crash.yml")])
+    printed = capsys.readouterr().err
+    assert warning in printed if warning else not printed

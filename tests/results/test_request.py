@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from unittest.mock import Mock
 
 import pytest
+import yaml
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from msgspec.structs import replace
@@ -27,6 +28,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.codec import encode
 from raftfleet.journal.events.drills import Acceptance
 from raftfleet.metrics import run_metrics
+from raftfleet.project.accepted_failures import parse_acceptances
 from raftfleet.project.options import ExportOptions
 from raftfleet.report import Terminal, junit_xml, show_end
 from raftfleet.report.junit import series_junit_xml
@@ -224,6 +226,17 @@ def test_the_outputs_of_a_validation_agree(
     } == {result.verdict}
     passes = reached and variant.complete and (variant.accepted or not variant.slow)
     assert (result.exit_code is ExitCode.PASSED) == passes
+
+
+def test_the_offered_entry_accepts_a_failure(tmp_path: Path) -> None:
+    run = Variant(slow=True).store(tmp_path, 1, Exports(ExportOptions(), tmp_path)).run
+    drills, attempts = [PlannedDrill(name=DRILL, attempts=[Attempt(run)])], Attempts(tmp_path)
+    plan = ClusterPlan(name=CLUSTER, product="etcd", drills=drills)
+    validation = Validation(level="quick", started=STARTED.wall, clusters=[plan])
+    (entry,) = result_of("before", validation, attempts).clusters[0].drills[0].offered
+    plan.accepted = (*parse_acceptances([yaml.safe_load(entry)], [DRILL], None),)
+    assert plan.accepted[0].check == ACCEPTED.check
+    assert result_of("after", validation, attempts).verdict is Verdict.PASS
 
 
 def test_a_refusal_is_listed_and_keeps_its_exit_code(

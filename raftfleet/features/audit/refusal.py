@@ -44,7 +44,7 @@ def refusal(
     fixes = ". ".join(text for advice, texts in steps.items() for text in (*texts, advice) if text)
     options = " ".join(dict.fromkeys(f"--ignore-finding {finding.rule}" for finding in refusing))
     way_out = f"To run the drill anyway, pass `{options}`, or set `raft_ignore_findings`"
-    if all(finding.entry and finding.items for finding in refusing):
+    if all(finding.entry_permits for finding in refusing):
         entries = " and ".join(finding.entry for finding in refusing)
         way_out = (
             f"If drills are allowed to lose this data, `accepted_findings` needs an entry with "

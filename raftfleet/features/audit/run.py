@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from raftfleet.audit import Target, collect, evaluate
+from raftfleet.audit.acceptance import unmatched_items
 from raftfleet.audit.stop_diagnosis import Diagnosis, diagnose
 from raftfleet.drills.declaration import Declaration, with_limits
 from raftfleet.errors import UsageError, nearest_hint
@@ -57,6 +58,7 @@ class AuditRun(FeatureRun):
         """Raise an error for an invalid audit file, or if an ignored finding names no rule."""
         if not is_audit_enabled(self.run.fleet):
             return
+        self._accepted("")  # warns about entries that can match nothing
         fleet = self.run.fleet
         known = {*self.run.audit_rules(fleet.system).names}
         for cluster in fleet.clusters if self._ignored - known else ():
@@ -224,6 +226,8 @@ class AuditRun(FeatureRun):
             rules = rules.only(lambda rule: not (rule.out_now or rule.transient))
         with control.cluster.polling_slowly():
             audit = self._after_recovery(target, rules)
+        for text in unmatched_items(audit, rules):
+            warn_once(text)
         refusing = {rule.name for rule in rules.rules.values() if rule.refuses} - self._ignored
         if risks := {e.rule: e.cause for e in audit.unchecked if e.rule in refusing}:
             self._events.append(RisksUnchecked(cluster=name, rules=risks))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import glob
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
@@ -60,7 +61,7 @@ def _restored(drill: DrillFacts) -> Iterator[Finding]:
 def _hint_with_entry(drill: DrillFacts) -> str:
     result = drill.result(StateChanges)
     lost = (c for c in (*result.changes, *result.stopped_by) if c.effect is Effect.LOST)
-    items = tuple(dict.fromkeys(change.key[1] for change in lost if change.key))
+    items = tuple(dict.fromkeys(glob.escape(change.key[1]) for change in lost if change.key))
     entry = items and suggested_entry(
         drill.events[-1].wall, drill="*", check=USER_DATA_SURVIVES.name, items=items
     )

@@ -239,7 +239,7 @@ rules:
   unreplicated-tables:
     about: Tables use a storage engine on disk that Galera does not replicate, such as MyISAM or Aria.
     kind: data
-    acceptable: true
+    expendable: true
     for_each: engine_tables | rejectattr(1, 'equalto', 'MEMORY')
     item: item[0]
     critical: true
@@ -255,7 +255,7 @@ rules:
   memory-tables:
     about: Tables use the MEMORY engine, whose rows are neither stored nor replicated.
     kind: data
-    acceptable: true
+    expendable: true
     for_each: engine_tables | selectattr(1, 'equalto', 'MEMORY')
     item: item[0]
     critical: true
@@ -267,7 +267,6 @@ rules:
   table-without-primary-key:
     about: Tables have no primary key.
     kind: data
-    acceptable: true
     for_each: keyless_tables
     evidence: the table {{ item }} has no primary key
     consequence: other nodes scan the table for each changed row, which can stall all writes, and Galera does not support DELETE on it
@@ -329,7 +328,6 @@ rules:
   weight-in-one-zone:
     about: One zone holds at least half of the cluster's weight. Without `raft_zone`, each `gmcast.segment` counts as a zone.
     kind: placement
-    acceptable: true
     # `quorum-in-one-zone` covers declared zones with equal weights.
     applies: >-
       nodes | groupby('site') | length > 1
@@ -401,7 +399,6 @@ rules:
   commits-not-synced:
     about: InnoDB does not sync its log at each commit.
     kind: data
-    acceptable: true
     when: galera_flush_log | int not in [1, 3]
     evidence: innodb_flush_log_at_trx_commit is {{ galera_flush_log }}
     consequence: a power loss of all nodes loses the last second of acknowledged writes

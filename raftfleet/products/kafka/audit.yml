@@ -142,7 +142,6 @@ rules:
   topic-not-replicated:
     about: A topic has a partition with only one replica. Internal topics such as `__consumer_offsets` are included.
     kind: data
-    acceptable: true
     for_each: unreplicated_topics
     critical: true
     evidence: the topic {{ item.name }} has one replica
@@ -171,7 +170,6 @@ rules:
   topic-in-one-zone:
     about: The loss of one zone would leave a partition with fewer replicas than `min.insync.replicas`. Zones come from `raft_zone` or `broker.rack`.
     kind: placement
-    acceptable: true
     applies: topics_in_one_zone or nodes | selectattr('declared_zone') | list or nodes | selectattr('zone') | list
     for_each: topics_in_one_zone
     critical: true
@@ -203,7 +201,6 @@ rules:
   unclean-leader-election:
     about: A topic allows a replica that is not in sync to become leader.
     kind: data
-    acceptable: true
     for_each: unclean_topics
     evidence: the topic {{ item }} has unclean.leader.election.enable=true
     consequence: if the last in-sync replica fails, a replica that is behind takes over, and acknowledged messages are lost
@@ -214,7 +211,6 @@ rules:
   topic-acknowledged-by-one-replica:
     about: A topic with three or more replicas overrides `min.insync.replicas` with 1.
     kind: data
-    acceptable: true
     for_each: topics_with_one_acknowledgement
     evidence: the topic {{ item }} has min.insync.replicas=1
     consequence: a leader whose followers are out of sync acknowledges messages alone, and they are lost if its host then loses power

@@ -116,7 +116,6 @@ rules:
   stream-not-replicated:
     about: A stream, key-value bucket (`KV_`) or object store (`OBJ_`) has fewer than three replicas. Two replicas both have to be up.
     kind: data
-    acceptable: true
     for_each: streams
     when: item.replicas < 3
     critical: true
@@ -136,6 +135,7 @@ rules:
     consequence: a restart or a crash of the server deletes the stream's messages
     fix: *replicate
     refuses: [restart]
+    expendable: true
 
   # A server that has just started lists no peers, so all servers of the stream have to agree.
   stream-missing-peers:
@@ -157,7 +157,6 @@ rules:
   consumer-not-replicated:
     about: A durable consumer of a replicated stream has fewer than three replicas.
     kind: data
-    acceptable: true
     for_each: weak_consumers
     when: item.replicas < 3
     critical: true
@@ -184,7 +183,7 @@ rules:
   stream-in-memory:
     about: A replicated stream, or a durable consumer of a stream on disk, is stored only in memory.
     kind: data
-    acceptable: true
+    expendable: true
     for_each: >-
       streams | selectattr('storage', 'eq', 'memory') | selectattr('replicas', 'gt', 2) | list
       + weak_consumers | selectattr('in_memory') | list
@@ -201,7 +200,6 @@ rules:
   stream-in-one-zone:
     about: One zone holds at least half of a stream's replicas. Zones come from `raft_zone`, or from a server tag `az:`, `zone:` or `rack:`.
     kind: placement
-    acceptable: true
     applies: declared_zone or zone
     for_each: streams | selectattr('replicas', 'gt', 2)
     when: >-

@@ -355,7 +355,7 @@ rules:
       The primary has a replication slot that a replica does not have, and that Patroni would not create there. That is critical
       for a logical slot, because its consumer cannot resume.
     kind: data
-    acceptable: true
+    expendable: true
     applies: leader
     for_each: slots
     when: >-
@@ -380,7 +380,7 @@ rules:
   unlogged-tables:
     about: Unlogged tables hold data. They are not replicated.
     kind: data
-    acceptable: true
+    expendable: true
     for_each: catalog.unlogged
     evidence: the table {{ item }} is unlogged
     consequence: the table is empty after a failover, a switchover or a crash of PostgreSQL
@@ -537,7 +537,6 @@ rules:
   single-dcs-endpoint:
     about: Patroni's configuration names only one member of etcd or ZooKeeper, on another host.
     kind: placement
-    acceptable: true
     applies: dcs_endpoints
     when: dcs_endpoints | length == 1 and dcs_endpoints[0] | regex_replace(':\d+$', '') not in [address, 'localhost', '127.0.0.1', '[::1]']
     evidence: "{{ dcs_kind }} has the single endpoint {{ dcs_endpoints[0] }}"

@@ -172,7 +172,6 @@ rules:
   classic-queues:
     about: A durable classic queue is stored on one node. RabbitMQ 4 ignores mirroring policies.
     kind: data
-    acceptable: true
     for_each: queues.fragile
     item: Rabbitmq.queue_name(item)
     when: item.kind == 'classic queue'
@@ -195,6 +194,7 @@ rules:
     consequence: a restart or a crash of the node deletes those messages
     fix: publish persistent messages (delivery mode 2) to durable queues, and wait until the consumers have processed the transient messages
     refuses: [restart]
+    expendable: true
 
   too-few-queue-members:
     about: A quorum queue or a stream would lose its majority with one node, for example because it was declared before the other nodes joined.
@@ -226,7 +226,6 @@ rules:
   queue-majority-in-one-zone:
     about: The cluster survives the loss of a zone, but a quorum queue or a stream has half of its members or more there.
     kind: placement
-    acceptable: true
     applies: nodes | selectattr('declared_zone') | list and not single_points
     for_each: queues.placements
     item: Rabbitmq.queue_name(item)
