@@ -130,7 +130,7 @@ def _without_public_keys(value: Any) -> Any:
     if not isinstance(value, dict):
         return value
     return {
-        key: _without_public_keys(part)
+        key: part if is_secret_name(str(key)) else _without_public_keys(part)
         for key, part in value.items()
         if isinstance(part, dict | list) or not _PUBLIC_KEY.fullmatch(str(key))
     }

@@ -147,13 +147,14 @@ def _audits(
 ) -> tuple[list[Audit], list[str]]:
     """Return the audits, and a message for each discovered cluster that was left out."""
     from raftfleet.commands.audit import audit_again, audit_clusters
+    from raftfleet.commands.refused_drills import with_refused_drills
     from raftfleet.report.audit import read_audits
 
     options = shared.for_session("audit", localhost=True, keep=False, read_only=True)
     if stored:
         return [audit_again(audit, options) for audit in read_audits(stored)], []
     if not _needs_discovery(shared, hosts, options):
-        return audit_clusters(options), []
+        return audit_clusters(options, finish=with_refused_drills), []
     from raftfleet.init.audit import audit_hosts
 
     return audit_hosts(options, hosts, shared.connection_variables())

@@ -127,12 +127,12 @@ def audit_clusters(
     options: RunOptions,
     missing: Mapping[str, Sequence[str]] | None = None,
     *,
-    names_drills: bool = True,
+    finish: Callable[[Session, Audit], Audit] | None = None,
 ) -> list[Audit]:
     """Audit all clusters of an inventory in parallel, or the one that ``options`` selects.
 
     If ``missing`` is given, its keys name the clusters to audit, and `audit` explains its values.
-    With ``names_drills``, each audit has the drills that it refuses.
+    ``finish`` adds to each audit while its session is open.
     """
     options = for_audit(options)
     names: Sequence[str | None] = [*missing] if missing else selected_clusters(options)
@@ -140,20 +140,12 @@ def audit_clusters(
     def audit_one(name: str | None) -> Audit:
         with Session(replace(options, cluster=name)) as session:
             result = audit(session, missing=(missing or {}).get(name or "", ()))
-            return _with_refused_drills(session, result) if names_drills else result
+            return finish(session, result) if finish else result
 
     if len(names) == 1:
         return [audit_one(names[0])]
     with ThreadPool(len(names), "audit") as pool:
         return list(pool.map(audit_one, names))
-
-
-def _with_refused_drills(session: Session, result: Audit) -> Audit:
-    if not result.refusing:
-        return msgspec.structs.replace(result, refused_drills=())
-    from .applicability import refused_drills  # noqa: PLC0415 - it imports all faults
-
-    return msgspec.structs.replace(result, refused_drills=refused_drills(session, result))
 
 
 def audit_again(stored: Audit, options: RunOptions) -> Audit:

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.commands.audit import audit_clusters, for_audit
+from raftfleet.commands.refused_drills import with_refused_drills
 from raftfleet.errors import TaskError, UnreachableError
 from raftfleet.session.session import Session
 
@@ -61,7 +62,7 @@ def audit_hosts(
     text = environment_text(named, "", with_hosts=typed)
     with temporary_inventory(text, ".yml", beside) as path:
         options.inventories = [*options.inventories, path]
-        return audit_clusters(options, missing), [*left_out, *advice]
+        return audit_clusters(options, missing, finish=with_refused_drills), [*left_out, *advice]
 
 
 def _not_found(cluster: FoundCluster) -> Iterator[str]:

@@ -263,7 +263,7 @@ class _Monitor:
         selected = options.for_group(fleet.group)
         exports = _with_defaults(options.exports, stale_after=(self._audit_every or 0.0) + GRACE)
         self.auditor = Auditor(
-            lambda: audit_clusters(selected, names_drills=False)[0],
+            lambda: audit_clusters(selected)[0],
             Exports(exports, PROJECT).deliver_audit,
             self.watch.is_disturbed,
             self._audit_every or 0.0,

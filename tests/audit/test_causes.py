@@ -148,6 +148,9 @@ def test_the_names_beside_a_password_are_no_secrets() -> None:
     facts = {
         "peer_credentials": {"rewind": {"PGUSER": "rewinder", "PGPASSWORD": "first"}},
         "secrets_engines": [{"kind": "secrets engine", "name": "shop"}],
-        "credentials": {"user": {"role": "billing", "key": "second"}},
+        "credentials": {
+            "user": {"role": "billing", "key": "second"},
+            "passwords": {"user": "third"},
+        },
     }
-    assert [*secrets_in(facts, secret=False)] == ["first", "second"]
+    assert [*secrets_in(facts, secret=False)] == ["first", "second", "third"]
