@@ -91,6 +91,10 @@ rules:
         fix: >-
           add the directory to `ReadWritePaths=` in a drop-in of the node's unit, or remove the setting that restricts it, and run
           `systemctl daemon-reload`. Then restart the node
+      own-directory:
+        when: item.path is search('redis|valkey|sentinel') and supervisor in ['systemd', 'commands']
+        fix: make {{ item.path }} and the configuration file writable for {{ user }}, and run `SENTINEL FLUSHCONFIG`. That needs no restart
+        fix_restarts: false
     fix: >-
       make the directory writable for {{ user }} if it contains only Redis's files, and run `SENTINEL FLUSHCONFIG`. Otherwise move the
       file to a directory of its own, check that it names the current master, and restart the Sentinel with it

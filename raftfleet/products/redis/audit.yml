@@ -599,6 +599,10 @@ rules:
         fix: >-
           add the directory to `ReadWritePaths=` in a drop-in of the node's unit, or remove the setting that restricts it, and run
           `systemctl daemon-reload`. Then restart the node
+      own-directory:
+        when: item.path is search('redis|valkey|sentinel') and supervisor in ['systemd', 'commands']
+        fix: make {{ item.path }} and the configuration file writable for {{ user }}. Keep a copy of the file, and run `CONFIG REWRITE`
+        fix_restarts: false
     fix: >-
       {% if rewritten_paths %}make the directory writable for {{ user }} if it contains only Redis's files. That needs no restart.
       If the directory has other files, {% endif %}write the running settings to a file in a directory of its own that {{ user }} can write to, and restart

@@ -164,7 +164,7 @@ def test_the_files_move_to_writable_directories_and_a_sentinel_into_a_unit(redis
         )
         hosts.on(host, f"mv {SENTINEL_CONFIG} {sentinel}; systemctl start redis-sentinel")
         redis.settle()
-    assert "How to restart" in redis.findings()["configuration-not-rewritable"].fix
+    assert redis.findings()["configuration-not-rewritable"].critical
     for host in hosts:
         hosts.on(host, f"cp -a {CONFIG} {server}")
         redis.override(host, "redis-server", starting(f"{redis.binary} {server} --daemonize no"))

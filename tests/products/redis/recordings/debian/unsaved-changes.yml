@@ -51,7 +51,6 @@ redis:
     critical: 10.77.232.13
     evidence:
     - /etc/redis is not writable for redis
-    fix_restarts: true
   maxmemory:
     critical: 10.77.232.13
     evidence:
@@ -120,4 +119,3 @@ redis-sentinel:
     warning: 10.77.232.13-redis-sentinel
     evidence:
     - /etc/redis is not writable for redis
-    fix_restarts: true

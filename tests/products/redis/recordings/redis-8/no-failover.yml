@@ -40,7 +40,6 @@ redis:
     warning: 10.77.53.11
     evidence:
     - /etc/redis is not writable for redis
-    fix_restarts: true
   sentinel-configuration-not-writable:
     warning: 10.77.53.11
     evidence:
