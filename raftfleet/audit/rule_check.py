@@ -31,6 +31,7 @@ _DESCRIBED_ITEMS: Final = 5
 _MOST_EVIDENCE: Final = 8
 _DIAGNOSED_ITEMS: Final = 50
 _NOT_COLLECTED: Final = Unknown("the stored audit does not have the facts for this rule")
+_OLDER_THAN_RULE: Final = Unknown("the stored audit is older than this rule", gap=Gap.OUT_OF_SCOPE)
 _STOPPED: Final = Unknown("the node is not running", gap=Gap.OUT_OF_SCOPE)
 _NOT_LISTED: Final = Unknown("the voter is not in the inventory", gap=Gap.OUT_OF_SCOPE)
 
@@ -149,7 +150,9 @@ class RuleCheck:
 
     def _require(self, node: str, facts: Facts, name: str) -> None:
         """Raise for an unknown fact. A fact that is known only in part keeps the rule from passing."""
-        why = facts.unknown.get(name, _NOT_COLLECTED)
+        # The audits of 1.3.0 have no facts about stops, and still have to pass `--strict`.
+        absent = _OLDER_THAN_RULE if self._rule.kind == "stop" else _NOT_COLLECTED
+        why = facts.unknown.get(name, absent)
         if name not in facts.values:
             raise UnknownFactError.because(why)
         if name in facts.unknown:

@@ -88,7 +88,7 @@ def init_problems(output: str) -> list[Entry]:
     """Report a container's PID 1 that has no handler for SIGTERM, so that the kernel discards it."""
     status = dict(re.findall(r"(?m)^(\w+):\s*(.*)", output))
     is_init = status.get("NSpid", "").split()[-1:] == ["1"]
-    is_handled = int(status["SigCgt"], 16) >> (LinuxSignal.SIGTERM - 1) & 1
+    is_handled = int(status["SigCgt"], 16) >> (LinuxSignal["SIGTERM"] - 1) & 1
     if is_handled or not (is_init and _is_shell(status["Name"])):
         return []
     text = f"PID 1 of the container is the shell {status['Name']}, which does not pass SIGTERM on to the server"

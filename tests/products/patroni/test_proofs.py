@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from tests.products.patroni.cluster import Cluster
 
 STOP_REPLICATION = "SELECT 'kill -STOP ' || string_agg(pid::text, ' ') FROM pg_stat_replication"
+JOURNALS = "*-switchover-*/journal.jsonl"
 WRITE = "INSERT INTO visits DEFAULT VALUES"
 
 
@@ -62,15 +63,17 @@ def test_a_consumer_that_confirms_nothing_blocks_a_switchover(cluster: Cluster) 
         cluster.hosts.on(old, "systemd-run -qG --uid postgres /usr/bin/python3 /opt/consumer.py")
         cluster.sql(old, WRITE, WRITE)
         cluster.until_true(old, "SELECT active FROM pg_replication_slots WHERE slot_name = 'cdc'")
-        finding = cluster.findings("idle-consumer")["stop-would-hang"]
+        finding = cluster.findings()["stop-would-hang"]
         assert (finding.critical, finding.items) == (True, ("cdc",))
 
         options = ("--ignore-finding", finding.rule, "-e", f"to={cluster.hosts.addresses[new]}")
+        earlier = {*cluster.fleet.runs.glob(JOURNALS)}
         drill = cluster.fleet.start("drill", "switchover", "-i", cluster.fleet.inventory, *options)
 
         def diagnoses() -> list[StopDelayed]:
-            latest = cluster.fleet.runs / "latest"
-            return [*read_journal(latest, live=True).of(StopDelayed)] if latest.exists() else []
+            files = {*cluster.fleet.runs.glob(JOURNALS)} - earlier
+            journals = (read_journal(file, live=True) for file in files if file.stat().st_size)
+            return [event for journal in journals for event in journal.of(StopDelayed)]
 
         (cause,) = until(diagnoses, "the diagnosis")[0].causes
         assert cluster.leader() is None
