@@ -48,7 +48,7 @@ class Usage:
         return f"{self.handles:g} descriptors, {self.threads:g} threads, {self.memory:.1f} MiB"
 
 
-BOUNDS = Usage(handles=3, threads=3, memory=8.0)
+BOUNDS = Usage(handles=3, threads=3, memory=2.0)
 """The allowed growth. It is not zero because a scrape or connection may be in progress."""
 
 
