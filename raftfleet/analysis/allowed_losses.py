@@ -87,10 +87,10 @@ class AllowedLosses:
         """
         for takeover in self.takeovers if self.eviction else ():
             since = takeover.lost.lo - _UNDER_WAY if math.isinf(takeover.level) else takeover.level
-            if (
-                since <= t <= (takeover.rejoined if node == takeover.old else takeover.t)
-                and node != takeover.new
-            ):
+            until = takeover.rejoined if node == takeover.old else takeover.t
+            if not node:  # the new leader acknowledges writes before it is observed as leader
+                until = min(until, takeover.lost.hi + _UNDER_WAY)
+            if since <= t <= until and node != takeover.new:
                 return False
         return bool(self.eviction)
 

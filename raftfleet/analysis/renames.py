@@ -41,8 +41,15 @@ def with_names(state: DataState, names: Mapping[Key, str]) -> DataState:
     if not names:
         return state
     moved = {entry.name: names[entry.key] for entry in state.objects if entry.key in names}
+    resets = state.definitions and state.definitions.rename_resets
     objects = tuple(
-        replace(e, name=names.get(e.key, e.name), parent=moved.get(e.parent, e.parent))
+        replace(
+            replace(e, epoch="before the rename", other_epochs=None)
+            if resets and e.key in names
+            else e,
+            name=names.get(e.key, e.name),
+            parent=moved.get(e.parent, e.parent),
+        )
         for e in state.objects
     )
     definitions = state.definitions and _definitions(state.definitions, names, moved)

@@ -128,7 +128,8 @@ facts:
     about: >-
       The list `sequences`, and `tables`, which maps each database to the definitions of its tables by name. `incomplete` explains why
       databases are missing. If `server`, which identifies the process, has changed, a sequence is allowed to go back by `logged_ahead`
-      values. `ids` has the identifiers that a rename keeps, by kind and name. `deleted` counts the items that clients have deleted from
+      values. `ids` has the identifiers that a rename keeps, by kind and name. `rename_resets` is true if a rename resets estimated counts.
+      `deleted` counts the items that clients have deleted from
       each object in its `epoch`. Only drills and `observe` read this fact, on one node.
     value: none
   state_lists:

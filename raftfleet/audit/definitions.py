@@ -49,6 +49,7 @@ class _Schema(msgspec.Struct, forbid_unknown_fields=True):
     server: str = ""
     logged_ahead: int = 0
     ids: dict[str, dict[str, str]] = {}
+    rename_resets: bool = False
     deleted: dict[str, int] | None = None
 
 
@@ -104,6 +105,7 @@ def _with_schema(definitions: Definitions, outcome: Any) -> Definitions:
         server=schema.server,
         logged_ahead=schema.logged_ahead,
         ids=schema.ids,
+        rename_resets=schema.rename_resets,
         deleted=schema.deleted,
         tables={
             database: {name: _checksum(definition) for name, definition in tables.items()}

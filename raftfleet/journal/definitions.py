@@ -96,6 +96,7 @@ class Definitions(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
         schema_error: Why no database could be read.
         omitted: The subjects that were not recorded or only in part, each with the reason.
         ids: The identifiers that a rename keeps, by kind and name.
+        rename_resets: Whether a rename resets the estimated count of an object.
         deleted: The items that clients have deleted from each object in its current epoch.
     """
 
@@ -111,6 +112,7 @@ class Definitions(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
     omitted: dict[str, str] = {}
     lists: Lists | None = None
     ids: dict[str, dict[str, str]] = {}
+    rename_resets: bool = False
     deleted: dict[str, int] | None = None
 
     def accounts_on(self, node: str) -> dict[tuple[str, str], Account]:

@@ -111,6 +111,7 @@ def test_a_write_that_the_new_leader_did_not_receive_was_not_evicted() -> None:
     losses = AllowedLosses(MayLose("asynchronous", 12), [takeover], eviction="allkeys-lfu")
     writes = ((10, "n1"), (30, "n1"), (70, "n1"), (70, "n2"))
     assert [losses.can_be_evicted(*write) for write in writes] == [True, False, False, True]
+    assert [losses.can_be_evicted(t) for t in (50, 54.9)] == [False, True]
 
 
 @pytest.mark.parametrize(

@@ -105,7 +105,7 @@ def schema(output: str) -> dict[str, Any]:
     if not rows["end"]:
         raise UnknownFactError("the list of definitions is incomplete")
     is_small, default_increment = rows["end"][0]
-    if not is_small:
+    if not int(is_small or 0):
         return {"incomplete": "the node has over 1,000 tables, or an engine for remote tables"}
     parts, tables = Counter[tuple[str, str]](), defaultdict[str, dict[str, Any]](dict)
     for database, table, checksum in rows["part"]:
@@ -119,7 +119,12 @@ def schema(output: str) -> dict[str, Any]:
         | {"increment": step or default_increment, "cache": cache or 1, "repeats": bool(cycles)}
         for database, name, value, start, step, cache, cycles, _ in rows["sequence"]
     ]
-    return {"tables": dict(tables), "sequences": sequences, "ids": {"table": _ids(rows)}}
+    return {
+        "tables": dict(tables),
+        "sequences": sequences,
+        "ids": {"table": _ids(rows)},
+        "rename_resets": True,
+    }
 
 
 def _ids(rows: Mapping[str, list[list[Any]]]) -> dict[str, str]:

@@ -359,6 +359,19 @@ def test_a_procedure_can_move_a_mount_but_not_replace_it() -> None:
     assert losses(mounted(old="1"), mounted(new="2"), kind=OBSERVATION)
 
 
+@pytest.mark.parametrize(("saved", "is_lost"), [(1, False), (500, True)])
+def test_a_rename_can_reset_an_estimate_to_the_saved_count(saved, is_lost) -> None:
+    before, after = (
+        schema(
+            table(rows, name, epoch="a", stored=stored, size=None),
+            ids={"table": {name: "7"}},
+            rename_resets=True,
+        )
+        for name, rows, stored in (("client", 500, saved), ("customer", 1, 1))
+    )
+    assert bool(losses(before, after, kind=OBSERVATION)) is is_lost
+
+
 def test_innodb_identifies_a_table_by_its_file_name() -> None:
     rows = '["table","a-b","t"]\n["id","a@002db/t#P#p0","A-7"]\n["id","SYS_VIRTUAL","A-1"]\n["end",1,1]'
     assert galera.schema(rows)["ids"] == {"table": {"a-b.t": "A-7"}}

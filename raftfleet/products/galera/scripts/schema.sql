@@ -39,6 +39,11 @@ SET @sequences = (
 );
 EXECUTE IMMEDIATE COALESCE(@sequences, 'DO 0');
 
+-- A rename keeps InnoDB's table ID, which differs between the nodes. The handler covers a user without the privilege PROCESS.
+EXECUTE IMMEDIATE 'BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR SQLEXCEPTION DO 0;
+SELECT JSON_ARRAY(''id'', name, CONCAT(HEX(CRC32(CONCAT(@@hostname, @@port))), ''-'', table_id)) AS line
+FROM information_schema.innodb_sys_tables WHERE @is_small; END';
+
 SELECT JSON_ARRAY('end', @is_small, @@auto_increment_increment) AS line;
 COMMIT;
 SET lock_wait_timeout = DEFAULT, group_concat_max_len = DEFAULT, max_statement_time = DEFAULT;
