@@ -586,3 +586,15 @@ def test_patronis_own_requirements_need_no_query() -> None:
     local = {"restapi": {"listen": "own:8008"}}
     needs = patroni.start_requirements(local, {}, "/pg", {}, None)
     assert {"own", "/pg/postgres"} <= {need["value"] for need in needs}
+
+
+@pytest.mark.covers("restores_wal")
+@pytest.mark.parametrize(
+    ("other", "command", "critical"),
+    [("not connected", "", True), ("streaming", "", False), ("not connected", "fetch %f", False)],
+)
+def test_replication_is_critical_only_if_no_replica_gets_wal(other, command, critical) -> None:
+    node = GivenNode("patroni", postgresql={"recovery_conf": {"restore_command": command}})
+    usual = {"state": {"witness": False}, "restores_wal": node["restores_wal"]}
+    nodes = (usual | {"receiver": status} for status in ("primary", "not connected", other))
+    assert check_rule("patroni", "replica-not-streaming", *nodes).critical is critical

@@ -623,3 +623,25 @@ def test_an_emptied_list_is_lost_only_if_nothing_can_have_consumed_it() -> None:
     consumed = lists(0, brpop=1007), lists(0, brpop=7, ltrim=1)
     for after in (*consumed, lists(0, brpop=7, run_id="restarted"), lists(0)):
         assert effects(full, after) == "changed, not compared"
+
+
+@pytest.mark.covers("refuses_writes")
+@pytest.mark.parametrize(
+    ("number", "stops", "expected"),
+    [(1, "yes", "critical"), (1, "no", "warning"), (2, "yes", "warning")],
+)
+def test_a_failed_snapshot_is_critical_if_the_master_refuses_writes(
+    number, stops, expected
+) -> None:
+    live = {"save": "3600 1", "stop-writes-on-bgsave-error": stops}
+    node = server(number, info={"rdb_last_bgsave_status": "err"}, live=live)
+    assert severity("persistence-fails", node) == expected
+
+
+@pytest.mark.covers("duplicate-identity")
+@pytest.mark.parametrize(
+    ("ids", "expected"), [("abc", "none"), ("aab", "warning"), ("aaa", "critical")]
+)
+def test_copied_sentinel_ids_are_critical_without_a_majority_of_originals(ids, expected) -> None:
+    nodes = (GivenNode("redis-sentinel", files={FILE: f"sentinel myid {name}"}) for name in ids)
+    assert severity("duplicate-identity", *nodes) == expected

@@ -9,10 +9,13 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from raftfleet.analysis.data_changes import Circumstances, Effect, compare_data
+from raftfleet.audit import evaluate
 from raftfleet.audit.user_data import merged
 from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.audit import functions
 from tests.audit.given_facts import GivenNode, finding_on
+from tests.audit.helpers import cluster_facts, rules_of
+from tests.audit.test_links import nodes as probed_nodes
 from tests.products.start_faults import values
 
 if TYPE_CHECKING:
@@ -317,3 +320,13 @@ def test_a_damaged_transaction_log_conflicts_with_the_start() -> None:
     facts = {"data_dir": "", "log_dir": "/log", "properties": {}, "log_damage": "a wrong checksum"}
     finding = finding_on("start-conflicts-with-state", GivenNode("zookeeper", **facts))
     assert finding.observations == ["a wrong checksum"]
+
+
+@pytest.mark.covers("cannot-rejoin", "peer-unreachable")
+@pytest.mark.parametrize(("mode", "count"), [("standalone", 1), ("follower", 3)])
+def test_only_a_server_that_runs_standalone_explains_its_broken_links(mode, count) -> None:
+    names = {"standalone-server", "cannot-rejoin", "peer-unreachable"}
+    nodes = probed_nodes("13 23 31 32")
+    nodes[2] |= {"mode": mode, "starts_standalone": True}
+    rules = rules_of("zookeeper").only(lambda rule: rule.name in names)
+    assert len(evaluate(cluster_facts("zookeeper", *nodes), rules).findings) == count
