@@ -160,5 +160,6 @@ def test_every_report_has_the_restart_advice_once(project: Project) -> None:
         for name in ("report.html", "summary.md")
     )
     for text in (project.text.rpartition("audit: ")[2], page, markdown):
-        assert (text.count("FIRST"), text.count("leader-last")) == (2, 1)
+        words = " ".join(text.split())
+        assert (words.count("Before you restart"), words.count("leader-last")) == (2, 1)
     assert (page.count('href="#restarts-1"'), page.count('id="restarts-1"')) == (2, 1)
