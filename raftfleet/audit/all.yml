@@ -136,7 +136,7 @@ facts:
     about: The lengths of the user's lists, such as job queues, and the activity of their consumers. Only `observe` reads it, on one node.
     value: none
   state_log:
-    about: The data that shares a replicated log with the test writes. If it is none, no deletion is attributed to a client.
+    about: The data that shares a replicated log with the test writes. It is none on a node without objects. Without this fact, no deletion is attributed to a client.
     value: none
   state_launchers:
     about: >-
