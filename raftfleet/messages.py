@@ -8,18 +8,22 @@ from __future__ import annotations
 
 import logging
 import sys
+import threading
 
 from raftfleet.redaction import escape_controls, mask_concealed
 from raftfleet.suggestions import runnable
 
-__all__ = ["say", "warn"]
+__all__ = ["live_display", "say", "warn"]
 
 _log = logging.getLogger(__name__)
+live_display = threading.Event()
+"""Set while the terminal shows temporary lines below the cursor, which a message has to erase."""
 
 
 def say(text: str) -> None:
     """Write a line to standard error."""
-    sys.stderr.write(f"{escape_controls(mask_concealed(text))}\n")
+    erase = "\x1b[J" if live_display.is_set() and sys.stderr.isatty() else ""
+    sys.stderr.write(f"{erase}{escape_controls(mask_concealed(text))}\n")
     sys.stderr.flush()
 
 

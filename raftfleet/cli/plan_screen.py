@@ -43,8 +43,9 @@ def summary_lines(plans: Sequence[DryRun]) -> Iterator[str]:
     impact = impact_of(actions)
     rows: dict[str, Iterable[str]] = {
         "duration": [f"about {_time(impact.seconds)} (estimate)"],
-        "impact": [*_impact(impact, actions), *(plan.hashing for plan in plans)],
+        "impact": _impact(impact, actions),
         "undo": _undo(actions),
+        "verify": [plan.hashing for plan in plans],
         "limits": _limit_lines(plans),
         "note": [text for plan in plans for text in (*plan.side_effects, plan.one_way)],
         "PROBLEM": [line for plan in plans for line in _problems(plan)],
@@ -154,7 +155,7 @@ def _undo(actions: Sequence[PlanStep]) -> Iterator[str]:
             others.setdefault((action.harm, action.undo), {})[action.host] = None
     for (harm, undo), nodes in others.items():
         yield f"{harm} ({', '.join(nodes)}): {undo.removeprefix('none: ')}"
-    if any(action.outage for action in faults):
+    if any(action.outage for action in faults) and actions[-1].margin >= 0:
         yield "raftfleet does not move the leadership back"
 
 

@@ -138,7 +138,7 @@ def _cluster_rows(folder: Path) -> list[ResultRow]:
         journal = read_journal(journal_of(folder / "latest"))
     except (OSError, RaftfleetError):
         return []
-    return cluster_rows(judge(journal), journal)
+    return cluster_rows(judge(journal), journal, in_series=True)
 
 
 def show_result(series: Series, folder: Path, output: OutputOptions) -> None:

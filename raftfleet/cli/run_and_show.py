@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from raftfleet.errors import RaftfleetError
 from raftfleet.journal.events import DrillsRequested, RunStarted
 from raftfleet.project.playbook_kinds import is_drill, is_shipped
 from raftfleet.report import show_closing
@@ -48,10 +49,13 @@ def run_and_show(
     session, terminal = Session(options), output.terminal()
     try:
         result = _run(session, steps, output, terminal, installs=installs, remember=remember)
-    except Exception:
+    except Exception as error:
+        if isinstance(error, RaftfleetError) and session.verdict_explains(error):
+            _show_unfulfilled(session, terminal, with_error=True)
+            return error.exit_code
         if output.lines is None:
             with suppress(Exception):  # the first error is more important
-                _show_unfulfilled(session, terminal)
+                _show_unfulfilled(session, terminal, with_error=False)
         raise
     if output.lines is None:
         _show_result(session, result, terminal)
@@ -164,10 +168,10 @@ def _show_result(session: Session, result: RunResult, terminal: Terminal) -> Non
         )
 
 
-def _show_unfulfilled(session: Session, terminal: Terminal) -> None:
+def _show_unfulfilled(session: Session, terminal: Terminal, *, with_error: bool) -> None:
     """Print the verdict and the cluster's state if an exception ended the requested drills."""
     if (journal := session.recorder.journal()).of(DrillsRequested):
         from raftfleet.checks import judge
         from raftfleet.report import show_end
 
-        show_end(judge(journal), journal, session.folder, terminal, with_error=False)
+        show_end(judge(journal), journal, session.folder, terminal, with_error=with_error)

@@ -149,7 +149,7 @@ def playbook_of(name: str) -> Path:
     hint = "`raftfleet drill --list` shows the drills"
     if similar := _similar_name(name):
         risk = risks().get(drill_id(similar), "not declared")
-        hint = f"did you mean {similar}? {hint}\nrisk: {risk}"
+        hint = f"did you mean {similar}? {hint}\nthe risk of {similar} is {risk}"
     raise UsageError(f"there is no drill {name!r}", hint=hint)
 
 

@@ -10,6 +10,7 @@ from typing import IO, TYPE_CHECKING
 import click
 
 from raftfleet.debug_log import debug_handler
+from raftfleet.messages import live_display
 
 from .text import cells, cut, plain
 
@@ -117,12 +118,14 @@ class Terminal:
         self.clear()
         self._write("".join(f"\n{text}" for text in shown) + f"\r\x1b[{len(shown)}A")
         self._below = len(shown)
+        live_display.set()
 
     def clear(self) -> None:
         """Erase the temporary progress line and the live display from the terminal."""
         if self._below:
             self._write("\x1b[J")
             self._below = 0
+            live_display.clear()
         if self._shown:
             self._write(f"\r{' ' * self._shown}\r")
             self._shown = 0

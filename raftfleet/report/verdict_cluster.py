@@ -29,7 +29,9 @@ _TIMING_CHECKS: Final = frozenset({"failover-in-interval", "exits-graceful", REG
 """The checks whose violations are no sign of lasting damage."""
 
 
-def cluster_rows(judgement: Judgement, journal: Journal) -> list[ResultRow]:
+def cluster_rows(
+    judgement: Judgement, journal: Journal, *, in_series: bool = False
+) -> list[ResultRow]:
     """Return the line for a run with drills. An observed procedure has none."""
     if not all(drill.run_kind.controls_faults for drill in journal.of(DrillStarted)):
         return []
@@ -39,7 +41,9 @@ def cluster_rows(judgement: Judgement, journal: Journal) -> list[ResultRow]:
         argv = next((event.argv for event in journal.of(RunStarted)), ())
         faults, verdict = runnable(remaining, argv), Verdict.worst([verdict, Verdict.INCONCLUSIVE])
     else:
-        faults = "no fault is active" if state.has_injected else "no fault was injected"
+        faults = (
+            "no fault is active" if state.has_injected or in_series else "no fault was injected"
+        )
     text = one_line(f"{health}; {faults}")
     return [ResultRow(CLUSTER, text, verdict, brief=text)]
 

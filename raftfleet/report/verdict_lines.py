@@ -316,7 +316,8 @@ def _outage(drill: DrillSummary) -> tuple[str, Verdict]:
     text, verdict = with_limit(text, verdict, drill.outage_limit)
     if (alone := drill.outage_of_one) and is_much_longer(alone.bounds, bounds):
         was_down = any(exit_.node == alone.via and exit_.signal for exit_ in drill.exits)
-        if not (was_down and drill.verdict is Verdict.PASS):  # that only times the drill's restart
+        has_stalled = any(finding.check == "progress" for finding in drill.look_at)
+        if has_stalled or not was_down:  # otherwise it only times the drill's own restart
             text += f"; {duration_range(alone.bounds)} for clients of {alone.via}"
     return text, verdict
 

@@ -113,8 +113,6 @@ class SignalHandler:
             f"still active: {fault.kind} of {', '.join(fault.targets)}"
             for fault in cluster_state.faults.values()
         ]
-        if sys.stdout.isatty() and sys.stderr.isatty():
-            sys.stderr.write("\x1b[J")  # the live display of the nodes
         say(f"{name} again: exiting immediately; {'; '.join(stays) or 'nothing was left stopped'}")
         if cluster_state.cluster is not None:
             say("the cluster's health is unknown" + ("" if stays else "; no fault is active"))

@@ -351,13 +351,19 @@ class Session:
                 return error.exit_code
         return ExitCode.PASSED
 
+    def verdict_explains(self, error: RaftfleetError) -> bool:
+        """Return whether an error refused the first drill, and is left to the verdict's screen."""
+        if not (self.leaves_ending_to_verdict and isinstance(error, TaskError)):
+            return False
+        journal = self.recorder.journal()
+        return bool(journal.of(DrillsRequested)) and not journal.of(DrillStarted)
+
     def _report(self, error: RaftfleetError) -> ExitCode:
         if isinstance(error, InterruptedRun):
             if not self.leaves_ending_to_verdict:
                 say(f"interrupted: {error.message}")
         else:
-            is_refusal = isinstance(error, TaskError) and not self.recorder.journal().spans
-            self.has_unprinted_error = is_refusal and self.leaves_ending_to_verdict
+            self.has_unprinted_error = self.verdict_explains(error)
             if not self.has_unprinted_error:
                 say(f"error: {error}")
             self.recorder.record(as_event(error))

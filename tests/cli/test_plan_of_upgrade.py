@@ -37,7 +37,7 @@ class Plan:
     def __call__(self, *variables: str, code: int = 0) -> str:
         words = [word for one in variables for word in ("-e", one)]
         assert run(["drill", "upgrade", "--plan", "-i", str(self.hosts), *words]) == code
-        return self.capsys.readouterr().out
+        return re.sub(r"\n {5,}", " ", self.capsys.readouterr().out)
 
 
 @pytest.fixture
@@ -49,26 +49,30 @@ def plan(
     return Plan(tmp_path, capsys)
 
 
+def stopped(printed: str) -> list[str]:
+    return re.findall(r"\d\. Stop (?:the leader )?(n\d)", printed)
+
+
 def test_the_leader_comes_last(plan: Plan) -> None:
-    assert "n3, n2, n1  upgrade to 3.7.1, 3 times" in plan()
+    printed = plan()
+    assert stopped(printed) == ["n3", "n2", "n1"]
+    assert printed.count("upgrade to 3.7.1") == 3
 
 
 def test_a_custom_order_can_omit_nodes(plan: Plan) -> None:
-    assert "n1, n3  upgrade to 3.7.1, 2 times" in plan("order=n1,n3")
+    assert stopped(plan("order=n1,n3")) == ["n1", "n3"]
     assert "it would fail: the task cannot select its target: no node is called 'n4'" in plan(
         "order=n1,n4", code=2
     )
 
 
 def test_the_first_node_can_be_rolled_back(plan: Plan) -> None:
-    printed = plan("back=true")
-    assert printed.count("  n3  ") == 2
-    assert "n2" not in printed
+    assert stopped(plan("back=true")) == ["n3", "n3"]
 
 
 def test_nothing_else_is_taken_for_a_way_back(plan: Plan) -> None:
     assert re.search(r"back must be first .*or all, not frist", plan("back=frist", code=2))
-    assert "upgrade to 3.7.1, 3 times" in plan("back=false")
+    assert stopped(plan("back=false")) == ["n3", "n2", "n1"]
 
 
 def test_another_drill_runs_halfway_through_the_upgrade(plan: Plan) -> None:
@@ -100,7 +104,7 @@ def test_externally_managed_nodes_need_an_upgrade_method(
     (plan.folder / "one.yml").write_text("- hosts: all\n  tasks: []\n")
     assert "one.yml is a playbook" in plan("upgrade=one.yml", code=2)
     (plan.folder / "one.yml").write_text("- apt: {name: nats-server}\n")
-    assert "n3, n2, n1  upgrade, 3 times" in plan("upgrade=one.yml")
+    assert stopped(plan("upgrade=one.yml")) == ["n3", "n2", "n1"]
     assert "no rollback procedure" in plan("upgrade=one.yml", "back=all", code=2)
 
 

@@ -202,10 +202,10 @@ def test_a_prefixed_limit_that_the_users_files_read_is_accepted(project: FleetPr
     project.write("roles/lb/templates/lb.cfg.j2", "grace {{ lb_max_exit }}")
     _, output = plan(project, "crash", "--max-data-loss", "10 writes")
     assert "did you mean" not in output
-    assert "Limits: max_outage 9 s, max_data_loss 10 writes." in output
+    assert "limits    max_outage 9 s, max_data_loss 10 writes" in output
 
 
 def test_the_plan_shows_the_limits_of_each_drill(project: FleetProject) -> None:
     project.write("own.yml", OWN.replace("id: own", "id: own, limits: {exit: 2s}"))
-    assert "Limits of own: max_exit 2 s." in plan(project, "own.yml", "crash")[1]
+    assert "own: max_exit 2 s" in plan(project, "own.yml", "crash")[1]
     assert "limit: max_exit 2 s (the drill allows 2 s)" in plan(project, "own.yml", "-v")[1]

@@ -210,7 +210,8 @@ def test_the_state_is_as_before_only_if_all_of_it_was_compared(
         drill.gate.begin()
         drill.readings = [after]
         assert drill.end() is Verdict.PASS
-    assert unknown in drill.rows.get("unknown", "")
+    is_inherent = unknown.startswith("item counts")  # only the details list it
+    assert (unknown in drill.rows.get("unknown", "")) != is_inherent
     assert ("as before" in drill.rows.get("state", "")) == (not unknown)
 
 
