@@ -330,7 +330,8 @@ def playbook_steps(scene: Scene, down: str = "", up: str = "n1") -> tuple[Playbo
 )
 def test_the_order_of_admission(up: str, down: str, unsteady: str, order: str) -> None:
     steps, calls = playbook_steps(Scene(unsteady=unsteady), down, up)
-    assert steps.admit() == unsteady
+    steps._features.advice.return_value = "the fix"
+    assert steps.admit() == (f"{unsteady}; the fix" if unsteady and not down else unsteady)
     assert [name for name, *_ in calls.mock_calls] == order.split()
 
 
