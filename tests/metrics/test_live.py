@@ -320,4 +320,5 @@ def test_every_defined_metric_is_exported() -> None:
         "raftfleet_drill_run_start_timestamp_seconds",
         "raftfleet_drill_run_timing_seconds",
         "raftfleet_drill_stale_after_seconds",
+        "raftfleet_drill_title",
     }

@@ -245,6 +245,7 @@ groups:
 
   # The dashboards use these rules. No alert depends on them. A rule can only use the rules above it.
   - name: raftfleet-dashboards
+    interval: 1m
     rules:
       # The drills that ran over four days ago, and are not expected to run again.
       - record: cluster_drill:raftfleet_drill_retired:group
