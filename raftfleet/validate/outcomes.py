@@ -95,6 +95,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
             configuration allows the loss. It is only a lower bound unless ``is_read_back``.
         endpoints: The client endpoints whose measurements ``outage``, ``data_loss`` and
             ``lost_writes`` include. It is empty if the run measured only directly on the nodes.
+        standard_client: The name in ``endpoints`` that stands for the standard client, or "".
         messaging: The messaging clients whose stalls and lost messages these three include, and
             those that the run left out.
         assistance: raftfleet's repairs that a real incident would not get, as a sentence, or "".
@@ -131,6 +132,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     time_to_detection: Bounds | None = None
     lost_writes: int = 0
     endpoints: tuple[str, ...] = ()
+    standard_client: str = ""
     messaging: MessagingScope = MessagingScope()
     problems: tuple[Problem, ...] = ()
     assistance: str = ""

@@ -154,6 +154,7 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         lost_writes=sum(lost),
         messaging=scope.messaging,
         endpoints=scope.endpoints,
+        standard_client=scope.standard,
         problems=problems,
         assistance=next((row.text for row in rows if row.about == "assisted"), ""),
         caveats=tuple(
