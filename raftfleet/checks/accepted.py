@@ -1,4 +1,4 @@
-"""Decides whether the user has accepted a drill's failure in `accepted_failures`."""
+"""Decides whether `accepted_failures` covers a failure, and formats the entries that reports offer."""
 
 from __future__ import annotations
 

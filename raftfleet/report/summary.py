@@ -122,8 +122,9 @@ def _show_entries(out: Terminal, drill: DrillJudgement) -> None:
     # `validate` rejects an entry for a user's playbook that it does not run.
     if (shipped("playbooks") / f"{drill.drill}.yml").is_file():
         violated = (finding.check for finding in drill.of(Severity.VIOLATION))
-        for entry in offered_entries(listed_name(drill.drill), violated, drill.ended_at):
+        if entries := offered_entries(listed_name(drill.drill), violated, drill.ended_at):
             out.line("  to accept this in `validate` and in alerts, add to `accepted_failures`:")
+        for entry in entries:
             out.line(f"    - {entry}")
 
 

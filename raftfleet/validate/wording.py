@@ -185,7 +185,8 @@ def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:
             yield from ((f"also {label}", text) for text in messages if text != drill.reason)
     yield from drill.final.caveats if drill.final else ()
     yield from (("regression", text) for text in regressions(drill))
-    yield from (("or accept", f"add to `accepted_failures`: {entry}") for entry in drill.offered)
+    if drill.offered:
+        yield "or accept", f"add to `accepted_failures`: {' and '.join(drill.offered)}"
     for entry in drill.accepted:
         yield "accepted", f"until {entry.expires}: {entry.reason}"
     if drill.note:

@@ -178,16 +178,19 @@ def test_the_outputs_of_a_series_agree(
     runs = begin_series(
         folder / "runs", Request(drills=DRILL, times=wanted, words={}), SystemClock()
     )
-    first = judge(variant._replace(accepted=False).store(runs, 1, exports))
-    Variant().store(runs, 2, exports)
+    first = judge(variant.store(runs, 1, exports))
+    Variant(accepted=variant.accepted).store(runs, 2, exports)
     exports.deliver_series(series := read_series(runs))
     assert {
         series_json(series)["verdict"],
         first_verdict(headline(series)),
         first_verdict(series_page(series)),
         junit_verdict(series_junit_xml(series)),
-        alerted(folder),
     } == {Verdict.worst([first.verdict, Verdict.INCONCLUSIVE if wanted > 2 else Verdict.PASS])}
+    if variant.accepted:
+        assert (alerted(folder) is Verdict.PASS) == (variant.complete and wanted == 2)
+    else:
+        assert alerted(folder) is series.judgement().verdict
 
 
 @settings(max_examples=4 * SCALE, deadline=None)
