@@ -35,13 +35,15 @@ MAX_RATIO, MAX_SECONDS, MAX_BYTES = 1.1, 3.0, 1_000_000
 
 
 @contextmanager
-def running(product, release="", *host_options):
+def running(product, release="", *host_options, hardening=None):
     kind = cluster_class(product)
     cluster = kind(release or next(iter(kind.RELEASES)))
     cluster.install()
     with (
         tempfile.TemporaryDirectory() as folder,
-        empty_hosts(Path(folder), product, *kind.HOST_OPTIONS, *host_options) as cluster.hosts,
+        empty_hosts(
+            Path(folder), product, *kind.HOST_OPTIONS, *host_options, hardening=hardening
+        ) as cluster.hosts,
         closing(cluster),
         chdir(folder),
     ):

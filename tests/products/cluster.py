@@ -6,15 +6,17 @@ import re
 import warnings
 from abc import ABC, abstractmethod
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
 from tests.audit.helpers import stored_audits
 from tests.products import recorder, replay
+from tests.products.one_off_jobs import Job, OneOffJobs
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection
+    from collections.abc import Callable, Collection, Iterator
     from contextlib import AbstractContextManager
     from pathlib import Path
 
@@ -23,6 +25,7 @@ if TYPE_CHECKING:
     from tests.e2e.conftest import Fleet, Output
     from tests.e2e.hardening import Hardening
 
+_BACKUP = "/var/lib/backup"
 _TIMED_OUT = re.compile("(command|handshake) did not finish within")
 
 
@@ -60,6 +63,8 @@ class ProductCluster(ABC):
     """The rules that cannot be checked on the healthy cluster."""
     LEADER_GROUP: ClassVar[str] = ""
     """The Raft group that `leader` describes, if the product has several."""
+    UNIT: ClassVar[str]
+    DATA_DIRECTORY: ClassVar[str]
 
     hosts: Hosts
 
@@ -106,9 +111,46 @@ class ProductCluster(ABC):
         """
         raise NotImplementedError
 
-    def busy_application(self) -> AbstractContextManager[object]:
-        """Run an application that creates, expires and deletes data. Assert that it has worked."""
+    def steady_traffic(self) -> AbstractContextManager[object]:
+        """Keep creating, expiring and deleting data. Assert that this has worked."""
         raise NotImplementedError
+
+    def one_off_jobs(self) -> list[Job]:
+        """Return the jobs that run beside `steady_traffic`. The first deletes a whole object."""
+        raise NotImplementedError
+
+    @contextmanager
+    def busy_application(self) -> Iterator[OneOffJobs]:
+        """Run the steady traffic, and yield the one-off jobs for each drill."""
+        with self.steady_traffic():
+            jobs = OneOffJobs(self.hosts, self.one_off_jobs())
+            yield jobs
+            jobs.clean_up()
+
+    def back_up(self) -> None:
+        """Copy the data of all nodes while they are paused, like a snapshot of their disks."""
+        self.on_all(self.signal_command("STOP"))
+        copy = f"cp -a --sparse=always {self.DATA_DIRECTORY} {_BACKUP}"
+        self.on_all(f"{copy} && {self.signal_command('CONT')}")
+
+    def roll_back(self) -> None:
+        """Return the whole cluster to the state of `back_up`, and wait until it serves clients."""
+        self.on_all(self.restore_command())
+        self.on_all(f"systemctl start {self.UNIT}")
+        self.check_user_data()
+
+    def signal_command(self, signal: str) -> str:
+        return f"systemctl kill --signal {signal} {self.UNIT}"
+
+    def kill_command(self) -> str:
+        """Return the command that kills a node and keeps it down."""
+        stop = f"systemctl stop {self.UNIT}"
+        return f"{stop} --no-block; {self.signal_command('KILL')}; {stop}"
+
+    def restore_command(self) -> str:
+        """Return the command that kills a node, and replaces its data with that from `back_up`."""
+        data = self.DATA_DIRECTORY
+        return f"{self.kill_command()}; find {data}/ -mindepth 1 -delete && cp -aT {_BACKUP} {data}"
 
     def fill(self) -> str:
         """Store many objects for the benchmarks, and describe them."""
@@ -134,6 +176,9 @@ class ProductCluster(ABC):
         """Call ``action`` for all hosts in parallel."""
         with ThreadPoolExecutor() as pool:
             return list(pool.map(action, self.hosts))
+
+    def on_all(self, line: str) -> list[str]:
+        return self.on_each(lambda host: self.hosts.on(host, line))
 
     def init(self) -> None:
         output = self.hosts.init()

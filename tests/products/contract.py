@@ -1,17 +1,19 @@
 """The tests that every product passes on each of its releases.
 
-CI runs those marked `in_ci` on every product, and all of them on etcd.
+CI runs those marked `in_ci` on every product, and on etcd all that are not marked `release_check`.
 """
 
 from __future__ import annotations
 
-import os
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from raftfleet.journal import read_journal
 from tests.audit.helpers import rules_of
 from tests.products.no_mark import assert_audits_leave_no_mark
+from tests.products.one_off_jobs import jobs_within
+from tests.products.rollback import assert_rollback_fails
 
 if TYPE_CHECKING:
     from tests.products.cluster import ProductCluster
@@ -81,17 +83,24 @@ class Contract:
             assert len({exited["node"] for exited in summary["exits"]}) == 1, output.text
             cluster.check_user_data()
 
+    @pytest.mark.release_check
+    @pytest.mark.spoils_cluster
+    def test_a_rollback_is_not_attributed_to_the_application(self, cluster: ProductCluster) -> None:
+        assert_rollback_fails(cluster)
+
     def drill_busy_leader(self, cluster: ProductCluster, drill: str, exit_class: str) -> None:
-        """An application that creates, expires and deletes data raises no false alarm."""
-        with cluster.busy_application():
-            for _ in range(int(os.environ.get("RAFTFLEET_CONTRACT_DRILLS", "1"))):
-                summary = self.drill_leader(cluster, drill)
-                assert [exited["class"] for exited in summary["exits"]] == [exit_class]
-                state = summary["drills"][0]["state"]
-                print(drill, state)  # noqa: T201 - shown with `-s`
-                assert state["compared"] > 0
-                # A failover can reset statistics, and the application's data expires.
-                assert [text for text in state["not_compared"] if " counts of " not in text] == []
+        """Neither steady traffic nor one-off jobs after the failover raise a false alarm."""
+        with cluster.busy_application() as jobs, jobs.during_drill("node.start_intent") as finished:
+            summary = self.drill_leader(cluster, drill)
+        assert [exited["class"] for exited in summary["exits"]] == [exit_class]
+        state = summary["drills"][0]["state"]
+        within = jobs_within(read_journal(cluster.fleet.runs / "latest"), finished)
+        print(drill, state, [job.name for job in within])  # noqa: T201 - shown with `-s`
+        assert state["compared"] > 0
+        # A failover can reset statistics, and the application's data expires.
+        assert [text for text in state["not_compared"] if " counts of " not in text] == []
+        changed = " ".join(state["changed"])
+        assert [job.name for job in within if job.reported and job.name not in changed] == []
 
     def drill_leader(self, cluster: ProductCluster, drill: str) -> dict[str, Any]:
         """Run a drill that has to pass, and to name the leaders that the product's client names."""

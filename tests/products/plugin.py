@@ -11,7 +11,9 @@ from tests.products import DIRECTORY, LIVE_FILES
 from tests.requirements import STRICT
 
 pytest_plugins = ["tests.kept_runs"]
-pytest.register_assert_rewrite("tests.products.contract", "tests.products.cluster")
+pytest.register_assert_rewrite(
+    "tests.products.contract", "tests.products.cluster", "tests.products.rollback"
+)
 
 # Beside a restarting RabbitMQ node, Patroni's drills have long observation gaps. Those of Redis pass.
 _FIRST_PAIR = ("rabbitmq", "redis")

@@ -18,6 +18,7 @@ from tests.e2e.conftest import sandbox_fleet
 from tests.e2e.hardening import Hardening
 from tests.products.cluster import Damage, ProductCluster
 from tests.products.etcd.adapter.versions import SOURCES, program
+from tests.products.one_off_jobs import Job
 from tests.published.releases import go_program
 from tests.requirements import need
 
@@ -103,10 +104,30 @@ def churning(hosts: Hosts, run: Callable[[str, str], object]) -> Iterator[None]:
     until("etcdctl lease list | grep -q found.0")  # or the next test would see them expire
 
 
+def etcd_jobs(run: Callable[[str, str], object]) -> list[Job]:
+    """A deployment deletes its only key, and an outbox drains."""
+
+    def shell(command: str) -> Callable[[str], object]:
+        return lambda host: run(
+            host, f"export ETCDCTL_COMMAND_TIMEOUT=1s ETCDCTL_DIAL_TIMEOUT=1s; {command}"
+        )
+
+    fill = "{ echo; seq -f 'put outbox/%g mail' 40; echo; echo; } | etcdctl txn"
+    return [
+        Job(
+            "rollout/",
+            shell("etcdctl put rollout/state running"),
+            shell("etcdctl del rollout/state"),
+        ),
+        Job("outbox/", shell(fill), shell("etcdctl del --prefix outbox/")),
+    ]
+
+
 class Cluster(ProductCluster):
     """Three members with TLS for clients and with authentication. The client is Debian's etcdctl."""
 
     SYSTEM = "etcd"
+    UNIT, DATA_DIRECTORY = "etcd", DATA
     HARDENING = Hardening("2379", "2380", data_network=True)
     UNCHECKED = ("client-address-unreachable",)  # the controller cannot reach the client port
     RELEASES: ClassVar = {"3.4": "", "3.7": "v3.7.5"}
@@ -169,8 +190,11 @@ class Cluster(ProductCluster):
         self.damaged = "n1"
         yield "/etc/missing.crt"
 
-    def busy_application(self) -> AbstractContextManager[None]:
+    def steady_traffic(self) -> AbstractContextManager[None]:
         return churning(self.hosts, self.run)
+
+    def one_off_jobs(self) -> list[Job]:
+        return etcd_jobs(self.run)
 
     def store_large_values(self) -> str:
         self.run("n2", _application(self.hosts, "large"))

@@ -14,10 +14,11 @@ from tests.audit.helpers import findings_of
 from tests.e2e.hardening import Hardening
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
+from tests.products.one_off_jobs import Job
 from tests.requirements import need, need_hosts
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from raftfleet.journal.audit import AuditFinding
 
@@ -80,6 +81,7 @@ class Cluster(ProductCluster):
     """Three nodes with their own port, data directory and log file, and TLS for clients."""
 
     SYSTEM = "galera"
+    UNIT, DATA_DIRECTORY = "mariadb", DATA
     HARDENING = Hardening(str(PORT), "4444, 4567, 4568")
     RELEASES = (*_SUITES,)
     HOST_OPTIONS = ("--disk-mb", "1024")
@@ -168,7 +170,7 @@ class Cluster(ProductCluster):
         yield "shop.history is degraded"
 
     @contextmanager
-    def busy_application(self) -> Iterator[None]:
+    def steady_traffic(self) -> Iterator[None]:
         addresses = [*self.hosts.addresses.values()]
 
         def work(step: int) -> bool:
@@ -192,6 +194,39 @@ class Cluster(ProductCluster):
         with repeating(work):
             yield
         self.sql("n1", "DROP DATABASE app")
+
+    def one_off_jobs(self) -> list[Job]:
+        """CI drops its database and user, a table is renamed, and an outbox drains."""
+
+        def sql(query: str) -> Callable[[str], object]:
+            return lambda host: self.sql(host, query, "--connect-timeout=2 -Dapp")
+
+        return [
+            Job(
+                "preview",
+                sql("CREATE DATABASE IF NOT EXISTS preview; CREATE USER IF NOT EXISTS builder"),
+                sql("DROP DATABASE IF EXISTS preview; DROP USER IF EXISTS builder"),
+            ),
+            Job(
+                "app.clients",
+                sql("DROP TABLE IF EXISTS accounts; CREATE TABLE IF NOT EXISTS clients LIKE jobs"),
+                sql("RENAME TABLE IF EXISTS clients TO accounts"),
+            ),
+            Job(
+                "app.outbox",
+                sql(
+                    "CREATE OR REPLACE TABLE outbox LIKE jobs; INSERT outbox SELECT seq FROM seq_1_to_500"
+                ),
+                sql("DELETE FROM outbox"),
+                reported=False,  # a restart resets the row statistics
+            ),
+        ]
+
+    def roll_back(self) -> None:
+        """Bootstrap n1 from its backup. The other nodes copy its data."""
+        self.on_all(f"{self.restore_command()} && rm -f {DATA}/grastate.dat {DATA}/gvwstate.dat")
+        self.hosts.on("n1", "galera_new_cluster")
+        self.restart("n2", "n3")
 
     def store_large_values(self) -> str:
         create = "CREATE TABLE shop.images (id SERIAL PRIMARY KEY, content LONGBLOB);"

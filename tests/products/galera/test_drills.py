@@ -9,7 +9,6 @@ import pytest
 
 from tests.e2e.operations import maintain
 from tests.e2e.test_planted_defects import ALONE, violated
-from tests.products.one_off_jobs import assert_passes_beside
 
 if TYPE_CHECKING:
     from tests.products.galera.cluster import Cluster
@@ -172,11 +171,3 @@ def test_deleted_rows_are_found_after_a_restart_of_every_node(cluster: Cluster) 
     assert ["billing.thinned" in text for text in state["lost"]] == [True], output.text
     assert "billing.rebuilt" in str(state["not_compared"]), output.text
     cluster.sql("n1", "DROP DATABASE billing")
-
-
-def test_one_off_jobs_fail_no_drill(cluster: Cluster) -> None:
-    cluster.sql("n1", "CREATE DATABASE ci; CREATE USER builder")
-    cluster.create_table("shop.outbox")
-    job = "DROP DATABASE ci; DROP USER builder; DELETE FROM shop.outbox"
-    assert_passes_beside(cluster, lambda host: cluster.sql(host, job), "database ci", "builder")
-    cluster.sql("n1", "DROP TABLE shop.outbox")

@@ -16,7 +16,15 @@ from tests.conda_forge import from_conda_forge
 from tests.kubernetes import control_planes
 from tests.products.cluster import Damage, ProductCluster
 from tests.products.containers import engine_script, remove_containers, unpack_docker
-from tests.products.etcd.cluster import FILE, ORDERS, SETTINGS, churning, leader_of, start_etcd
+from tests.products.etcd.cluster import (
+    FILE,
+    ORDERS,
+    SETTINGS,
+    churning,
+    etcd_jobs,
+    leader_of,
+    start_etcd,
+)
 from tests.requirements import need
 
 if TYPE_CHECKING:
@@ -24,6 +32,7 @@ if TYPE_CHECKING:
     from contextlib import AbstractContextManager
 
     from tests.e2e.conftest import Fleet
+    from tests.products.one_off_jobs import Job
 
 ALL, TWO = ("n1", "n2", "n3"), ("n2", "n3")
 DATA, DROP_IN = "/var/lib/etcd", "/etc/systemd/system/etcd.service.d/test.conf"
@@ -73,6 +82,7 @@ class Cluster(ProductCluster):
     """Debian's etcd without TLS or authentication. Each release is a supervisor."""
 
     SYSTEM = "etcd"
+    UNIT, DATA_DIRECTORY = "etcd", DATA
     HARDENING = None
     RELEASES = ("systemd", "docker", "podman")
     HOST_OPTIONS = ("--disk-mb", "1500")
@@ -171,8 +181,24 @@ class Cluster(ProductCluster):
         self.undamaged = TWO
         yield "member and proxy directories exist"
 
-    def busy_application(self) -> AbstractContextManager[None]:
+    def steady_traffic(self) -> AbstractContextManager[None]:
         return churning(self.hosts, self.run)
+
+    def one_off_jobs(self) -> list[Job]:
+        return etcd_jobs(self.run)
+
+    def signal_command(self, signal: str) -> str:
+        if self.release == "systemd":
+            return super().signal_command(signal)
+        return f"kill -{signal} $({self.release} inspect --format {{{{.State.Pid}}}} etcd)"
+
+    def kill_command(self) -> str:
+        return STOP if self.release == "systemd" else f"{self.release} stop --time 0 etcd"
+
+    def roll_back(self) -> None:
+        self.on(ALL, self.restore_command())
+        self.on(ALL, RESTART if self.release == "systemd" else f"{self.release} start etcd")
+        self.check_user_data()
 
     def run(self, host: str, line: str, *, check: bool = True) -> str:
         """Run a shell command on a host, and return its standard output."""

@@ -11,7 +11,7 @@ import threading
 import time
 from contextlib import contextmanager, suppress
 from ctypes import c_int32
-from functools import reduce
+from functools import partial, reduce
 from itertools import pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any
 import yaml
 from confluent_kafka import (
     OFFSET_BEGINNING,
+    OFFSET_END,
     Consumer,
     KafkaError,
     KafkaException,
@@ -36,6 +37,7 @@ from tests.e2e.conftest import REPOSITORY, sandbox_hosts
 from tests.e2e.hardening import Hardening
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
+from tests.products.one_off_jobs import Job
 from tests.products.waiting import eventually
 from tests.published import releases
 from tests.requirements import need, unavailable
@@ -77,6 +79,7 @@ class Cluster(ProductCluster):
     """Three nodes that are both broker and controller, each in its own rack."""
 
     SYSTEM = "kafka"
+    UNIT, DATA_DIRECTORY = "kafka", "/var/lib/kafka"
     HARDENING = Hardening("9092, 9094", "9093")
     RELEASES = (VERSION, OLDEST)
     LEADER_GROUP = "controller"
@@ -174,7 +177,7 @@ class Cluster(ProductCluster):
         yield "the log directory /var/lib/disk2 is offline"
 
     @contextmanager
-    def busy_application(self) -> Iterator[None]:
+    def steady_traffic(self) -> Iterator[None]:
         """Produce messages that expire, commit offsets, and rotate topics."""
         config, batches = self.config, list[str]()
         create_topics(
@@ -206,6 +209,38 @@ class Cluster(ProductCluster):
             if topic.startswith(("clicks", "batch-")):
                 with suppress(KafkaException):  # its deletion can be in progress
                     delete_topic(config, topic)
+
+    def one_off_jobs(self) -> list[Job]:
+        """A topic is deleted, and so are all records of another topic."""
+        config = self.config
+
+        def create(topic: str, _: str) -> None:
+            if topic not in topics(config):
+                create_topics(config, {topic: ([1, 2, 3], {})})
+            send(config, [topic], *_INVOICES * 3)
+
+        def delete(topic: str, _: str) -> None:
+            if topic in topics(config):
+                delete_topic(config, topic)
+
+        def truncate(_: str) -> None:
+            admin, ends = (
+                AdminClient(config),
+                [TopicPartition("outbox", n, OFFSET_END) for n in PARTITIONS],
+            )
+            for future in admin.delete_records(ends, request_timeout=10).values():
+                future.result()
+
+        return [
+            Job("preview", partial(create, "preview"), partial(delete, "preview")),
+            Job(
+                "outbox",
+                partial(create, "outbox"),
+                truncate,
+                partial(delete, "outbox"),
+                reported=False,
+            ),
+        ]
 
     def store_large_values(self) -> str:
         send(self.config, [USER_TOPIC], *[b"x" * 900_000] * 150)

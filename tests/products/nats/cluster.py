@@ -23,12 +23,13 @@ from tests.e2e.hardening import Hardening
 from tests.e2e.test_heal import hosts_of
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
+from tests.products.one_off_jobs import Job
 from tests.products.waiting import eventually
 from tests.published.releases import go_installed
 from tests.requirements import need_hosts, unavailable
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from raftfleet.journal.audit import AuditFinding
 
@@ -79,6 +80,7 @@ class Cluster(ProductCluster):
     """Three servers, with the stream `orders` and its durable consumer `billing`."""
 
     SYSTEM = "nats"
+    UNIT, DATA_DIRECTORY = "nats-server", "/var/lib/nats"
     HARDENING = Hardening("4333, 8333", "6333")
     RELEASES: ClassVar = {DEFAULT: "2.15.3", "2.14": "2.14.10"}
 
@@ -260,7 +262,7 @@ class Cluster(ProductCluster):
         yield "SHOP > orders"
 
     @contextmanager
-    def busy_application(self) -> Iterator[None]:
+    def steady_traffic(self) -> Iterator[None]:
         """Messages and consumers expire, and each job has a stream of its own."""
         self.create_stream("events", max_age=2 * 10**9)
         streams: list[str] = []
@@ -287,6 +289,35 @@ class Cluster(ProductCluster):
             yield
         names = self.api("STREAM.NAMES")["streams"]
         self.delete_streams("events", *(name for name in names if name.startswith("job-")))
+
+    def one_off_jobs(self) -> list[Job]:
+        """A stream and a durable consumer are deleted, and another stream is purged."""
+
+        def send(subject: str) -> Callable[[str], None]:
+            def step(host: str) -> None:
+                error = self.request(f"$JS.API.{subject}", via=host).get("error")
+                assert not error or "not found" in str(error), error
+
+            return step
+
+        return [
+            Job("preview", lambda _: self.create_stream("preview"), send("STREAM.DELETE.preview")),
+            Job(
+                "backfill",
+                lambda _: self.configure_consumer("orders", "backfill"),
+                send("CONSUMER.DELETE.orders.backfill"),
+            ),
+            Job(
+                "outbox",
+                lambda _: (
+                    self.create_stream("outbox"),
+                    [self.accepts("outbox") for _ in range(10)],
+                ),
+                send("STREAM.PURGE.outbox"),
+                send("STREAM.DELETE.outbox"),
+                declared=True,
+            ),
+        ]
 
     def store_large_values(self) -> str:
         for host in self.hosts:

@@ -28,6 +28,7 @@ from tests.e2e.hardening import Hardening
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
 from tests.products.etcd.cluster import start_etcd
+from tests.products.one_off_jobs import Job
 from tests.requirements import need, unavailable
 
 if TYPE_CHECKING:
@@ -166,6 +167,7 @@ class Cluster(ProductCluster):
     """Three hosts, each with Patroni and a member of etcd. Replication is asynchronous."""
 
     SYSTEM = "patroni"
+    UNIT, DATA_DIRECTORY = "patroni", DATA
     HARDENING = Hardening("5432, 8008", "2379, 2380")
     RELEASES: ClassVar = {"3.0": DEBIAN, "4.1": NEWEST}
     HOST_OPTIONS = ("--disk-mb", "1024")
@@ -254,7 +256,7 @@ class Cluster(ProductCluster):
         yield "the directory of the tablespace cold is missing"
 
     @contextmanager
-    def busy_application(self) -> Iterator[None]:
+    def steady_traffic(self) -> Iterator[None]:
         def work(step: int) -> bool:
             try:
                 with self.connect() as connection:
@@ -269,6 +271,36 @@ class Cluster(ProductCluster):
         with repeating(work):
             yield
         self.sql(self.settled()[0], "DROP SCHEMA app CASCADE")
+
+    def one_off_jobs(self) -> list[Job]:
+        """CI drops its database and user, a table is renamed, prices are reloaded, and an outbox drains."""
+
+        def sql(*statements: str) -> Callable[[str], None]:
+            def execute(_: str) -> None:
+                with self.connect() as connection:
+                    connection.autocommit = True
+                    for statement in statements:
+                        connection.execute(statement)
+
+            return execute
+
+        rows = "INSERT INTO app.{} SELECT FROM generate_series(1, {})"
+
+        def table(name: str) -> str:
+            create = f"DROP TABLE IF EXISTS app.{name}; CREATE TABLE app.{name} (id serial)"
+            return f"{create}; {rows.format(name, 500)}"
+
+        drop = ("DROP DATABASE IF EXISTS preview (FORCE)", "DROP USER IF EXISTS builder")
+        create = ("CREATE DATABASE preview STRATEGY file_copy", "CREATE USER builder")
+        rename = "ALTER TABLE IF EXISTS app.clients RENAME TO accounts"
+        reload = f"TRUNCATE app.prices RESTART IDENTITY; {rows.format('prices', 400)}"
+        return [
+            Job("preview", sql(*drop, *create), sql(*drop), sql(*drop)),
+            Job("clients", sql("DROP TABLE IF EXISTS app.accounts", table("clients")), sql(rename)),
+            # A failover resets the row statistics.
+            Job("prices", sql(table("prices")), sql(reload), reported=False),
+            Job("outbox", sql(table("outbox")), sql("DELETE FROM app.outbox"), reported=False),
+        ]
 
     def store_large_values(self) -> str:
         self.sql(

@@ -16,11 +16,12 @@ from tests.e2e.conftest import shipped_fleet
 from tests.e2e.hardening import Hardening
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
+from tests.products.one_off_jobs import Job
 from tests.products.waiting import eventually
 from tests.requirements import need_hosts
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from tests.e2e.by_hand.hosts import Hosts
     from tests.e2e.conftest import Fleet
@@ -46,6 +47,7 @@ class Cluster(ProductCluster):
     """The nodes rabbit@n1, rabbit@n2 and so on, with Khepri and an additional TLS listener."""
 
     SYSTEM = "rabbitmq"
+    UNIT, DATA_DIRECTORY = "rabbitmq-server", "/var/lib/rabbitmq"
     HARDENING = Hardening("5671, 5672", "4369, 6000-6500, 25672, 35672-35682")
     RELEASES = (VERSION, "4.1.3")
     HOST_OPTIONS = ("--disk-mb", "1500")
@@ -154,7 +156,7 @@ class Cluster(ProductCluster):
         yield "the virtual host shop is down"
 
     @contextmanager
-    def busy_application(self) -> Iterator[None]:
+    def steady_traffic(self) -> Iterator[None]:
         """Poll a queue in batches, let messages and queues expire, and rotate durable queues."""
         queues = {"jobs": QUORUM, "offers": QUORUM, "clicks": {"x-queue-type": "stream"}}
         hosts, batches, sessions = [*self.hosts], list[str](), list[str]()
@@ -202,6 +204,41 @@ class Cluster(ProductCluster):
         with repeating(step):
             yield
         eventually(clean_up, 60)
+
+    def one_off_jobs(self) -> list[Job]:
+        """A queue and an exchange are deleted, and another queue is purged."""
+
+        def call(method: str, name: str, **options: object) -> Callable[[str], None]:
+            def step(host: str) -> None:
+                with self.channel(host) as channel:
+                    getattr(channel, method)(name, **options)
+
+            return step
+
+        def fill_outbox(_: str) -> None:
+            self.declare({"outbox": QUORUM})
+            self.publish("outbox", *_INVOICES * 4)
+
+        return [
+            Job(
+                "preview",
+                lambda _: self.declare({"preview": QUORUM}),
+                call("queue_delete", "preview"),
+            ),
+            Job(
+                "rollout",
+                call("exchange_declare", "rollout", durable=True),
+                call("exchange_delete", "rollout"),
+            ),
+            Job(
+                "outbox",
+                fill_outbox,
+                call("queue_purge", "outbox"),
+                call("queue_delete", "outbox"),
+                declared=True,
+                reported=False,  # a busy node does not count every queue
+            ),
+        ]
 
     @contextmanager
     def channel(self, host: str = "n2") -> Iterator[Any]:

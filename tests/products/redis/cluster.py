@@ -6,6 +6,7 @@ import os
 import re
 import shlex
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar
 
@@ -21,6 +22,7 @@ from tests.e2e.conftest import REPOSITORY, sandbox_hosts, shipped_fleet
 from tests.e2e.hardening import Hardening
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
+from tests.products.one_off_jobs import Job
 from tests.requirements import need
 
 if TYPE_CHECKING:
@@ -107,6 +109,7 @@ class Cluster(ProductCluster):
     """Three servers with a Sentinel each. All releases use Debian's units, files and client."""
 
     SYSTEM = "redis"
+    UNIT, DATA_DIRECTORY = "redis-server", "/var/lib/redis"
     HARDENING = Hardening("6379, 6380, 26379, 26380")
     RELEASES: ClassVar = {
         "debian": "",
@@ -202,7 +205,7 @@ class Cluster(ProductCluster):
         return "1,000,000 keys"
 
     @contextmanager
-    def busy_application(self) -> Iterator[None]:
+    def steady_traffic(self) -> Iterator[None]:
         """Keep sessions and carts in db0. A cache in db2 and a queue in db3 often become empty."""
         servers = [(address, 26379) for address in self.hosts.addresses.values()]
         sentinel = Sentinel(servers, socket_timeout=2)
@@ -233,6 +236,29 @@ class Cluster(ProductCluster):
         deletions = (f"keys '{kind}:*' | xargs -r {CLI} del" for kind in ("session", "cart"))
         self.run(self.leader(), *deletions, "-n 2 flushdb", "-n 3 flushdb")
 
+    def one_off_jobs(self) -> list[Job]:
+        """A batch empties its database, a server takes a backup, and the logs are rotated."""
+        batch, log = f"timeout 3 {CLI} -e -h {MASTER} -n 5", "/var/log/redis/redis-server.log"
+        fill, flush = (
+            partial(self.hosts.on, line=f"{batch} {command}")
+            for command in ("mset $(seq -f 'batch:%g 1' 50)", "flushdb")
+        )
+        back_up = partial(self.hosts.on, line=f"{CLI} -e bgsave schedule")
+        rotate = f"mv {log} {log}.1; runuser -u redis -- touch {log}"
+        return [
+            Job("db5", fill, flush, flush),
+            Job("backup", None, back_up, reported=False),
+            Job("log rotation", None, lambda _: self.on_all(rotate), reported=False),
+        ]
+
+    def roll_back(self) -> None:
+        """Only the master is restarted, before a failover. The replicas copy its older data."""
+        master = self.leader()
+        self.on_all("systemctl kill --signal STOP redis-sentinel")
+        self.hosts.on(master, f"{self.restore_command()} && systemctl start redis-server")
+        self.on_all("systemctl kill --signal CONT redis-sentinel")
+        self.settle()
+
     def snapshot(self) -> object:
         counters = "rejected_connections|rdb_changes_since|aof_current_size|total_forks"
         commands = (
@@ -242,9 +268,6 @@ class Cluster(ProductCluster):
             f"info | grep -E '{counters}'",
         )
         return self.everywhere(*commands), self.on_all(f"cksum {CONFIG} {SENTINEL_CONFIG}")
-
-    def on_all(self, line: str) -> list[str]:
-        return self.on_each(lambda host: self.hosts.on(host, line))
 
     def run(self, host: str, *commands: str) -> str:
         """Send commands to the server on a host."""

@@ -12,7 +12,6 @@ from tests.e2e.observe.workstation import Workstation
 from tests.e2e.operations import maintain, switch_over
 from tests.e2e.test_planted_defects import violated
 from tests.e2e.unassisted.helpers import fails, passes
-from tests.products.one_off_jobs import assert_passes_beside
 from tests.products.redis.cluster import (
     CLI,
     MASTER,
@@ -144,17 +143,10 @@ def test_a_careful_rolling_restart_passes_and_a_hasty_one_does_not(redis: Cluste
 
 
 @pytest.mark.spoils_cluster
-def test_one_off_jobs_fail_no_drill(cluster: Cluster) -> None:
-    """The job includes a backup and a log rotation. The same deletion by a start hook fails."""
-    fill = f"seq -f 'SET batch:%.0f 1' 50 | {CLI} -n 5 --pipe"
-    delete = f"{CLI} -h {MASTER} -n 5 flushdb"
-    log = "/var/log/redis/redis-server.log"
-    job = f"{delete}; {CLI} bgsave schedule; mv {log} {log}.1"
-    cluster.hosts.on(cluster.leader(), fill)
-    assert_passes_beside(cluster, lambda host: cluster.hosts.on(host, job), "db5")
-    master = cluster.settle()[0]
-    cluster.hosts.on(master, fill)
-    cluster.hosts.put(master, "/root/hook.sh", delete)
+def test_a_deletion_by_a_start_hook_fails(cluster: Cluster) -> None:
+    master = cluster.leader()
+    cluster.hosts.on(master, f"seq -f 'SET batch:%.0f 1' 50 | {CLI} -n 5 --pipe")
+    cluster.hosts.put(master, "/root/hook.sh", f"{CLI} -h {MASTER} -n 5 flushdb")
     cluster.override(master, "redis-server", "ExecStartPost=+/bin/sh /root/hook.sh")
     output = cluster.drill("crash")
     assert (output.code, "ExecStartPost" in output.unwrapped) == (3, True), output.text

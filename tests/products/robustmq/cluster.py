@@ -17,6 +17,7 @@ from raftfleet.simulator.bundle import bundle
 from tests.e2e.hardening import Hardening
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
+from tests.products.one_off_jobs import Job
 from tests.requirements import need
 
 if TYPE_CHECKING:
@@ -76,6 +77,7 @@ class Cluster(ProductCluster):
     """Three nodes under systemd. The user's data is a tenant, because the simulator has no messages."""
 
     SYSTEM = "robustmq"
+    UNIT, DATA_DIRECTORY = "robustmq", f"{HOME}/data"
     HARDENING = Hardening("1883, 58080", "1228, 1779")
     RELEASES = ("simulator",)
     LEADER_GROUP = "metadata_0"
@@ -169,7 +171,7 @@ class Cluster(ProductCluster):
         yield "the tenant plumless has lost its replica"
 
     @contextmanager
-    def busy_application(self) -> Iterator[None]:
+    def steady_traffic(self) -> Iterator[None]:
         """Create a tenant for each trial account, and delete the oldest ones."""
         token = self._post("n1", "v1/login", {"username": "admin", "password": "admin"})["token"]
         trials = []
@@ -185,6 +187,22 @@ class Cluster(ProductCluster):
         with repeating(step, 0.2):
             yield
         assert all(self._post("n1", "cluster/tenant/delete", trial, token) for trial in trials)
+
+    def one_off_jobs(self) -> list[Job]:
+        """Two tenants are deleted."""
+
+        def job(name: str) -> Job:
+            def delete(host: str) -> None:
+                body = json.dumps({"tenant_name": name})
+                listing = f"{API}/cluster/tenant/list?limit=1000"
+                self.hosts.on(
+                    host,
+                    f"{API}/cluster/tenant/delete -d '{body}'; {listing} | grep -w shop | grep -vw {name}",
+                )
+
+            return Job(name, lambda host: self.create_tenant(host, name), delete)
+
+        return [job("preview"), job("training")]
 
     def _post(self, host: str, path: str, body: object, token: str = "") -> Any:
         """Return the data in the admin API's response, which is empty after a failure."""

@@ -21,6 +21,7 @@ from tests.e2e.hardening import Hardening, application_address
 from tests.e2e.test_heal import hosts_of
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
+from tests.products.one_off_jobs import Job
 from tests.products.waiting import eventually
 from tests.requirements import need, need_hosts
 
@@ -34,6 +35,7 @@ FILES = Path(__file__).with_name("files")
 CONFIG = "/etc/vault.d/vault.hcl"
 PORT = 8300
 SECRET = {"password": "made-up"}
+_POLICY = {"policy": 'path "a" {capabilities = ["read"]}'}
 OFFLINE = "DBUS_SESSION_BUS_ADDRESS=/dev/null SNOWFLAKE_DISABLE_PLATFORM_DETECTION=true"
 """Keeps a driver inside the binary from looking for D-Bus and for cloud metadata services.
 
@@ -244,7 +246,7 @@ class Cluster(ProductCluster):
         yield "the standby cannot connect to the active node"
 
     @contextmanager
-    def busy_application(self) -> Iterator[None]:
+    def steady_traffic(self) -> Iterator[None]:
         """Each job gets a secrets engine, a policy, a secret and a token that expires."""
         paths: list[str] = []
 
@@ -252,7 +254,7 @@ class Cluster(ProductCluster):
             name, host = f"job-{number}", f"n{number % 3 + 1}"
             bodies = {
                 f"sys/mounts/{name}": {"type": "kv"},
-                f"sys/policies/acl/{name}": {"policy": 'path "a" {capabilities = ["read"]}'},
+                f"sys/policies/acl/{name}": _POLICY,
                 f"shop/{name}": SECRET,
             }
             if "errors" in self.request("auth/token/create", {"ttl": "2s"}, host):
@@ -269,6 +271,38 @@ class Cluster(ProductCluster):
         for path in paths:
             self.api(path, method="DELETE")
 
+    def one_off_jobs(self) -> list[Job]:
+        """A preview environment's secrets engine and policy are deleted."""
+
+        def job(parent: str, name: str, body: object, **options: bool) -> Job:
+            def create(host: str) -> None:
+                if "errors" in self.request(f"{parent}/{name}", host=host):
+                    self.api(f"{parent}/{name}", body, host)
+
+            return Job(
+                name,
+                create,
+                partial(self.api, f"{parent}/{name}", None, method="DELETE"),
+                **options,
+            )
+
+        return [
+            job("sys/mounts", "preview", {"type": "kv"}),
+            job("sys/policies/acl", "builder", _POLICY, declared=True),
+        ]
+
+    def back_up(self) -> None:
+        self._backup_host = self.leader()
+        self.cli(self._backup_host, "vault operator raft snapshot save /root/backup")
+
+    def roll_back(self) -> None:
+        """Restore the snapshot, which restarts no node."""
+        self.cli(self._backup_host, "vault operator raft snapshot restore /root/backup")
+        eventually(
+            lambda: "preview/" not in self.request("sys/mounts").get("data", ["preview/"]), 60
+        )
+        self.check_user_data()
+
     def store_large_values(self) -> str:
         leader = self.leader()
         for number in range(200):
@@ -277,10 +311,9 @@ class Cluster(ProductCluster):
 
     def fill(self) -> str:
         leader = self.leader()
-        policy = {"policy": 'path "a" {capabilities = ["read"]}'}
         for name in (f"team-{number}" for number in range(300)):
             self.api(f"sys/mounts/{name}", {"type": "kv"}, leader)
-            self.api(f"sys/policies/acl/{name}", policy, leader)
+            self.api(f"sys/policies/acl/{name}", _POLICY, leader)
             self.api(f"{name}/database", SECRET, leader)
         return "300 secrets engines and 300 policies"
 

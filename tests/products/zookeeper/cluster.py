@@ -17,6 +17,7 @@ from tests.e2e.conftest import REPOSITORY
 from tests.e2e.hardening import Hardening, documented_sudoers
 from tests.products.background import repeating
 from tests.products.cluster import Damage, ProductCluster
+from tests.products.one_off_jobs import Job
 from tests.published import releases
 from tests.requirements import need, need_hosts
 
@@ -83,6 +84,7 @@ class Cluster(ProductCluster):
     """Three voters under systemd. Their certificates in /etc/zk are not in use."""
 
     SYSTEM = "zookeeper"
+    UNIT, DATA_DIRECTORY = "zookeeper", DATA
     HARDENING = Hardening(
         "2181",
         "2888, 3888",
@@ -172,13 +174,13 @@ class Cluster(ProductCluster):
         return [*(host for host in self.hosts if host != leader), leader]
 
     @contextmanager
-    def client(self, host: str, port: int = 2181) -> Iterator[KazooClient]:
+    def client(self, host: str, port: int = 2181, seconds: int = 60) -> Iterator[KazooClient]:
         """Yield a session with one server. Creating it is a write, so it sees all earlier writes."""
         client = KazooClient(
             f"{self.hosts.addresses[host]}:{port}",
             connection_retry={"max_tries": -1, "max_delay": 0.5},
         )
-        client.start(timeout=60)
+        client.start(timeout=seconds)
         try:
             yield client
         finally:
@@ -236,7 +238,7 @@ class Cluster(ProductCluster):
         yield "the znode /invoices has lost its replica"
 
     @contextmanager
-    def busy_application(self) -> Iterator[None]:
+    def steady_traffic(self) -> Iterator[None]:
         """Register ephemeral workers, fill and drain a queue, and replace top-level job znodes."""
 
         def delete_jobs_before(number: float) -> None:
@@ -263,6 +265,24 @@ class Cluster(ProductCluster):
                 yield
             client.retry(delete_jobs_before, float("inf"))
             client.retry(client.delete, "/app", recursive=True)
+
+    def one_off_jobs(self) -> list[Job]:
+        """A deployment deletes its only znode, and a batch deletes its tasks."""
+
+        def job(root: str, *children: str) -> Job:
+            def create(host: str) -> None:
+                with self.client(host) as client:
+                    for path in (root, *(f"{root}/{child}" for child in children)):
+                        if not client.exists(path):
+                            client.create(path, b"running")
+
+            def delete(host: str) -> None:
+                with self.client(host, seconds=2) as client:
+                    client.delete(root, recursive=True)
+
+            return Job(root, create, delete)
+
+        return [job("/rollout"), job("/tasks", *"abcdefghijkl")]
 
     def store_large_values(self) -> str:
         with self.client("n1") as client:

@@ -7,7 +7,6 @@ from pathlib import Path
 import pytest
 
 from tests.e2e.test_planted_defects import violated
-from tests.products.one_off_jobs import assert_passes_beside
 from tests.products.zookeeper.cluster import C_CLIENT, DATA, RENAME_DATA, Cluster
 
 
@@ -40,12 +39,3 @@ def test_a_server_with_changed_data_is_found(cluster: Cluster) -> None:
     )
     assert "stores-equal" in violated(cluster.fleet, "b-rejoin")
     cluster.restart(host, while_stopped=RENAME_DATA)
-
-
-def test_one_off_jobs_fail_no_drill(cluster: Cluster) -> None:
-    def job(host: str) -> None:
-        with cluster.client(host) as client:
-            client.retry(client.delete, "/rollout")
-
-    cluster.create("n1", "/rollout", b"running")
-    assert_passes_beside(cluster, job, "/rollout")

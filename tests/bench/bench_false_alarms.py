@@ -1,0 +1,196 @@
+"""Count the false alarms in 100 drills of the `quick` suite, beside the contracts' busy application.
+
+    python -m tests.bench.bench_false_alarms [PRODUCT[=DRILLS]]...
+
+Each product runs on the hardened hosts of its contract. The application's one-off jobs start at
+seeded random times during each drill, and only the deletions that cannot be attributed are declared.
+No drill is repeated. A cluster is replaced after a drill that failed or was refused.
+"""
+
+# ruff: noqa: T201
+from __future__ import annotations
+
+import argparse
+import json
+import random
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from itertools import chain
+from pathlib import Path
+from typing import NamedTuple
+
+from raftfleet.checks import judge
+from raftfleet.features.state.result import StateChanges
+from raftfleet.journal import read_journal
+from raftfleet.validate.record import Attempt
+from raftfleet.validate.result import attempt_result
+from raftfleet.validate.suite import suite_drill
+from tests.kept_runs import JOURNALS
+from tests.products.cluster import cluster_class
+from tests.products.one_off_jobs import WORKLOAD, jobs_within, workload_period
+
+from .bench_state import running
+
+
+class Product(NamedTuple):
+    """A release without a known defect, and the shortest workload of its drills in seconds."""
+
+    release: str
+    drills: int
+    seconds: float
+    is_heavy: bool = False
+
+
+PRODUCTS = {
+    "rabbitmq": Product("4.2.5", 6, 25, is_heavy=True),
+    "kafka": Product("4.4.0", 6, 25, is_heavy=True),
+    "galera": Product("10.11", 8, 15, is_heavy=True),
+    "zookeeper": Product("3.9", 9, 12, is_heavy=True),
+    "redis": Product("debian", 8, 12),
+    "vault": Product("2.0", 6, 25),
+    "patroni": Product("4.1", 6, 15),
+    "nats": Product("2.15", 10, 12),  # its known defect needs a power failure
+    "etcd": Product("3.7", 25, 6),
+    "robustmq": Product("simulator", 16, 6),
+}
+MAX_INCONCLUSIVE = 2
+OUTCOMES = ("passed", "failed", "refused", "inconclusive")
+COLUMNS = (*OUTCOMES, "no result", "jobs", "in a drill", "attributed")
+
+
+def quick_suite(cluster) -> dict[str, list[str]]:
+    """Return the drills that `validate` would run, with the options that `drill` needs for them."""
+    fleet = cluster.fleet
+    options = ("--level", "quick", "--plan", "--no-audit", "--output", "jsonl")
+    output = fleet.run("validate", "-i", fleet.inventory, *options)
+    assert "validation.planned" in output.text, output.text
+    line = next(line for line in output.text.splitlines() if "validation.planned" in line)
+    plan = max(json.loads(line)["clusters"], key=lambda plan: len(plan["depends_on"]))
+    messaging = [f"--messaging={','.join(plan['messaging'])}"] if plan["messaging"] else []
+    names = [drill["name"] for drill in plan["drills"] if not drill["inapplicable"]]
+    return {
+        name: [*messaging, "-e", json.dumps(dict(suite_drill(name).suite.variables))]
+        for name in names
+    }
+
+
+def run_drill(cluster, application, words, delays, kept: Path) -> tuple[Counter, float]:
+    """Run and print one drill. Return its counts, and the duration of its workload."""
+    fleet = cluster.fleet
+    (fleet.runs / "latest").unlink(missing_ok=True)
+    with application.during_drill(WORKLOAD, delays) as finished:
+        # With --runs, the fleet does not repeat an inconclusive drill.
+        output = fleet.run("drill", *words, "-i", fleet.inventory, "--runs", "runs", timeout=400)
+        kept.with_suffix(".log").write_text(output.text)
+        shutil.copytree(fleet.runs / "latest", kept)
+    journal = read_journal(kept)
+    result = attempt_result(journal, Attempt(kept.name))
+    first, last = workload_period(journal)
+    outcome = str(result.outcome) if last or result.outcome == "failed" else "refused"
+    within = jobs_within(journal, finished)
+    attributed = sum(change.by_client for change in judge(journal).features[StateChanges].changes)
+    print(
+        f"{kept.name:32} {outcome:12} {result.seconds:3.0f} s, {len(within)} of {len(finished)} jobs "
+        f"in the drill, {attributed} deletions attributed  {result.reason}",
+        flush=True,
+    )
+    counts = {"jobs": len(finished), "in a drill": len(within), "attributed": attributed}
+    return Counter({outcome: 1, **counts}), last - first
+
+
+def drill_one_cluster(name: str, count: int, seed: int, directory: Path) -> None:
+    """Run a product's remaining drills until one fails or is refused, and store their counts."""
+    product, seconds = PRODUCTS[name], {}
+    hardening = cluster_class(name).HARDENING
+    with running(name, product.release, hardening=hardening) as cluster:
+        suite = [*quick_suite(cluster).items()]
+        with cluster.busy_application() as application:
+            for number in range(len(results_of(name, directory)), count):
+                drill, options = suite[(seed + number) % len(suite)]
+                generator = random.Random(f"{seed} {name} {number}")
+                period = seconds.get(drill, product.seconds)
+                delays = [generator.uniform(0, period) for _ in application.jobs]
+                kept = directory / f"{name}-{number:02}-{drill}"
+                kept.with_suffix(".json").write_text("{}")  # an error must not repeat the drill
+                counts, seconds[drill] = run_drill(
+                    cluster, application, [drill, *options], delays, kept
+                )
+                kept.with_suffix(".json").write_text(json.dumps(counts))
+                if counts["failed"] or counts["refused"]:
+                    return
+
+
+def results_of(name: str, directory: Path) -> list[Counter]:
+    return [Counter(json.loads(path.read_text())) for path in directory.glob(f"{name}-*.json")]
+
+
+def drill_product(name: str, count: int, seed: int, directory: Path) -> None:
+    """Use one process for each cluster, because a process reads its SSH configuration only once."""
+    options = [f"{name}={count}", f"--seed={seed}", f"--directory={directory}", "--worker"]
+    failed_setups = 0
+    while (done := len(results_of(name, directory))) < count and failed_setups < 2:
+        with (directory / f"{name}.err").open("a") as errors:
+            code = subprocess.call([sys.executable, "-m", __spec__.name, *options], stderr=errors)
+        if code == -signal.SIGINT:
+            raise KeyboardInterrupt
+        if code:
+            print(f"{name}: error in the set-up or the application, see {errors.name}", flush=True)
+        failed_setups += len(results_of(name, directory)) == done
+
+
+def run_round(counts: dict[str, int], seed: int, directory: Path) -> None:
+    """Drill two products at a time, of which at most one is heavy."""
+    heavy = [name for name in counts if PRODUCTS[name].is_heavy]
+    light = iter([name for name in counts if name not in heavy])
+
+    def drill_each(names) -> None:
+        for name in names:
+            drill_product(name, counts[name], seed, directory)
+
+    with ThreadPoolExecutor(2) as pool:
+        list(pool.map(drill_each, (chain(heavy, light), light)))
+
+
+def main() -> int:
+    """Run the benchmark. Return 1 if a target is missed."""
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("products", nargs="*", metavar="PRODUCT[=DRILLS]")
+    parser.add_argument(
+        "--seed", type=int, default=0, help="selects the first drill and the jobs' times"
+    )
+    default = JOURNALS / time.strftime("%Y%m%dT%H%M%SZ-false-alarms", time.gmtime())
+    parser.add_argument(
+        "--directory", type=Path, default=default, help="keeps the runs, and resumes from them"
+    )
+    parser.add_argument("--worker", action="store_true", help=argparse.SUPPRESS)
+    options, counts = parser.parse_args(), {}
+    for name, _, count in (word.partition("=") for word in options.products or PRODUCTS):
+        if name not in PRODUCTS:
+            parser.error(f"unknown product {name}: choose from {', '.join(PRODUCTS)}")
+        counts[name] = int(count or PRODUCTS[name].drills)
+    directory, began = options.directory.resolve(), time.monotonic()
+    directory.mkdir(parents=True, exist_ok=True)
+    if options.worker:
+        drill_one_cluster(*counts.popitem(), options.seed, directory)
+        return 0
+    print(f"{sum(counts.values())} drills, whose runs are kept in {directory}", flush=True)
+    run_round(counts, options.seed, directory)
+    rows = {name: sum(results_of(name, directory), Counter()) for name in counts}
+    for name, row in rows.items():
+        row["no result"] = counts[name] - sum(row[outcome] for outcome in OUTCOMES)
+    total = rows["total"] = sum(rows.values(), Counter())
+    print(f"{(time.monotonic() - began) / 60:6.1f} min", *COLUMNS, sep="  ")
+    for name, row in rows.items():
+        print(f"{name:10}", *(f"{row[column]:{len(column)}}" for column in COLUMNS), sep="  ")
+    return int(
+        total["passed"] + min(total["inconclusive"], MAX_INCONCLUSIVE) < sum(counts.values())
+    )
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,6 @@
+# A test rolls the cluster back from outside. No task runs a command, so deletions can be attributed to clients.
+- hosts: "{{ raft_group | default('raft') }}"
+  gather_facts: false
+  drill: {id: await-rollback}
+  tasks:
+    - wait_for: {path: /run/rolled-back, timeout: 240}
