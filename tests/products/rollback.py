@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 
 from raftfleet.journal import read_journal
 from raftfleet.journal.history_events import StateRecorded
-from tests.audit.helpers import rules_of
 from tests.products import DIRECTORY
 from tests.products.one_off_jobs import waiter_for
 
@@ -43,9 +42,8 @@ def assert_rollback_fails(cluster: ProductCluster) -> None:
     findings = [(finding["check"], finding["severity"]) for finding in summary["findings"]]
     assert ("user-data-survives", "violation") in findings
     assert any(replaced.name in text for text in summary["drills"][0]["state"]["lost"])
-    if "state_log" in rules_of(cluster.SYSTEM).facts:
-        evidence = read_journal(cluster.fleet.runs / "latest").of(StateRecorded)[-1].evidence
-        assert evidence.replicas, "the drill was strict, and did not try to attribute the loss"
+    evidence = read_journal(cluster.fleet.runs / "latest").of(StateRecorded)[-1].evidence
+    assert evidence.replicas, "the drill was strict, and did not try to attribute the loss"
 
 
 def _drill_with_rollback(cluster: ProductCluster) -> Output:

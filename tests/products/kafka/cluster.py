@@ -137,7 +137,10 @@ class Cluster(ProductCluster):
     def write_user_data(self) -> None:
         create_topics(self.config, {USER_TOPIC: ([1, 2, 3], {})})
         send(self.config, [USER_TOPIC], *_INVOICES)
-        consumer = Consumer(self.config | {"group.id": "billing", "session.timeout.ms": 45000})
+        self._commit_offset("billing")
+
+    def _commit_offset(self, group: str) -> None:
+        consumer = Consumer(self.config | {"group.id": group, "session.timeout.ms": 45000})
 
         def commit() -> bool:
             with suppress(KafkaException):  # the group's coordinator can still be starting
@@ -211,7 +214,7 @@ class Cluster(ProductCluster):
                     delete_topic(config, topic)
 
     def one_off_jobs(self) -> list[Job]:
-        """A topic is deleted, and so are all records of another topic."""
+        """A topic and a consumer group are deleted, and so are all records of another topic."""
         config = self.config
 
         def create(topic: str, _: str) -> None:
@@ -231,8 +234,16 @@ class Cluster(ProductCluster):
             for future in admin.delete_records(ends, request_timeout=10).values():
                 future.result()
 
+        def delete_group(_: str) -> None:
+            admin = AdminClient(config)
+            error = admin.delete_consumer_groups(["backfill"], request_timeout=10)[
+                "backfill"
+            ].exception()
+            assert not error or error.args[0].code() == KafkaError.GROUP_ID_NOT_FOUND, error
+
         return [
             Job("preview", partial(create, "preview"), partial(delete, "preview")),
+            Job("backfill", lambda _: self._commit_offset("backfill"), delete_group),
             Job(
                 "outbox",
                 partial(create, "outbox"),

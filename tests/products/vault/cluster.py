@@ -272,7 +272,7 @@ class Cluster(ProductCluster):
             self.api(path, method="DELETE")
 
     def one_off_jobs(self) -> list[Job]:
-        """A preview environment's secrets engine and policy are deleted."""
+        """A preview environment's secrets engine and policy are deleted, and an engine is moved."""
 
         def job(parent: str, name: str, body: object, **options: bool) -> Job:
             def create(host: str) -> None:
@@ -286,10 +286,22 @@ class Cluster(ProductCluster):
                 **options,
             )
 
+        def move(host: str) -> None:
+            if self._has_mount("clients", host):
+                self.api("sys/remount", {"from": "clients", "to": "accounts"}, host)
+                eventually(lambda: self._has_mount("accounts", host), 5)
+
+        source, target = (
+            job("sys/mounts", name, {"type": "kv"}) for name in ("clients", "accounts")
+        )
         return [
             job("sys/mounts", "preview", {"type": "kv"}),
             job("sys/policies/acl", "builder", _POLICY, declared=True),
+            Job("clients", lambda host: (target.run(host), source.prepare(host)), move, target.run),
         ]
+
+    def _has_mount(self, name: str, host: str) -> bool:
+        return f"{name}/" in self.api("sys/mounts", host=host)["data"]
 
     def back_up(self) -> None:
         self._backup_host = self.leader()
