@@ -30,6 +30,8 @@ def assert_rollback_fails(cluster: ProductCluster) -> None:
     """Let a rollback remove the object that the first job would delete. The other jobs run as usual."""
     with suppress(_SpoiledError), cluster.busy_application() as application:
         replaced, *others = application.jobs
+        for job in others:  # they can run after the rollback
+            application.retry(job.prepare)
         cluster.back_up()
         application.retry(replaced.prepare)
         with replace(application, jobs=others).during_drill(_FIRST_STATE):
