@@ -84,7 +84,7 @@ def test_drills_keep_other_objects_in_their_database(cluster: Cluster) -> None:
     cluster.sql(
         "n1", "CREATE SQL SECURITY INVOKER VIEW raftfleet.raftfleet AS SELECT '' name, '' value"
     )
-    assert "is a view" in cluster.drill("a-remove").text
+    assert "is a view" in cluster.drill("a-remove").unwrapped
     cluster.sql("n1", "DROP VIEW raftfleet.raftfleet")
     output = cluster.drill("a-remove")
     assert "verdict:" in output.text, output.text
