@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     from tests.products.cluster import ProductCluster
 
 _FIRST_STATE = "history.state"
-_TIMEOUTS = "raft_state_timeout=8 raft_wait_timeout=20"
 
 
 class _SpoiledError(Exception):
@@ -50,9 +49,11 @@ def assert_rollback_fails(cluster: ProductCluster) -> None:
 
 def _drill_with_rollback(cluster: ProductCluster) -> Output:
     wait, ended = waiter_for(cluster.hosts, _FIRST_STATE), Event()
-    playbook = str(DIRECTORY / "files/await_rollback.yml")
+    playbook = DIRECTORY / "files/await_rollback.yml"
+    options = ("-i", cluster.fleet.inventory, "--no-audit", "-e", "raft_state_timeout=8")
     with ThreadPoolExecutor(1) as pool:
-        drill = pool.submit(cluster.drill, playbook, "--no-audit", "-e", _TIMEOUTS)
+        # A broker's drill waits minutes for its own topic, which the rollback has removed too.
+        drill = pool.submit(cluster.fleet.run, "drill", playbook, *options, timeout=600)
         drill.add_done_callback(lambda _: ended.set())
         try:
             if wait(ended):
