@@ -37,6 +37,7 @@ class FinalState(Record, frozen=True):
         leaves_down: Whether the last drill leaves its nodes stopped on purpose.
         is_uncertain: Whether further faults can be active, because an undo failed or the journal
             is incomplete.
+        all_down: Whether every node is known to be down.
     """
 
     cluster: str
@@ -48,6 +49,13 @@ class FinalState(Record, frozen=True):
     removed: tuple[str, ...]
     leaves_down: bool
     is_uncertain: bool
+    all_down: bool
+
+    @property
+    def is_left_down(self) -> bool:
+        """Whether the drill has stopped the whole cluster on purpose, and left no other fault."""
+        has_others = self.faults or self.removed or self.is_uncertain
+        return self.leaves_down and self.all_down and bool(self.stopped) and not has_others
 
 
 def final_state(journal: Journal) -> FinalState:
@@ -79,6 +87,7 @@ def final_state(journal: Journal) -> FinalState:
         faults=tuple(state.faults.values()),
         stopped=tuple(node for node in state.stopped_by_us if node not in state.live(now)),
         removed=state.removed,
+        all_down=len(state.nodes_in_state(ProcessState.DOWN)) == len(state.nodes),
         leaves_down=any(drill.leaves == "down" for drill in drills),
         is_uncertain=is_incomplete or any(Cause.UNDO_UNCONFIRMED in end.causes for end in ends),
     )

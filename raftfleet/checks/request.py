@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.drill_names import listed_name
 from raftfleet.errors import ExitCode
 from raftfleet.journal import events as ev
 from raftfleet.record import Record
@@ -67,7 +68,7 @@ def request_findings(
     is_interrupted = any(e.exit_code == ExitCode.INTERRUPTED for e in journal.of(ev.RunAborted))
     hint = next(hints, "fix the cause, and " * (not is_interrupted) + "repeat the command")
     if not_run:
-        names = ", ".join(dict.fromkeys(each.drill for each in not_run))
+        names = ", ".join(dict.fromkeys(listed_name(each.drill) for each in not_run))
         yield Finding(REQUEST, Severity.GAP, f"{names} did not run: {not_run[0].reason}", hint=hint)
     elif journal.spans and drills_complete and (error := _error(journal)):
         yield Finding(REQUEST, Severity.GAP, f"the run did not complete: {error}", hint=hint)

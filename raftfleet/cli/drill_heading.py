@@ -6,30 +6,47 @@ from typing import TYPE_CHECKING
 
 from raftfleet.drill_names import listed_name
 from raftfleet.journal.dynamic_groups import some_of
+from raftfleet.journal.events import ClusterDescribed, DrillsRequested
 from raftfleet.project.playbook_kinds import drill_ids
-from raftfleet.project.shipped_drills import risk_of
+from raftfleet.project.shipped_drills import accepted_names, playbook_of, risk_of
 from raftfleet.report.text import WIDTH, labelled, one_line, wrapped
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
+    from raftfleet.journal import Journal
     from raftfleet.playbook import Playbook
     from raftfleet.project.fleet import Fleet
     from raftfleet.project.shipped_drills import Step
     from raftfleet.report import Terminal
 
-__all__ = ["run_title", "show_heading"]
+__all__ = ["run_title", "show_heading", "show_recorded_heading"]
 
 
 def run_title(fleet: Fleet, prepared: Sequence[tuple[Step, Playbook]]) -> str:
     """Return text such as "crash on cluster payments (etcd; n1, n2, n3)"."""
     drills = drill_ids([playbook for _, playbook in prepared]) or [prepared[0][0].path.stem]
+    name = fleet.cluster.name if fleet.cluster else fleet.system.name
+    return _title(drills, name, fleet.system.name, [node.name for node in fleet.nodes])
+
+
+def _title(drills: Sequence[str], cluster: str, product: str, nodes: Sequence[str]) -> str:
     what = f"{len(drills)} drills" if drills[1:] else listed_name(drills[0])
-    product = fleet.system.name
-    name = fleet.cluster.name if fleet.cluster else product
-    nodes = some_of([node.name for node in fleet.nodes], 5)
-    return f"{what} on cluster {name} ({nodes if name == product else f'{product}; {nodes}'})"
+    details = "; ".join(filter(None, [product * (product != cluster), some_of(nodes, 5)]))
+    return f"{what} on cluster {cluster}" + (details and f" ({details})")
+
+
+def show_recorded_heading(out: Terminal, journal: Journal) -> None:
+    """Print the heading of a stored run of bundled drills."""
+    request, cluster = (
+        journal.of(DrillsRequested)[0],
+        next(iter(journal.of(ClusterDescribed)), None),
+    )
+    nodes = [node.name for node in cluster.nodes] if cluster else []
+    title = _title(request.drills, request.cluster, cluster.system if cluster else "", nodes)
+    known = accepted_names()
+    show_heading(out, title, [playbook_of(drill) for drill in request.drills if drill in known])
 
 
 def show_heading(out: Terminal, title: str, playbooks: Sequence[Path]) -> None:

@@ -16,6 +16,8 @@ from .output import output_options
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from raftfleet.checks import Judgement
+    from raftfleet.journal import Journal
     from raftfleet.report import Terminal
 
     from .output import OutputOptions
@@ -87,7 +89,7 @@ def _replay(folder: Path, runs: Path, output: OutputOptions, verbose: int) -> No
     """Print a run as it was printed at the time, and write its reports again."""
     from raftfleet.checks import judge
     from raftfleet.journal import read_journal
-    from raftfleet.journal.events import RunEnded
+    from raftfleet.journal.events import DrillsRequested, RunEnded
     from raftfleet.report import show_end
     from raftfleet.results.exports import write_index, write_junit, write_report
 
@@ -104,11 +106,29 @@ def _replay(folder: Path, runs: Path, output: OutputOptions, verbose: int) -> No
             output.lines(event)
         ended = journal.of(RunEnded)
         output.lines.finish(ended[-1].exit_code if ended else ExitCode.INCONCLUSIVE)
+    elif not (verbose or output.quiet) and any(r.timed_events for r in journal.of(DrillsRequested)):
+        replay_drills(judgement, journal, folder, output.terminal())
     else:
         with output.console(verbose) as console:
             for event in journal.events:
                 console(event)
         show_end(judgement, journal, folder, output.terminal(), verbose=verbose)
+
+
+def replay_drills(judgement: Judgement, journal: Journal, folder: Path, terminal: Terminal) -> None:
+    """Print the heading, the timed events and the verdict of a stored run of bundled drills."""
+    from raftfleet.journal.events import RunStarted
+    from raftfleet.report import show_end
+    from raftfleet.report.drill_console import DrillConsole
+
+    from .drill_heading import show_recorded_heading
+
+    show_recorded_heading(terminal, journal)
+    for started in journal.of(RunStarted)[:1]:  # a damaged journal can have none
+        with DrillConsole(terminal, started, live=False) as console:
+            for event in journal.events:
+                console(event)
+    show_end(judgement, journal, folder, terminal, progress=terminal.printed)
 
 
 def show_details(folder: Path, terminal: Terminal | None = None, *, as_markdown: bool) -> int:

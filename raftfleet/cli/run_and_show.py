@@ -140,7 +140,7 @@ def _live_console(
     console: DrillConsole | LiveConsole
     if has_heading and not verbose and all(bundled):
         console = DrillConsole(terminal, session.recorder.journal().of(RunStarted)[0])
-        session.leaves_ending_to_verdict = True
+        session.shows_timed_events = True
     else:
         console, terminal.printed = output.console(verbose, nodes=True), 0
     with console:

@@ -43,15 +43,16 @@ class DrillConsole:
 
     An interactive terminal also shows the nodes' states and the current wait, and summarises a long
     sequence of expected events. Other output receives every event, and a line for each long wait.
+    So does a terminal without ``live``, for a stored run.
     """
 
-    def __init__(self, terminal: Terminal, started: ev.RunStarted) -> None:
+    def __init__(self, terminal: Terminal, started: ev.RunStarted, *, live: bool = True) -> None:
         self.terminal = terminal
         self._argv = started.argv
         self._origin = self._now = started.t - (started.startup or 0.0)
         self._state = ClusterState()
         self._cluster = ClusterLines(terminal, line=self._event)
-        self._nodes = LiveNodes(terminal, self._origin) if terminal.live else None
+        self._nodes = LiveNodes(terminal, self._origin) if live and terminal.live else None
         self._waits = OpenWaits()
         self._reported: set[object] = set()
         self._tasks: dict[int, ev.TaskStarted] = {}
@@ -186,7 +187,11 @@ class DrillConsole:
         self._waits(event)
         is_early = 0 < self._lines < _FIRST_LINES
         wait, patience = self._waits.latest, _BRIEF_WAIT if is_early else _LONG_WAIT
-        if wait and wait.t + patience <= self._now and self._is_new(wait):
+        if (
+            wait
+            and patience <= self._now - wait.t < wait.timeout - _BRIEF_WAIT
+            and self._is_new(wait)
+        ):
             self._event(
                 f"waiting for {wait.what} (at most {self._waits.left(self._now):.0f} s more)"
             )

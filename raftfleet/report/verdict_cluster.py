@@ -37,14 +37,17 @@ def cluster_rows(
         return []
     state = final_state(journal)
     health, verdict = _health(state, judgement)
-    if remaining := _remaining_faults(state):
-        argv = next((event.argv for event in journal.of(RunStarted)), ())
-        faults, verdict = runnable(remaining, argv), Verdict.worst([verdict, Verdict.INCONCLUSIVE])
+    if state.is_left_down:
+        health = f"{state.cluster or 'the cluster'} is DOWN as planned"
+        faults, verdict = "`raftfleet up` starts it", Verdict.INCONCLUSIVE
+    elif faults := _remaining_faults(state):
+        verdict = Verdict.worst([verdict, Verdict.INCONCLUSIVE])
     else:
         faults = (
             "no fault is active" if state.has_injected or in_series else "no fault was injected"
         )
-    text = one_line(f"{health}; {faults}")
+    argv = next((event.argv for event in journal.of(RunStarted)), ())
+    text = one_line(f"{health}; {runnable(faults, argv)}")
     return [ResultRow(CLUSTER, text, verdict, brief=text)]
 
 
@@ -68,9 +71,10 @@ def _remaining_faults(state: FinalState) -> str:
     """Describe the faults that can still be active and the way to end them, or return ""."""
     faults = [describe_fault(fault.kind, ", ".join(fault.targets)) for fault in state.faults]
     faults += [f"removal of {node}" for node in state.removed]
-    if state.stopped and state.leaves_down and not (faults or state.is_uncertain):
-        return "this drill leaves nodes stopped until you run `raftfleet up`"
     faults += [f"stop of {', '.join(state.stopped)}"] if state.stopped else []
     if faults:
-        return f"the {' and the '.join(faults)} can STILL BE ACTIVE: run `raftfleet heal`"
+        command = "`raftfleet heal`" + " and `raftfleet up`" * bool(
+            state.leaves_down and state.stopped
+        )
+        return f"the {' and the '.join(faults)} can STILL BE ACTIVE: run {command}"
     return "a fault can STILL BE ACTIVE: run `raftfleet heal`" if state.is_uncertain else ""

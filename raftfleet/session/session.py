@@ -143,8 +143,8 @@ class Session:
         self._playbook_folders: set[Path] = set()
         self._playing: tuple[Step, Playbook] | None = None
         self._upgrades = False
-        self.leaves_ending_to_verdict = False
-        """Whether only the verdict reports an interruption, or the refusal of the first drill."""
+        self.shows_timed_events = False
+        """Whether a `DrillConsole` shows the run. Its verdict reports an interruption or a refusal."""
         self.has_unprinted_error = False
         self._owes_results = False
         self._loaded_drills: tuple[str, ...] = ()
@@ -313,7 +313,11 @@ class Session:
         self._loaded_drills = ()
         if drills:
             cluster = self.fleet.cluster.name if self.fleet.cluster else ""
-            self.recorder.record(DrillsRequested(drills=drills, cluster=cluster))
+            self.recorder.record(
+                DrillsRequested(
+                    drills=drills, cluster=cluster, timed_events=self.shows_timed_events
+                )
+            )
             self._owes_results = True
 
     def _play_in_order(
@@ -353,14 +357,14 @@ class Session:
 
     def verdict_explains(self, error: RaftfleetError) -> bool:
         """Return whether an error refused the first drill, and is left to the verdict's screen."""
-        if not (self.leaves_ending_to_verdict and isinstance(error, TaskError)):
+        if not (self.shows_timed_events and isinstance(error, TaskError)):
             return False
         journal = self.recorder.journal()
         return bool(journal.of(DrillsRequested)) and not journal.of(DrillStarted)
 
     def _report(self, error: RaftfleetError) -> ExitCode:
         if isinstance(error, InterruptedRun):
-            if not self.leaves_ending_to_verdict:
+            if not self.shows_timed_events:
                 say(f"interrupted: {error.message}")
         else:
             self.has_unprinted_error = self.verdict_explains(error)

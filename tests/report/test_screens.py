@@ -10,7 +10,6 @@ import lzma
 import os
 from functools import cache
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 from msgspec.structs import replace
@@ -18,14 +17,13 @@ from msgspec.structs import replace
 from raftfleet.analysis.final_state import final_state
 from raftfleet.checks import judge
 from raftfleet.claims import Holds, Unknown
-from raftfleet.cli.drill_heading import run_title, show_heading
+from raftfleet.cli.report import replay_drills
 from raftfleet.journal import Journal
 from raftfleet.journal import events as ev
 from raftfleet.journal.reader import parse_journal
 from raftfleet.messages import say
-from raftfleet.project.shipped_drills import Step, playbook_of
 from raftfleet.reasons import Cause
-from raftfleet.report import Terminal, show_end
+from raftfleet.report import Terminal
 from raftfleet.report.drill_console import DrillConsole
 
 SCREENS = Path(__file__).with_name("screens")
@@ -52,24 +50,9 @@ def recorded(name: str) -> Journal:
     return parse_journal(lzma.decompress(path.read_bytes()), path)
 
 
-def replay(journal: Journal, terminal: Terminal) -> None:
-    (request,), cluster = journal.of(ev.DrillsRequested), journal.of(ev.ClusterDescribed)[0]
-    fleet = SimpleNamespace(
-        system=SimpleNamespace(name=cluster.system),
-        cluster=SimpleNamespace(name=request.cluster),
-        nodes=cluster.nodes,
-    )
-    path = playbook_of(request.drills[0])
-    show_heading(terminal, run_title(fleet, [(Step(path), SimpleNamespace(plays=()))]), [path])
-    with DrillConsole(terminal, journal.events[0]) as console:
-        for event in journal.events:
-            console(event)
-    report = Path("runs", journal.run)
-    show_end(judge(journal), journal, report, terminal, progress=terminal.printed)
-
-
 def screen_of(journal: Journal) -> str:
-    replay(journal, Terminal(paper := io.StringIO(), colour=False))
+    terminal = Terminal(paper := io.StringIO(), colour=False)
+    replay_drills(judge(journal), journal, Path("runs", journal.run), terminal)
     return paper.getvalue()
 
 
@@ -125,7 +108,10 @@ def test_a_message_on_standard_error_erases_the_live_display(
 
 
 def test_a_terminal_shows_waits_only_while_they_last(paper: io.StringIO) -> None:
-    replay(recorded("etcd-pass"), terminal := InteractiveTerminal(paper))
+    events = recorded("etcd-pass").events
+    with DrillConsole(terminal := InteractiveTerminal(paper), events[0]) as console:
+        for event in events:
+            console(event)
     assert any("at most 60 s more: waiting for failover" in line for line in terminal.displayed)
     assert "waiting" not in paper.getvalue()
 

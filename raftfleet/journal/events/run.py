@@ -43,10 +43,14 @@ class RunStarted(Event, frozen=True, kw_only=True, tag="run.started"):
 
 
 class DrillsRequested(Event, frozen=True, kw_only=True, tag="run.requested"):
-    """The run is to carry out these drills in order, on the cluster with this name."""
+    """The run is to carry out these drills in order, on the cluster with this name.
+
+    ``timed_events`` is true if the terminal shows timed events instead of tasks.
+    """
 
     drills: tuple[str, ...]
     cluster: str = ""
+    timed_events: bool = False
 
 
 class RunAborted(Event, frozen=True, kw_only=True, tag="run.aborted"):
