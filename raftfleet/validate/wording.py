@@ -261,9 +261,9 @@ def scope(cluster: ClusterResult) -> str:
     """
     attempts = [drill.final for drill in cluster.drills if drill.final]
     endpoints = dict.fromkeys(name for attempt in attempts for name in attempt.endpoints)
-    return (
-        f"measured {scope_text(Scope(tuple(endpoints), _messaging(cluster)))}" if attempts else ""
-    )
+    standard = next(filter(None, (attempt.standard_client for attempt in attempts)), "")
+    clients = Scope(tuple(endpoints), _messaging(cluster), standard=standard)
+    return f"measured {scope_text(clients)}" if attempts else ""
 
 
 def not_faulted(cluster: ClusterResult) -> str:
