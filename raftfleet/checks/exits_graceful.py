@@ -18,6 +18,7 @@ from raftfleet.analysis.limits import meets
 from raftfleet.analysis.spans import longest_of
 from raftfleet.journal.values import Interval
 
+from .delayed_stops import delay_warnings
 from .finding import Check, Examines, Finding, Severity
 from .missing_evidence import HINT_RERUN
 
@@ -66,6 +67,7 @@ def _was_shut_down(process: NodeProcess) -> bool:
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
+    yield from delay_warnings(window, "exits-graceful", "stop")
     unseen, limited = _unseen(window), "exit" in window.drill.stated
     for process in unseen:
         text = f"it is unknown how {process.node} exited: its host was unreachable when the node was being stopped"

@@ -14,6 +14,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.values import describe_group, reaction_of
 from raftfleet.reasons import Cause
 
+from .delayed_stops import delay_warnings
 from .finding import Check, Examines, Finding, Severity
 from .missing_evidence import HINT_GAP
 
@@ -30,6 +31,7 @@ _MAINTENANCE = "maintenance-completes"
 
 
 def _judge_switchovers(window: DrillFacts) -> Iterator[Finding]:
+    yield from delay_warnings(window, _SWITCHOVER, SWITCHOVER)
     for operation in window.operations_of(SWITCHOVER):
         node = operation.node
         if operation.problem:

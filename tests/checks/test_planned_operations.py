@@ -53,6 +53,22 @@ def test_a_switchover_is_an_intended_leader_change_that_is_timed_from_its_reques
     assert "switchover n1" in [mark.label for lane in lanes for mark in lane.marks]
 
 
+@pytest.mark.parametrize("identified", [True, False])
+def test_a_switchover_that_was_blocked_does_not_pass_silently(identified: bool) -> None:
+    story = requested("switchover").let(0.5)
+    story.record(
+        ev.StopDelayed(
+            node="n1",
+            operation="switchover",
+            waited=6,
+            causes=("a consumer",),
+            identified=identified,
+        )
+    )
+    journal = ended(story.elect("n2", term=2)).end().journal()
+    assert ("switchover-completes" in checks(journal, Severity.WARNING)) is identified
+
+
 def test_a_second_leader_change_is_not_explained_by_the_switchover() -> None:
     story = ended(requested("switchover", "n1", "leader-moves").let(0.5).elect("n2", term=2))
     assert checks(story.elect("n3", term=3).end().journal()) == ["leader-moves"]

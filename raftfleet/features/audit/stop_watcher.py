@@ -109,7 +109,13 @@ class StopWatcher(Participant):
         if causes and not operation.ended.is_set():
             operation.reported.update(causes)
             self._recorder.record(
-                ev.StopDelayed(node=node, operation=operation.kind, waited=waited, causes=causes)
+                ev.StopDelayed(
+                    node=node,
+                    operation=operation.kind,
+                    waited=waited,
+                    causes=causes,
+                    identified=bool(diagnosis.causes),
+                )
             )
         if operation.has_successor and not operation.unconfirmed:
             operation.ended.set()

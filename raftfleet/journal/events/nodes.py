@@ -187,12 +187,14 @@ class StopDelayed(Event, frozen=True, kw_only=True, tag="node.stop_delayed"):
     """A node's "stop", "switchover" or "demotion" is unfinished after ``waited`` seconds.
 
     Each of ``causes`` describes what the node is waiting for, and how the user can release it.
+    Unless they are ``identified``, they are only candidates.
     """
 
     node: str
     operation: str
     waited: float
     causes: tuple[str, ...]
+    identified: bool = True
 
     @property
     def text(self) -> str:
