@@ -239,7 +239,7 @@ def drills() -> Iterator[str]:
         declaration = parse_declaration(play["drill"], None)
         yield f"## {name}"
         if name != path.stem:
-            yield f'<a id="{path.stem}"></a>Results, metrics and the history use its id, `{path.stem}`. Commands and settings accept both names.'
+            yield f'<a id="{path.stem}"></a>Metric labels, JSON and JUnit use its id, `{path.stem}`. Commands and settings accept both names.'
         yield from prose(re.sub(r"^  -e \S.*?  +.+(\n    +.+)*", "", header, flags=re.MULTILINE))
         if rows := list(_drill_variables(name, header, play.get("vars", {}))):
             yield table(("variable", "default", "example", "description"), rows)
