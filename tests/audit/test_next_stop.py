@@ -179,6 +179,7 @@ UNIT = "TimeoutStopUSec=1min 30s\nKillSignal=15\nKillMode=mixed\nSendSIGKILL=yes
 SLOW_SAVE = {"info": {"rdb_last_bgsave_time_sec": "100"}, "live": {"save": "60 1"}}
 CLIENTS = {"varz": {"connections": 500}, "config": {"lame_duck_duration": "5m"}}
 WATCHED = {
+    "version": "3.6.17",
     "exposition": "etcd_debugging_mvcc_watch_stream_total 3",
     "next_settings": {"election-timeout": "1000"},
 }
@@ -199,6 +200,7 @@ WATCHED = {
         ("nats", "", CLIENTS, None),
         ("etcd", "TimeoutStopUSec=5s", WATCHED, "TimeoutStopSec"),
         ("etcd", "", WATCHED, None),
+        ("etcd", "TimeoutStopUSec=5s", WATCHED | {"version": "3.4.23"}, None),
     ],
 )
 def test_a_unit_has_to_let_the_shutdown_finish(system, unit, facts, setting) -> None:

@@ -130,7 +130,7 @@ facts:
   state_log: {function: etcd.replicated_log}
 
   # --- the next stop ---------------------------------------------------------------------------------------------------
-  stop_duration: {function: etcd.stop_duration}
+  stop_duration: {applies: "version is not match('v?3[.][0-4][.]')", function: etcd.stop_duration}
   stop_waits: Stop.client_waits(stopping_node, ports.client)
   stop_sequence: >-
     'a member waits for open requests and streams, for the transfer of its leadership, and for a running defragmentation or
