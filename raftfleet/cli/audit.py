@@ -177,9 +177,7 @@ def _show_plan(
 def _needs_discovery(shared: SharedOptions, hosts: Sequence[str], options: RunOptions) -> bool:
     """Return whether the clusters have to be discovered, and drop an inventory that does not apply."""
     from raftfleet.project.fleet import offline_fleet
-    from raftfleet.project.raftfleet_toml import discovered_inventory
 
-    options.inventories = options.inventories or discovered_inventory()
     if hosts and not shared.inventories:
         options.inventories = ()  # also ignore the default inventory from ansible.cfg
     elif not options.inventories:

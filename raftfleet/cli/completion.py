@@ -57,12 +57,12 @@ def host_names(context: click.Context, _: click.Parameter, typed: str) -> list[s
     """Return shell completions for the last item in a comma-separated list of hosts and groups."""
     from raftfleet.inventory import load_inventory
     from raftfleet.project.ansible_cfg import ansible_settings
-    from raftfleet.project.raftfleet_toml import default_inventories, discovered_inventory
+    from raftfleet.project.raftfleet_toml import default_inventories
 
     before, comma, last = typed.rpartition(",")
     with suppress(RaftfleetError, OSError):  # the command itself reports an invalid file
         paths = context.params.get("inventories") or default_inventories(ansible_settings())
-        inventory = load_inventory(paths or discovered_inventory())
+        inventory = load_inventory(paths)
         return [
             before + comma + name
             for name in _with_prefix([*inventory.hosts, *inventory.groups], last)

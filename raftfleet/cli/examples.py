@@ -10,7 +10,7 @@ EXAMPLES: Final = {
     "": {
         "demo etcd": "Try drills in a sandbox",
         "init n1 n2 n3": "Discover your cluster",
-        "drill crash --plan": "Preview a first drill on it",
+        "drill crash --plan -i hosts.yml": "Preview a first drill on it",
     },
     "audit": {
         "n1 n2 n3": "Audit the clusters on three hosts",

@@ -201,8 +201,6 @@ def _show_next_steps(
     raftfleet command ``first`` with `--plan`.
     """
     from raftfleet.cluster.inspection.sudoers import sudoers_text
-    from raftfleet.project.ansible_cfg import ansible_settings
-    from raftfleet.project.raftfleet_toml import default_inventories, discovered_inventory
     from raftfleet.suggestions import program
 
     if secrets:
@@ -218,10 +216,8 @@ def _show_next_steps(
         privilege.hint for privilege in attached.missing if privilege.use == "read"
     ):
         click.echo(f"the nodes' logs cannot be read yet: {hint}")
-    defaults = default_inventories(ansible_settings()) or discovered_inventory()
-    is_default = defaults == (path,) and attached.options == f"-i {path}"
-    words = [*[attached.options] * (not is_default), *map(shlex.quote, password_arguments())]
-    click.echo(" ".join(["next:", program(), first, "--plan", *words]))
+    words = " ".join([attached.options, *map(shlex.quote, password_arguments())])
+    click.echo(f"next: {program()} {first} --plan {words}")
 
 
 def _show_endpoints(cluster: FoundCluster, *, written: bool, indent: str = "") -> None:

@@ -87,7 +87,8 @@ def command(
     if sum((listed, graph, name is not None, clusters)) != 1:
         raise UsageError("specify exactly one of --list, --graph, --clusters or --host NAME")
     ansible = ansible_settings()
-    inventories = need_inventory(inventories or default_inventories(ansible))
+    inventories = inventories or default_inventories(ansible)
+    need_inventory(inventories)
     passwords = given_passwords(ansible)
     inventory = load_inventory(inventories, playbook_dir=playbook_dir, merge=ansible.merge)
     variables = extra_variables(extra_vars, merge=ansible.merge)

@@ -132,13 +132,12 @@ _SHARED = (
 )
 
 
-def need_inventory(inventories: Sequence[Path]) -> tuple[Path, ...]:
-    """Return the inventories, or else the hosts.yml from `init`. Raise `UsageError` without any."""
-    from raftfleet.project.raftfleet_toml import discovered_inventory
-
-    if paths := tuple(inventories) or discovered_inventory():
-        return paths
-    raise UsageError("no inventory was given", hint="pass -i FILE, or a host list: -i HOST,HOST,")
+def need_inventory(inventories: Sequence[Path]) -> None:
+    """Raise `UsageError` if no inventory was given."""
+    if not inventories:
+        raise UsageError(
+            "no inventory was given", hint="pass -i FILE, or a host list: -i HOST,HOST,"
+        )
 
 
 class SharedOptions(Record, frozen=True, kw_only=True):
@@ -172,9 +171,8 @@ class SharedOptions(Record, frozen=True, kw_only=True):
         from raftfleet.session import RunOptions
 
         ansible = ansible_settings()
-        inventories = self.inventories
         if not localhost:
-            inventories = need_inventory(inventories or default_inventories(ansible))
+            need_inventory(self.inventories or default_inventories(ansible))
         source = click.get_current_context().get_parameter_source("runs")
         if source is not ParameterSource.DEFAULT:
             more.setdefault("keep", True)
@@ -183,7 +181,7 @@ class SharedOptions(Record, frozen=True, kw_only=True):
         passwords = given_passwords(ansible)  # before `-e @FILE` is read
         return RunOptions(
             name=name,
-            inventories=inventories,
+            inventories=self.inventories,
             cluster=self.cluster,
             runs=self.runs,
             extra_vars=extra_variables(self.extra_vars, merge=ansible.merge),

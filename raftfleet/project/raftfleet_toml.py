@@ -26,14 +26,7 @@ if TYPE_CHECKING:
 
     from .ansible_cfg import AnsibleSettings
 
-__all__ = [
-    "SETTINGS",
-    "ClusterSettings",
-    "Settings",
-    "default_inventories",
-    "discovered_inventory",
-    "project_settings",
-]
+__all__ = ["SETTINGS", "ClusterSettings", "Settings", "default_inventories", "project_settings"]
 
 SETTINGS: Final = "raftfleet.toml"
 _AT: Final = re.compile(r" \(at (?:line (\d+), column (\d+)|end of document)\)$")
@@ -100,20 +93,6 @@ class Settings(Record, frozen=True, kw_only=True):
 def default_inventories(ansible: AnsibleSettings) -> tuple[Path, ...]:
     """Return the inventories to use without `-i`, from raftfleet.toml or else from ansible.cfg."""
     return project_settings(Path()).inventory or ansible.inventories
-
-
-def discovered_inventory() -> tuple[Path, ...]:
-    """Return hosts.yml if `raftfleet init` wrote it, as the last default for `-i`.
-
-    Any other file with that common name can list production hosts, so it is never a default.
-    """
-    path = Path("hosts.yml")
-    try:
-        is_own = path.is_file() and path.stat().st_uid == os.geteuid()
-        heading = path.read_bytes().partition(b"\n")[0] if is_own else b""
-    except OSError:
-        return ()
-    return (path,) if b"discovered by raftfleet init" in heading else ()
 
 
 def project_settings(folder: Path) -> Settings:

@@ -12,7 +12,7 @@ import pytest
 from raftfleet.cli import COMMANDS, root, run
 from raftfleet.cli.examples import EXAMPLES
 from raftfleet.cli.options import shared_options
-from raftfleet.init.inventory_file import _ENVIRONMENT, _HEADING
+from raftfleet.init.inventory_file import _HEADING
 from raftfleet.project.fleet import offline_fleet
 from raftfleet.suggestions import runnable
 
@@ -46,15 +46,13 @@ def test_the_common_options_come_first(capsys: pytest.CaptureFixture[str]) -> No
     assert {"-i", "-e", "--plan", "--list"} <= {*options[:7]}
 
 
-@pytest.mark.parametrize(
-    ("heading", "code"), [(_HEADING, 0), (_ENVIRONMENT, 0), ("all:\n  children:\n", 5)]
-)
-def test_only_an_inventory_from_init_is_the_default(
-    heading: str, code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+def test_an_inventory_from_init_is_no_default_because_it_can_list_production(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    Path("hosts.yml").write_text(heading + GROUP)
-    assert run(["inventory", "--list"]) == run(["audit", "--plan"]) == code
+    Path("hosts.yml").write_text(_HEADING + GROUP)
+    assert run(["inventory", "--list"]) == run(["audit", "--plan"]) == 5
+    assert "no inventory was given" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("words", [[], ["-b"]])
@@ -64,6 +62,6 @@ def test_become_applies_to_the_nodes_and_to_suggested_commands(
     monkeypatch.chdir(tmp_path)
     Path("hosts.yml").write_text(_HEADING + GROUP)
     command = click.command("test")(shared_options(lambda shared: shared.for_session("test")))
-    (node,) = offline_fleet(command.main(words, standalone_mode=False)).nodes
+    (node,) = offline_fleet(command.main([*words, "-i", "hosts.yml"], standalone_mode=False)).nodes
     assert bool(node.variables.get("ansible_become")) is bool(words)
     assert runnable("`raftfleet heal`", words).endswith(" -b`") is bool(words)
