@@ -38,7 +38,7 @@ from .bench_state import running
 
 
 class Product(NamedTuple):
-    """A release without a known defect, and the shortest workload of its drills in seconds."""
+    """A release without a known defect, and the period for jobs until a drill has been timed."""
 
     release: str
     drills: int
@@ -49,14 +49,14 @@ class Product(NamedTuple):
 PRODUCTS = {
     "rabbitmq": Product("4.2.5", 6, 25, is_heavy=True),
     "kafka": Product("4.4.0", 6, 25, is_heavy=True),
-    "galera": Product("10.11", 8, 15, is_heavy=True),
-    "zookeeper": Product("3.9", 9, 12, is_heavy=True),
-    "redis": Product("debian", 8, 12),
-    "vault": Product("2.0", 6, 25),
-    "patroni": Product("4.1", 6, 15),
-    "nats": Product("2.15", 10, 12),  # its known defect needs a power failure
-    "etcd": Product("3.7", 25, 6),
-    "robustmq": Product("simulator", 16, 6),
+    "galera": Product("10.11", 4, 22, is_heavy=True),
+    "zookeeper": Product("3.9", 6, 18, is_heavy=True),
+    "redis": Product("debian", 8, 18),
+    "vault": Product("2.0", 4, 35),
+    "patroni": Product("4.1", 4, 30),
+    "nats": Product("2.15", 8, 15),  # its known defect needs a power failure
+    "etcd": Product("3.7", 30, 6),
+    "robustmq": Product("simulator", 24, 6),
 }
 MAX_INCONCLUSIVE = 2
 OUTCOMES = ("passed", "failed", "refused", "inconclusive")

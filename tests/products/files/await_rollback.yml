@@ -4,3 +4,4 @@
   drill: {id: await-rollback}
   tasks:
     - wait_for: {path: /run/rolled-back, timeout: 240}
+      vars: {ansible_become: false} # restricted sudo does not permit it
