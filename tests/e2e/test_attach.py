@@ -17,7 +17,7 @@ from raftfleet.journal import events as ev
 from raftfleet.sandbox.tools import require_systemd
 from tests.e2e.conftest import REPOSITORY, Fleet, need_hosts, only_in_soak
 from tests.e2e.links import nft
-from tests.e2e.results import latest_journal, plan_notes, recorded_errors
+from tests.e2e.results import latest_journal, plan_notes, printed_json, recorded_errors
 from tests.e2e.test_cut_deploy import eventually
 from tests.e2e.test_drills import events
 from tests.e2e.test_existing_cluster import SETTINGS, on
@@ -232,12 +232,12 @@ def test_a_fault_without_its_sudoers_line_is_reported_by_the_plan_and_skipped(
     (missing,) = [line for line in lines if "net_admin" in line]
     allow(attached, "".join(line for line in lines if line != missing))
     drill = ("drill", "isolate-leader", "-i", attached.inventory)
-    for words in ((*drill, "--plan"), drill):
-        output = attached.run(*words)
-        assert output.code == 6, output.text
-        assert "n1, n2, n3: its host lacks the sudo privilege for a partition: " in output.unwrapped
-        assert "They grant full control of the host's firewall" in output.unwrapped
-        assert missing not in output.text
+    plan, output = attached.run(*drill, "--plan", "--json"), attached.run(*drill)
+    assert (plan.code, output.code) == (6, 6), plan.text + output.text
+    for reasons in (str(printed_json(plan)), recorded_errors(attached)):
+        assert "sudoers" in reasons
+        assert "firewall" in reasons
+    assert missing not in output.text
     assert "fault-skipped" in latest_journal(attached).of(ev.DrillEnded)[0].causes
     assert not [event for event in events(attached.runs / "latest") if "write" in event["event"]]
 

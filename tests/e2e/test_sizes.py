@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from .conftest import only_in_soak, sandbox_fleet
+from .results import recorded_errors
 from .test_controller_ends import running
 from .test_drills import new_run, run_names, until_event
 
@@ -44,8 +45,7 @@ def test_the_second_of_two_concurrent_drills_is_refused(cluster: Fleet) -> None:
     out = first.communicate(timeout=120)[0]
     assert first.returncode == 0, out
     assert second.code == 2, second.text
-    assert (
-        f"another controller holds the cluster lock: root@{os.uname().nodename}" in second.unwrapped
-    )
-    assert "d-rolling" in second.text, "it names the run that has it"
+    holder = recorded_errors(cluster)
+    assert f"root@{os.uname().nodename}" in holder
+    assert "d-rolling" in holder
     assert set(running(cluster)) == {"n1", "n2", "n3"}

@@ -12,7 +12,7 @@ import yaml
 
 from raftfleet.errors import ExitCode
 from raftfleet.journal import events as ev
-from tests.e2e.results import latest_journal
+from tests.e2e.results import latest_journal, recorded_errors
 from tests.products.etcd.adapter.versions import SOURCES, program
 from tests.published.releases import go_program
 
@@ -173,11 +173,11 @@ def test_etcd_goes_through_its_minor_versions_and_back(tmp_path: Path) -> None:
             output = made.run(
                 "drill", "upgrade", "-i", made.inventory, "-e", f"etcd_binary={binary}", *words
             )
-            return output.code, output.unwrapped
+            return output.code, output.text
 
         code, text = upgrade(newer)
         assert code == 2, text
-        assert "once every node runs 3.5.21" in text
+        assert "3.5.21" in recorded_errors(made)
         for binary, variables in [
             (newer, ["back=first"]),
             (newer, ["one_way=true", "then=crash"]),

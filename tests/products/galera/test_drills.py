@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.e2e.operations import maintain
+from tests.e2e.results import recorded_errors
 from tests.e2e.test_planted_defects import ALONE, violated
 
 if TYPE_CHECKING:
@@ -84,7 +85,8 @@ def test_drills_keep_other_objects_in_their_database(cluster: Cluster) -> None:
     cluster.sql(
         "n1", "CREATE SQL SECURITY INVOKER VIEW raftfleet.raftfleet AS SELECT '' name, '' value"
     )
-    assert "is a view" in cluster.drill("a-remove").unwrapped
+    assert cluster.drill("a-remove").code != 0
+    assert "is a view" in recorded_errors(cluster.fleet) + str(cluster.fleet.summary())
     cluster.sql("n1", "DROP VIEW raftfleet.raftfleet")
     output = cluster.drill("a-remove")
     assert "verdict:" in output.text, output.text

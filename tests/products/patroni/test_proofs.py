@@ -8,6 +8,7 @@ import pytest
 
 from raftfleet.journal.events import StopDelayed
 from raftfleet.journal.reader import read_journal
+from tests.e2e.results import recorded_errors
 from tests.products.advice import quoted
 from tests.products.patroni.cluster import (
     CREATE_SLOT,
@@ -30,7 +31,7 @@ WRITE = "INSERT INTO visits DEFAULT VALUES"
 def drill_switchover(cluster: Cluster, candidate: str, *options: str, code: int) -> str:
     output = cluster.drill("switchover", "-e", f"to={cluster.hosts.addresses[candidate]}", *options)
     assert output.code == code, output.text
-    return output.unwrapped
+    return recorded_errors(cluster.fleet) if code == 2 else str(cluster.fleet.summary()["findings"])
 
 
 def check_no_promotion(cluster: Cluster, *replicas: str) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.audit.helpers import findings_of
+from tests.e2e.results import recorded_errors
 from tests.products.advice import quoted
 from tests.products.redis.cluster import (
     CLI,
@@ -219,9 +220,8 @@ def test_sentinels_with_a_copied_id_have_no_quorum(redis: Cluster) -> None:
     (finding,) = audits["redis-sentinel"].findings
     assert (finding.rule, finding.critical) == ("cluster-split", True)
     assert "crash" in audits["redis"].refused_drills
-    assert (
-        findings_of(audits["redis"])["failover-unavailable"].fix in redis.drill("crash").unwrapped
-    )
+    assert redis.drill("crash").code != 0
+    assert findings_of(audits["redis"])["failover-unavailable"].fix in recorded_errors(redis.fleet)
     for host in redis.hosts:
         restart_with(f"/^{quoted(finding.fix, 'sentinel myid')}/d", host)
     redis.settle()
