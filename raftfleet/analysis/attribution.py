@@ -2,8 +2,8 @@
 
 A fault loses data by rolling back or diverging from the replicated log, whereas a client deletes
 through that log. A marker that follows the data in the log rules out a rollback. A replica that no
-fault has affected rules out a defective restart or snapshot, and so does a client's request in a
-server log.
+fault has affected rules out a defective restart or snapshot, and so does the product's own record
+of the deletion.
 """
 
 from __future__ import annotations
@@ -62,6 +62,11 @@ class Attribution:
                 yield "the replicated log does not protect it"
             if log.drops_empty and old and old.count != 0 and not old.durable:
                 yield "the product can remove it together with its last expiring item"
+        if not self._is_recorded(key):  # standbys report neither sequence values nor row counts
+            yield from self._missing_confirmations(key)
+
+    def _missing_confirmations(self, key: Key) -> Iterator[str]:
+        replicas = self._evidence.replicas
         # A node that never had the object cannot show who deleted it.
         holders = self._holders(key) or replicas.keys()
         unaffected = [
@@ -71,7 +76,7 @@ class Attribution:
         ]
         if not any(key in self._lost[node] for node in unaffected):
             yield "no replica that the faults did not affect confirms the deletion"
-        for node, replica in () if self._is_recorded(key) else replicas.items():
+        for node, replica in replicas.items():
             if key not in self._lost[node] and key not in replica.consistent:
                 yield f"{node} does not confirm the deletion"
 

@@ -230,7 +230,12 @@ def test_the_product_s_record_replaces_the_agreement_of_replicas(deleted, genera
     new = replace(old, next=5, generation=generation)
     before = schema(table(), deleted={"shop.orders": 500}, sequences=(old,))
     after = schema(table(0), deleted={"shop.orders": deleted}, sequences=(new,))
-    assert len(losses(before, after, confirming(ORDERS, old.key, nodes=["n1"]))) == lost
+    evidence = confirming(ORDERS, old.key, nodes=["n1"])
+    assert len(losses(before, after, evidence)) == lost
+    # A primary that has restarted without a failover is the only node that reports these values.
+    primary = replace(evidence.replicas["n1"], disturbed=True, restarted=True)
+    evidence = replace(evidence, replicas={**evidence.replicas, "n1": primary})
+    assert len(losses(before, after, evidence)) == lost
 
 
 @pytest.mark.parametrize(
