@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.analysis.cpu_waits import describe_starvation
 from raftfleet.analysis.spans import overlapping, total, within
+from raftfleet.analysis.takeover_stalls import expected_stall
 from raftfleet.journal import events as ev
 from raftfleet.journal.fold import same_process
 
@@ -134,11 +135,21 @@ def silence_hint(window: DrillFacts, node: str, lo: float, hi: float) -> str:
     middle = lo + half
     others = [name for name in window.after.nodes if name != node and not window.away(name, middle)]
     if node not in overlapping(gaps.hosts, middle, middle):
-        if not any(poll.node == node and poll.t >= lo for poll in window.of(ev.StatusMissed)):
-            return f"no request to {node} failed, but its responses were late: check the load of its host and of this machine"
-        return f"{node} itself was stalled, while its host responded: check its log, and the CPU and disk load of its host"
+        return _stall_hint(window, node, lo, hi)
     if others and set(others) <= set(gaps.silent(lo, hi, least=_ALSO_SILENT)):
         return (
             "all nodes missed polls: check the load of this machine and the hosts, and the network"
         )
     return f"the host of {node} did not respond either: check it and the network path to it"
+
+
+def _stall_hint(window: DrillFacts, node: str, lo: float, hi: float) -> str:
+    """Return the advice for a node that missed status polls while its host responded."""
+    if not any(poll.node == node and poll.t >= lo for poll in window.of(ev.StatusMissed)):
+        return f"no request to {node} failed, but its responses were late: check the load of its host and of this machine"
+    if expected := expected_stall(window, node, lo, hi):
+        return (
+            f"{node} blocked requests during the failover for longer than the expected {expected:.0f} s. "
+            "Clients with long timeouts can cause that: see the product's page in the manual"
+        )
+    return f"{node} itself was stalled, while its host responded: check its log, and the CPU and disk load of its host"

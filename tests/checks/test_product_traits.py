@@ -142,3 +142,5 @@ def test_a_known_stall_during_a_takeover_is_not_an_observation_gap(
     (drill,) = judge(story.say("n2").let(2).end().journal()).drills
     (finding,) = (finding for finding in drill.findings if "no status response" in finding.message)
     assert finding.severity is severity
+    if severity is Severity.GAP:
+        assert ("Clients with long timeouts" in finding.hint) == bool(stall and partitioned)
