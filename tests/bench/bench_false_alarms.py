@@ -109,7 +109,7 @@ def drill_one_cluster(name: str, count: int, seed: int, directory: Path) -> None
     hardening = cluster_class(name).HARDENING
     with running(name, product.release, hardening=hardening) as cluster:
         suite = [*quick_suite(cluster).items()]
-        with cluster.busy_application() as application:
+        with cluster.unattended(), cluster.busy_application() as application:
             for number in range(len(results_of(name, directory)), count):
                 drill, options = suite[(seed + number) % len(suite)]
                 generator = random.Random(f"{seed} {name} {number}")

@@ -6,7 +6,7 @@ import re
 import warnings
 from abc import ABC, abstractmethod
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
@@ -126,6 +126,10 @@ class ProductCluster(ABC):
             jobs = OneOffJobs(self.hosts, self.one_off_jobs())
             yield jobs
             jobs.clean_up()
+
+    def unattended(self) -> AbstractContextManager[None]:
+        """Automate the operator's steps after a restart, without which `crash-restart` rightly fails."""
+        return nullcontext()
 
     def back_up(self) -> None:
         """Copy the data of all nodes while they are paused, like a snapshot of their disks."""

@@ -303,6 +303,20 @@ class Cluster(ProductCluster):
     def _has_mount(self, name: str, host: str) -> bool:
         return f"{name}/" in self.api("sys/mounts", host=host)["data"]
 
+    @contextmanager
+    def unattended(self) -> Iterator[None]:
+        """Unseal restarted nodes, as an external unsealer does."""
+
+        def unseal(number: int) -> bool:
+            host = f"n{number % 3 + 1}"
+            for key in self.keys:
+                if self.request("sys/seal-status", host=host).get("sealed"):
+                    self.request("sys/unseal", {"key": key}, host)
+            return True
+
+        with repeating(unseal):
+            yield
+
     def back_up(self) -> None:
         self._backup_host = self.leader()
         self.cli(self._backup_host, "vault operator raft snapshot save /root/backup")
