@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from .events import Event
 
-__all__ = ["Alert", "PartitionsCreated"]
+__all__ = ["Alert", "ObjectsCreated", "PartitionsCreated"]
 
 
 class Alert(Event, frozen=True, kw_only=True):
@@ -14,6 +14,16 @@ class Alert(Event, frozen=True, kw_only=True):
     def text(self) -> str:
         """The line to show."""
         raise NotImplementedError
+
+
+class ObjectsCreated(Event, frozen=True, kw_only=True):
+    """After ``since``, a drill has created test objects whose names begin with ``prefix``.
+
+    ``prefix`` is "" if their creation was not confirmed.
+    """
+
+    since: float
+    prefix: str = ""
 
 
 class PartitionsCreated(Event, frozen=True, kw_only=True):

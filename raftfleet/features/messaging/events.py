@@ -12,7 +12,7 @@ from typing import ClassVar
 import msgspec
 
 from raftfleet.journal.events import Event
-from raftfleet.journal.feature_events import PartitionsCreated
+from raftfleet.journal.feature_events import ObjectsCreated, PartitionsCreated
 from raftfleet.journal.values import RetentionLimit
 
 __all__ = [
@@ -119,7 +119,7 @@ class MessagingOmitted(Event, frozen=True, kw_only=True, tag="messaging.omitted"
     standard: bool = False
 
 
-class DeliveryChecked(Event, frozen=True, kw_only=True, tag="messaging.checked"):
+class DeliveryChecked(ObjectsCreated, frozen=True, kw_only=True, tag="messaging.checked"):
     """Before any fault, a drill waited from ``since`` to ``t`` for messages to be delivered.
 
     ``problem`` is "" if every producer had a message acknowledged in each of its partitions, and
@@ -128,7 +128,6 @@ class DeliveryChecked(Event, frozen=True, kw_only=True, tag="messaging.checked")
     """
 
     workload: str
-    since: float
     timeout: float
     problem: str = ""
 

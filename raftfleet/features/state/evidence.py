@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from raftfleet.features.messaging.events import DeliveryChecked, MessagingDescribed
 from raftfleet.journal import events as ev
 from raftfleet.journal.deletions import DeletionEvidence, LoggedDeletion
+from raftfleet.journal.feature_events import ObjectsCreated
 from raftfleet.plan.dry_run_cluster import is_predictable
 
 from .comparison import apparent_losses
@@ -36,7 +36,6 @@ class EvidenceCollector:
     def __init__(self, reader: StateReader) -> None:
         self._reader = reader
         self._creates: list[tuple[float, str, str]] = []
-        self._prefixes: dict[str, str] = {}
         self._markers: list[str] = []
         self._logged: set[LoggedDeletion] = set()
         self._has_begun = False
@@ -50,10 +49,8 @@ class EvidenceCollector:
         match event:
             case ev.WriteEnded(outcome="ok") if event.key == event.value:
                 self.note_creation("key", event.key, event.sent)
-            case MessagingDescribed():
-                self._prefixes[event.workload] = event.prefix
-            case DeliveryChecked(problem=""):
-                self.note_creation(event.workload, self._prefixes[event.workload], event.since)
+            case ObjectsCreated():
+                self.note_creation(event.prefix, event.prefix, event.since)
             case ev.NodeStopIntent() | ev.NodeExited() | ev.NodeStarted() | ev.NodeWiped():
                 for nodes in (self._disturbed, self._restarted, self._ever_restarted):
                     nodes.add(event.node)

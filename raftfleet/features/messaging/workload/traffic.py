@@ -105,8 +105,11 @@ class MessagingTraffic:
             wait.met, wait.last_seen = not problem, problem
         self._works = not problem
         if not self._stop.is_set():
+            prefix = "" if problem else self._described.prefix
             self._recorder.record(
-                ev.DeliveryChecked(workload=name, since=since, timeout=timeout, problem=problem)
+                ev.DeliveryChecked(
+                    workload=name, since=since, prefix=prefix, timeout=timeout, problem=problem
+                )
             )
         return problem
 
