@@ -89,7 +89,7 @@ def end_after_a_failed_start(fleet: Fleet, how: signal.Signals) -> int:
     first = f"import os, raftfleet.cluster.process.upgrades as u; u.Upgrades.go_back = {ends}"
     drill = fleet.start(*with_a_broken_program(fleet), first=first)
     output, _ = drill.communicate(timeout=180)
-    assert "planted: no such option" in output
+    assert "planted: no such option" in recorded_errors(fleet), output
     return drill.returncode
 
 
