@@ -17,6 +17,7 @@ from raftfleet.errors import TaskError, UnreachableError
 from raftfleet.transport import Command, Exited, Lost, TimedOut
 from raftfleet.transport.paramiko_fixes import FixedTransport
 from raftfleet.transport.resumable_command import ResumableRunner
+from tests.products.waiting import eventually
 from tests.transport.lab import concurrently
 from tests.transport.proxy import Proxy
 
@@ -348,8 +349,13 @@ def test_a_deliberately_closed_transport_does_not_resume(
     closing = threading.Timer(0.2, transport.close)
     began = time.monotonic()
     if what == "command":
-        closing.start()
-        command = Command("trap '' TERM; sleep 600", resumable=True)
+
+        def close_once_started() -> None:
+            eventually((folder / "started").exists, TIMEOUT)
+            closing.start()
+
+        threading.Thread(target=close_once_started).start()
+        command = Command(f"trap '' TERM; touch {folder}/started; sleep 600", resumable=True)
         assert not transport.run(command, timeout=TIMEOUT).ok
     else:
 
