@@ -111,14 +111,17 @@ class SshTransport(CommandTransport):
             link = connect(self._host, self._options, deadline)
             if close_count != self._close_count:
                 link.close("closed while connecting")
-                raise UnreachableError(
-                    f"{self._host}: the SSH connection attempt was cancelled, because raftfleet closed "
-                    "the connection in the meantime (for example, at the end of the run)"
-                )
+                raise self._cancelled()
             self._link = link
             return link
         finally:
             self._lock.release()
+
+    def _cancelled(self) -> UnreachableError:
+        return UnreachableError(
+            f"{self._host}: the SSH connection attempt was cancelled, because raftfleet closed "
+            "the connection in the meantime (for example, at the end of the run)"
+        )
 
     def _drop(self, reason: str) -> None:
         link, self._link = self._link, None
@@ -143,7 +146,7 @@ class SshTransport(CommandTransport):
 
         Retrying is safe because the command has not started yet.
         """
-        lost = ""
+        lost, close_count = "", self._close_count
         for _ in range(_SESSION_ATTEMPTS):
             link = self._connected(deadline)
             try:
@@ -153,6 +156,8 @@ class SshTransport(CommandTransport):
             except ConnectionLostError as error:
                 if deadline.passed:
                     raise TimeoutError(str(error)) from error
+                if close_count != self._close_count:
+                    raise self._cancelled() from error
                 lost = str(error)
                 link.wire.abort(lost)  # paramiko's thread may not have noticed yet
         raise UnreachableError(

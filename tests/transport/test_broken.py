@@ -17,6 +17,7 @@ from raftfleet.errors import TaskError, UnreachableError
 from raftfleet.transport import Command, Exited, Lost, TimedOut
 from raftfleet.transport.paramiko_fixes import FixedTransport
 from raftfleet.transport.resumable_command import ResumableRunner
+from raftfleet.transport.ssh_command import SshCommand
 from tests.products.waiting import eventually
 from tests.transport.lab import concurrently
 from tests.transport.proxy import Proxy
@@ -374,6 +375,22 @@ def test_a_deliberately_closed_transport_does_not_resume(
             )
     assert time.monotonic() - began < 10
     assert router.accepted == 1
+
+
+def test_a_command_that_is_about_to_start_does_not_reopen_a_closed_transport(
+    ssh: MakeTransport, router: Proxy, folder: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    transport = ssh(port=router.port)
+
+    def close_first(*arguments):
+        if router.accepted == 1:
+            transport.close()
+        return SshCommand(*arguments)
+
+    monkeypatch.setattr("raftfleet.transport.ssh.SshCommand", close_first)
+    with pytest.raises(UnreachableError, match="cancelled"):
+        transport.run(Command(f"touch {folder}/started"), timeout=TIMEOUT)
+    assert (router.accepted, list(folder.iterdir())) == (1, [])
 
 
 def test_a_slow_tunnel_gets_its_full_deadline(
