@@ -6,7 +6,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NoReturn
 
-from raftfleet.drills import DrillExtension
+from raftfleet.drills.extension import DrillExtension
 from raftfleet.errors import SourceError, UsageError
 from raftfleet.messages import warn
 from raftfleet.modules.ansible import ALTERNATIVES, ansible_modules

@@ -19,8 +19,7 @@ import msgspec
 from raftfleet import __version__
 from raftfleet.clock import SystemClock, take_startup_time
 from raftfleet.debug_log import internal_error_text, run_log
-from raftfleet.drills import DrillExtension
-from raftfleet.drills.extension import DrillTarget
+from raftfleet.drills.extension import DrillExtension, DrillTarget
 from raftfleet.drills.time_limits import LIMITS, named_limit
 from raftfleet.errors import (
     ExitCode,
