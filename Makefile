@@ -14,10 +14,11 @@ SQLFLUFF := $(BIN)/sqlfluff lint --quiet
 # tests/conftest.py orders the files.
 PYTEST  := $(BIN)/python -m pytest --dist loadfile --no-loadscope-reorder
 # The tests in these directories and files start no cluster.
-NO_CLUSTER := $(addprefix tests/,analysis cli conformance grafana inventory journal metrics modules portability report \
-	serve transport validate cluster/test_lock.py cluster/test_lock_hosts.py sandbox/test_create.py sandbox/test_hosts.py \
-	sandbox/test_network.py sandbox/test_remove.py products/robustmq/adapter/test_recording.py checks explore features observe project results session \
-	products/etcd/adapter/test_versions.py simulator/test_core_safety.py simulator/test_core_elections.py audit history playbook \
+NO_CLUSTER := $(addprefix tests/,cli conformance grafana inventory journal judge modules portability \
+	commands/explore commands/observe commands/serve commands/validate \
+	transport cluster/test_lock.py cluster/test_lock_hosts.py sandbox/test_create.py sandbox/test_hosts.py \
+	sandbox/test_network.py sandbox/test_remove.py products/robustmq/adapter/test_recording.py features project session \
+	products/etcd/adapter/test_versions.py simulator/test_core_safety.py simulator/test_core_elections.py audit playbook \
 	real_broker/test_recorded.py cluster/test_reservations.py cluster/api/test_host_queries.py test_packaging.py)
 # Without cached bytecode, every command and every test worker would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -129,7 +130,7 @@ bench: packages-all $(VENV)/.dev
 	done; test -z "$$missed" || { echo "benchmarks that missed their target:$$missed"; exit 1; }
 
 screenshots: screenshots-dashboards
-	@$(BIN)/python -m tests.report.page.screenshots
+	@$(BIN)/python -m tests.judge.report.page.screenshots
 
 screenshots-dashboards: packages-all $(VENV)/.dev $(PANELS)/node_modules/.draw
 	@$(BIN)/python -m tests.grafana.screenshots

@@ -21,10 +21,6 @@ _API_MODULES = {
 
 logging.getLogger(__name__).addHandler(logging.NullHandler())
 
-# The first import of a subpackage binds its name here, which would hide the function `observe`.
-import_module("raftfleet.observe")
-globals().pop("observe", None)
-
 
 def __getattr__(name: str) -> Any:
     """Import the public functions lazily, because that is slow and commands do not need them."""

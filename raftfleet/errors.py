@@ -30,9 +30,9 @@ import unicodedata
 from functools import lru_cache
 from typing import TYPE_CHECKING, TypeVar
 
-from raftfleet.reasons import Cause, Reason, causes_of, joined
-from raftfleet.record import Record
-from raftfleet.redaction import mask_concealed, mask_source_line
+from raftfleet.util.reasons import Cause, Reason, causes_of, joined
+from raftfleet.util.record import Record
+from raftfleet.util.redaction import mask_concealed, mask_source_line
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from raftfleet import redaction, secret_syntax
 from raftfleet.inventory.vault import VAULT
 from raftfleet.transport import passwords
+from raftfleet.util import redaction, secret_syntax
 
 
 def forget_secrets() -> None:

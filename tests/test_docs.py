@@ -9,8 +9,8 @@ from pathlib import Path
 import click
 import pytest
 
-from raftfleet.checks import ALIASES, CHECKS
 from raftfleet.cli import root
+from raftfleet.judge.checks import ALIASES, CHECKS
 
 REPOSITORY = Path(__file__).parents[1]
 README = REPOSITORY / "README.md"

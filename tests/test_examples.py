@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from raftfleet.audit import load_rules
+from raftfleet.commands.serve.serve_yml import read_settings
 from raftfleet.drills.declaration import parse_declaration
 from raftfleet.inventory import load_inventory
 from raftfleet.journal.values import NodeIdentity
@@ -17,7 +18,6 @@ from raftfleet.products.robustmq.server_keys import checked, server_keys
 from raftfleet.project.accepted_failures import parse_acceptances
 from raftfleet.project.audit_settings import parse_accepted_findings
 from raftfleet.project.shipped_drills import drills
-from raftfleet.serve.serve_yml import read_settings
 from raftfleet.session.playbooks import check_syntax
 from raftfleet.systems import Node, system_named
 from raftfleet.systems.described.description import read_description
@@ -117,7 +117,7 @@ def commented(path: Path) -> Iterator[Example]:
             yield Example(f"{path.relative_to(REPOSITORY)}: {block.splitlines()[0]}", block)
 
 
-# The examples for `serve` are tested in tests/serve/, and docs/guides/write-a-description.md in
+# The examples for `serve` are tested in tests/commands/serve/, and docs/guides/write-a-description.md in
 # tests/e2e/test_any_system.py.
 ELSEWHERE = re.compile(r"tls_server_config:|time_zone:")
 EXAMPLES = [

@@ -17,12 +17,12 @@ from raftfleet.features import FEATURES, Feature
 from raftfleet.systems import system_names
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
 PACKAGE = Path(raftfleet.__file__).parent
 
 LAYERS = (
-    ("secret_syntax", "dates", "disk_cache", "drill_names", "threads"),
+    ("secret_syntax", "dates", "disk_cache", "drill_names", "threads", "util", "domain", "judge"),
     ("claims", "record", "portability", "reasons", "redaction", "suggestions"),
     ("errors", "clock", "encodings", "lazy_mapping", "features", "products"),
     ("debug_log", "messages", "unavailable"),
@@ -78,7 +78,13 @@ INTERNALS = (
 
 
 def package_of(path: Path) -> str:
-    return path.relative_to(PACKAGE).parts[0].removesuffix(".py")
+    return layered(path.relative_to(PACKAGE).with_suffix("").parts)
+
+
+def layered(parts: Sequence[str]) -> str:
+    """Return the name under which `LAYERS` lists a module."""
+    is_grouped = parts[0] in {"judge", "util", "domain", "drills", "commands"} and len(parts) > 1
+    return parts[1] if is_grouped and parts[1] in LAYER_OF.keys() - {"audit"} else parts[0]
 
 
 def feature_of(path: Path) -> str:
@@ -115,7 +121,7 @@ def imported_names(path: Path, text: str) -> Iterator[list[str]]:
 
 def imported_packages(path: Path, text: str) -> set[str]:
     names = (name for name in imported_names(path, text) if name[0] == "raftfleet")
-    return {name[1] for name in names if len(name) > 1} & (LAYER_OF.keys() | APART)
+    return {layered(name[1:]) for name in names if len(name) > 1} & (LAYER_OF.keys() | APART)
 
 
 def breaches(path: Path, text: str) -> list[str]:
@@ -145,21 +151,21 @@ def test_a_package_imports_only_from_layers_below() -> None:
 @pytest.mark.parametrize(
     ("where", "text"),
     [
-        ("journal/fold.py", "from raftfleet.checks import judge"),
-        ("checks/verdict.py", "from ..report import console"),
+        ("journal/fold.py", "from raftfleet.judge.checks import judge"),
+        ("judge/checks/verdict.py", "from ..report import console"),
         ("drills/wrap.py", "import raftfleet.modules.ansible.command"),
         ("cluster/stop.py", "from raftfleet import testing"),
-        ("features/watches/result.py", "from raftfleet.checks import judge"),
+        ("features/watches/result.py", "from raftfleet.judge.checks import judge"),
         ("features/messaging/report/text.py", "from raftfleet.cluster import Control"),
         ("journal/fold.py", "def f():\n  try: pass\n  except OSError: import raftfleet.cli"),
-        ("simulator/node.py", "from raftfleet import clock"),
+        ("simulator/node.py", "from raftfleet.util import clock"),
     ],
 )
 def test_a_planted_breach_is_seen(where: str, text: str) -> None:
     assert breaches(PACKAGE / where, text)
 
 
-RE_EXPORTS = {"checks/released_attributes.py"}
+RE_EXPORTS = {"judge/checks/released_attributes.py"}
 """The modules outside `features/` that are allowed to import a feature."""
 
 
@@ -180,7 +186,7 @@ def test_only_the_list_imports_a_feature_unless_the_dependency_is_declared() -> 
     assert {p: used for p in naming if (used := undeclared_features(p, p.read_text()))} == {}
 
 
-@pytest.mark.parametrize("where", ["checks/verdict.py", "features/watches/run.py"])
+@pytest.mark.parametrize("where", ["judge/checks/verdict.py", "features/watches/run.py"])
 def test_a_planted_import_of_a_feature_is_seen(where: str) -> None:
     text = "from raftfleet.features.messaging.result import Messaging"
     assert undeclared_features(PACKAGE / where, text) == {"messaging"}
@@ -241,8 +247,8 @@ NAMES_PRODUCTS = {
     "systems/__init__.py": "the default of `raft_system`",
     "systems/drivers/settings.py": "the URL schemes that imply TLS",
     "systems/facts/replicas.py": "the name of a fact in the audits that 1.2 stored",
-    "redaction.py": "ordinary words, which are not masked",
-    "analysis/data_rotation.py": "`tenant` as a word in the names of users' objects",
+    "util/redaction.py": "ordinary words, which are not masked",
+    "judge/analysis/data_rotation.py": "`tenant` as a word in the names of users' objects",
     "inventory/vault.py": "Ansible Vault",
     "modules/ansible_library/installed_ansible.py": "the names of Ansible's modules",
 }
@@ -305,11 +311,6 @@ def test_no_module_hides_a_function_of_its_package() -> None:
         and ((path.parent / f"{node.name}.py").exists() or (path.parent / node.name).exists())
     ]
     assert hidden == []
-
-
-def test_the_observe_package_does_not_hide_the_public_function() -> None:
-    import_module("raftfleet.observe.observation")
-    assert callable(raftfleet.observe)
 
 
 def imported_files(path: Path, text: str) -> set[Path]:

@@ -11,7 +11,7 @@ import pytest
 import raftfleet
 from raftfleet.errors import HostKeyError, NodeError, TaskError, UnreachableError, try_all
 from raftfleet.journal.error_events import as_event
-from raftfleet.reasons import Cause, FaultSkipped, Reason, joined, prefixed
+from raftfleet.util.reasons import Cause, FaultSkipped, Reason, joined, prefixed
 
 PACKAGE = Path(raftfleet.__file__).parent
 DECIDING = re.compile(
@@ -38,11 +38,11 @@ def test_no_decision_matches_the_wording_of_a_message() -> None:
         if DECIDING.match(name) and MATCHES_TEXT.search(text)
     }
     allowed = {
-        "analysis/observation_gaps.py",  # the operating system's "Connection refused"
-        "checks/stored_state.py",  # a product's log line, with the pattern of its log rule
+        "judge/analysis/observation_gaps.py",  # the operating system's "Connection refused"
+        "judge/checks/stored_state.py",  # a product's log line, with the pattern of its log rule
         "project/fleet.py",  # avoids repeating a host's name in a message
     }
-    assert matching <= allowed, "record a field, or a Cause from raftfleet/reasons.py"
+    assert matching <= allowed, "record a field, or a Cause from raftfleet/util/reasons.py"
 
 
 @pytest.mark.parametrize(

@@ -54,6 +54,6 @@ jobs:
       # Nodes run only on Linux, so this selects tests that start none. On macOS, raftfleet does not fork.
       - name: Test the controller
         run: >-
-          .venv/bin/python -m pytest -n 3 -m quick --ignore tests/checks/test_parallel.py
-          tests/analysis tests/checks tests/compatibility tests/inventory tests/journal
-          tests/playbook/syntax tests/playbook/templating tests/reference tests/report
+          .venv/bin/python -m pytest -n 3 -m quick --ignore tests/judge/checks/test_parallel.py
+          tests/judge/analysis tests/judge/checks tests/compatibility tests/inventory tests/journal
+          tests/playbook/syntax tests/playbook/templating tests/reference tests/judge/report

@@ -7,12 +7,12 @@ from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
+from raftfleet.commands.observe.observation import observe_procedure
+from raftfleet.commands.observe.output import OutputRecorder
+from raftfleet.commands.observe.steps import ObservationSettings
 from raftfleet.drills.time_limits import limit
 from raftfleet.errors import InterruptedRun, TaskError
 from raftfleet.journal.events import ProcedureEnded
-from raftfleet.observe.observation import observe_procedure
-from raftfleet.observe.output import OutputRecorder
-from raftfleet.observe.steps import ObservationSettings
 from raftfleet.session import Session
 
 from .one_drill import Drilled, result_of, run_options

@@ -6,11 +6,11 @@ import io
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from raftfleet.drill_names import drill_id
+from raftfleet.domain.drill_names import drill_id
 from raftfleet.drills.time_limits import named_limit
+from raftfleet.judge.report.verdict_summary import DrillSummary, VerdictSummary, summarize_verdict
 from raftfleet.project.ansible_cfg import ansible_settings
 from raftfleet.project.passwords import read_passwords
-from raftfleet.report.verdict_summary import DrillSummary, VerdictSummary, summarize_verdict
 from raftfleet.session import RunOptions, Session
 
 if TYPE_CHECKING:
@@ -33,8 +33,8 @@ class Drilled(DrillSummary, frozen=True):
 
     def __str__(self) -> str:
         """Return the summary that `raftfleet drill` prints at the end, without colours."""
-        from raftfleet.report.terminal import Terminal  # noqa: PLC0415 - as below
-        from raftfleet.report.verdict_screen import show_verdict_screen  # noqa: PLC0415 - only for who reads
+        from raftfleet.judge.report.terminal import Terminal  # noqa: PLC0415 - as below
+        from raftfleet.judge.report.verdict_screen import show_verdict_screen  # noqa: PLC0415 - only for who reads
 
         screen = io.StringIO()
         show_verdict_screen(Terminal(screen, colour=False), self.glance, self.folder)

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.data_changes import matches
-from raftfleet.checks.accepted import suggested_entry
 from raftfleet.errors import nearest_hint
+from raftfleet.judge.analysis.data_changes import matches
+from raftfleet.judge.checks.accepted import suggested_entry
 
 if TYPE_CHECKING:
     import datetime as dt

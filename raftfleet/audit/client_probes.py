@@ -12,8 +12,8 @@ from raftfleet.errors import RaftfleetError
 from raftfleet.journal.audit import ClientAddress, ClientProbes, Unknown
 from raftfleet.journal.masking import masked_value
 from raftfleet.systems.facts.unknown import UnknownFactError
-from raftfleet.threads import ThreadPool
 from raftfleet.transport.local import SocketTunnel
+from raftfleet.util.threads import ThreadPool
 
 from .next_start import PROBE_TIMEOUT
 from .user_data import parsed_fact

@@ -7,16 +7,16 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 
 import msgspec
 
-from raftfleet.checks.recommendations import from_configuration
-from raftfleet.clock import Deadline
 from raftfleet.cluster.inspection.tunable_settings import tunable_settings
 from raftfleet.journal.audit import ClusterFacts, Facts
 from raftfleet.journal.definitions import Definitions
 from raftfleet.journal.masking import masked_value
 from raftfleet.journal.values import GroupStatus, Role
-from raftfleet.record import Record
+from raftfleet.judge.checks.recommendations import from_configuration
 from raftfleet.systems.facts.unknown import UnknownFactError
-from raftfleet.threads import ThreadPool
+from raftfleet.util.clock import Deadline
+from raftfleet.util.record import Record
+from raftfleet.util.threads import ThreadPool
 
 from . import keys
 from .client_facts import UNREACHABLE

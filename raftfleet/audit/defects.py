@@ -7,8 +7,8 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.inventory import load_yaml, mark_of
-from raftfleet.record import Record
 from raftfleet.systems.described.section import Section
+from raftfleet.util.record import Record
 
 from . import keys
 

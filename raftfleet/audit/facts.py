@@ -11,11 +11,11 @@ from raftfleet.errors import SourceError
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.yaml_loader import read_text
 from raftfleet.playbook.templating.check_syntax import names_in
-from raftfleet.record import Record
 from raftfleet.systems.described.adapter import Described
 from raftfleet.systems.described.keys import ANSWER
 from raftfleet.systems.described.queries import QueryTemplate, read_query
 from raftfleet.systems.facts import MODULES, function_named
+from raftfleet.util.record import Record
 
 from . import keys
 

@@ -6,12 +6,12 @@ import re
 from base64 import b64decode
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.clock import SystemClock
 from raftfleet.cluster.hosts.host_shell import host_script, number, plain
 from raftfleet.cluster.inspection.hidden_processes import HIDDEN_NODE
 from raftfleet.cluster.supervisors import ExternalContainer, ExternalPod, unit_of
 from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
 from raftfleet.systems.queries import Response
+from raftfleet.util.clock import SystemClock
 
 from .volatile import volatile_data
 

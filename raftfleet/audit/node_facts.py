@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from raftfleet.clock import Deadline
 from raftfleet.cluster.inspection.discovery import read_setup
 from raftfleet.errors import AuthenticationError, RaftfleetError, UnreachableError
 from raftfleet.journal.audit import Gap
@@ -29,6 +28,7 @@ from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
 from raftfleet.systems.protocol import AccessError
 from raftfleet.systems.queries import ProgramQuery, Response
 from raftfleet.systems.reported_settings import unreadable_in
+from raftfleet.util.clock import Deadline
 
 from . import host, keys
 from .defects import version_number

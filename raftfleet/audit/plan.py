@@ -7,8 +7,8 @@ import json
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.playbook.templating.check_syntax import names_in
-from raftfleet.record import Record
 from raftfleet.systems.described.adapter import Described
+from raftfleet.util.record import Record
 
 from . import keys
 

@@ -8,16 +8,16 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import msgspec
 
-from raftfleet.analysis.replica_comparison import Agreement, ScopeComparison, compare_scope
-from raftfleet.clock import Deadline
 from raftfleet.journal.masking import masked_value
 from raftfleet.journal.replicas import Replica, ReplicaReadings, Sample
+from raftfleet.judge.analysis.replica_comparison import Agreement, ScopeComparison, compare_scope
 from raftfleet.systems.facts.unknown import UnknownFactError
+from raftfleet.util.clock import Deadline
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping
 
-    from raftfleet.clock import Clock
+    from raftfleet.util.clock import Clock
 
 __all__ = ["sample_replicas"]
 

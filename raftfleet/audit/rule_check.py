@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import asdict
 
-from raftfleet import claims
+from raftfleet.domain import claims
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.marked import MarkedStr
 from raftfleet.journal.audit import AuditFinding, Evidence, Facts, Gap, Trigger, Unchecked, Unknown
 from raftfleet.playbook.templating import Scope, TemplatingError
-from raftfleet.record import Record
 from raftfleet.systems.facts.unknown import UnknownFactError
+from raftfleet.util.record import Record
 
 from . import keys
 from .expressions import value_of

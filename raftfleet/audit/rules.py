@@ -17,11 +17,11 @@ from raftfleet.inventory import load_yaml, mark_of
 from raftfleet.journal.audit import Gap, Hazard, Trigger, Unknown
 from raftfleet.playbook.templating.check_syntax import cached_on_disk, names_in
 from raftfleet.products import product_file
-from raftfleet.record import Record
 from raftfleet.systems.described.adapter import Described
 from raftfleet.systems.described.config_formats import FORMATS
 from raftfleet.systems.described.section import Section
 from raftfleet.systems.facts import MODULES
+from raftfleet.util.record import Record
 
 from . import keys
 from .defects import Defect, load_defects

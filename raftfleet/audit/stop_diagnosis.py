@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.record import Record
 from raftfleet.systems.facts.unknown import UnknownFactError
+from raftfleet.util.record import Record
 
 from . import keys
 from .collect import read_facts

@@ -10,7 +10,7 @@ import msgspec
 from raftfleet.journal.masking import masked_value
 from raftfleet.journal.user_data import TOTAL, DataObject, DataState, compacted, with_totals
 from raftfleet.systems.facts.unknown import UnknownFactError
-from raftfleet.threads import ThreadPool
+from raftfleet.util.threads import ThreadPool
 
 from . import keys
 

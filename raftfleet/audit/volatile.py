@@ -7,8 +7,8 @@ from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.hosts.host_shell import plain
-from raftfleet.record import Record
 from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

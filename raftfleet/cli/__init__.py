@@ -17,10 +17,10 @@ import click
 from click.shell_completion import CompletionItem
 
 from raftfleet import __version__
-from raftfleet.clock import note_launch
-from raftfleet.debug_log import internal_error_text, stop_debug
 from raftfleet.errors import ExitCode, RaftfleetError, UsageError, nearest
-from raftfleet.redaction import escape_controls
+from raftfleet.util.clock import note_launch
+from raftfleet.util.debug_log import internal_error_text, stop_debug
+from raftfleet.util.redaction import escape_controls
 
 from .caller import Caller
 from .debug import DEBUG, add_debug_option
@@ -30,7 +30,7 @@ from .output import error_event, wants_lines
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from raftfleet.report import JsonLines
+    from raftfleet.judge.report import JsonLines
     from raftfleet.transport import Transport
 
 __all__ = ["main"]
@@ -229,7 +229,7 @@ def run(argv: list[str], transports: Mapping[str, Transport] | None = None) -> i
     name = next((word for word in argv if word != DEBUG), "")
     if not (name in _WITH_EVENTS and wants_lines(argv)):
         return _run(argv, Caller(transports=transports or {}))
-    from raftfleet.report import JsonLines
+    from raftfleet.judge.report import JsonLines
 
     lines = JsonLines(sys.stdout)
     with redirect_stdout(sys.stderr):
@@ -282,7 +282,7 @@ def _storage_error(error: OSError) -> UsageError:
 def _show_error(error: RaftfleetError, lines: JsonLines | None, argv: Sequence[str]) -> ExitCode:
     """Print an error, or all errors of a failed validation, and return the exit code."""
     from raftfleet.journal.error_events import all_errors
-    from raftfleet.suggestions import runnable
+    from raftfleet.util.suggestions import runnable
 
     errors = all_errors(error)
     for problem in errors:

@@ -76,10 +76,10 @@ def command(
     if an error in raftfleet kept a rule from being checked, 4 if a node could not be reached or
     denied access to its status, 6 with --strict if a rule is unchecked, and 0 in all other cases.
     """
+    from raftfleet.judge.report import Terminal
+    from raftfleet.judge.report.audit import audit_json, audit_junit, audit_markdown, show_audit
+    from raftfleet.judge.results.exports import Exports
     from raftfleet.project.options import PROJECT
-    from raftfleet.report import Terminal
-    from raftfleet.report.audit import audit_json, audit_junit, audit_markdown, show_audit
-    from raftfleet.results.exports import Exports
     from raftfleet.session import ExportOptions
 
     files["json"] = _json_path(json_file, hosts)
@@ -148,14 +148,14 @@ def _audits(
     """Return the audits, and a message for each discovered cluster that was left out."""
     from raftfleet.commands.audit import audit_again, audit_clusters
     from raftfleet.commands.refused_drills import with_refused_drills
-    from raftfleet.report.audit import read_audits
+    from raftfleet.judge.report.audit import read_audits
 
     options = shared.for_session("audit", localhost=True, keep=False, read_only=True)
     if stored:
         return [audit_again(audit, options) for audit in read_audits(stored)], []
     if not _needs_discovery(shared, hosts, options):
         return audit_clusters(options, finish=with_refused_drills), []
-    from raftfleet.init.audit import audit_hosts
+    from raftfleet.commands.init.audit import audit_hosts
 
     return audit_hosts(options, hosts, shared.connection_variables())
 
@@ -164,7 +164,7 @@ def _show_plan(
     shared: SharedOptions, hosts: Sequence[str], files: Mapping[str, Path | None]
 ) -> None:
     from raftfleet.commands.audit_plan import audit_plan
-    from raftfleet.redaction import escape_controls, mask_concealed
+    from raftfleet.util.redaction import escape_controls, mask_concealed
 
     if given := [option for option, path in files.items() if path]:
         raise UsageError(f"--plan cannot be used with --{given[0]}", hint="leave out one of them")

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 import click
 from msgspec import field
 
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from raftfleet.report import JsonLines
+    from raftfleet.judge.report import JsonLines
     from raftfleet.transport import Transport
 
 __all__ = ["Caller"]

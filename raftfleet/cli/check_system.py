@@ -27,7 +27,7 @@ def command(shared: SharedOptions, name: str) -> int:
     line of the file is shown.
     """
     from raftfleet.commands.check_system import check_system
-    from raftfleet.report import Terminal
+    from raftfleet.judge.report import Terminal
     from raftfleet.session import Session
 
     terminal, problems, sections = Terminal(), 0, []

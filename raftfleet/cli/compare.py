@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from raftfleet.drill_names import listed_name
+from raftfleet.domain.drill_names import listed_name
 from raftfleet.errors import ExitCode, UsageError
 
 from .completion import run_names
@@ -15,7 +15,7 @@ from .json_option import json_option, print_json, wants_json
 from .options import RUNS
 
 if TYPE_CHECKING:
-    from raftfleet.report.comparison import Drills
+    from raftfleet.judge.report.comparison import Drills
 
 _TITLES: Final = {
     "changed": "changed between the runs",
@@ -88,7 +88,7 @@ def _is_audit(path: Path) -> bool:
 
 def _compare_runs(old: str, new: str, runs: Path) -> int:
     from raftfleet.journal import find_run
-    from raftfleet.report import comparison
+    from raftfleet.judge.report import comparison
 
     before, after = comparison.by_drill(
         *(comparison.read_executions(find_run(run, runs)) for run in (old, new))

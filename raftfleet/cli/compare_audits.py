@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from raftfleet.errors import ExitCode, UsageError
-from raftfleet.history.audit_comparison import Topic, compare_audits
-from raftfleet.history.audit_pairs import pair_clusters
-from raftfleet.report.audit_file import read_audits
-from raftfleet.report.text import one_line
+from raftfleet.judge.history.audit_comparison import Topic, compare_audits
+from raftfleet.judge.history.audit_pairs import pair_clusters
+from raftfleet.judge.report.audit_file import read_audits
+from raftfleet.judge.report.text import one_line
 
 from .json_option import print_json, wants_json
 
@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from pathlib import Path
 
-    from raftfleet.history.audit_comparison import AuditComparison
     from raftfleet.journal.audit import Audit
+    from raftfleet.judge.history.audit_comparison import AuditComparison
 
 __all__ = ["compare_files"]
 

@@ -6,7 +6,7 @@ import sys
 
 import click
 
-from raftfleet.debug_log import start_debug
+from raftfleet.util.debug_log import start_debug
 
 __all__ = ["DEBUG", "add_debug_option"]
 

@@ -157,7 +157,7 @@ def command(
     if keep:
         _show_next(output, _commands_for_kept_cluster(inventory, name, running=code == 0))
     elif code == ExitCode.PASSED and product and not build:
-        from raftfleet.redaction import without_secrets
+        from raftfleet.util.redaction import without_secrets
 
         again = ["demo", product, *(word for text in extra_vars for word in ("-e", text)), "--keep"]
         _show_next(
@@ -243,7 +243,7 @@ def _show_next(output: OutputOptions, lines: tuple[str, ...]) -> None:
     """Print a suggestion. ``lines`` holds its text, followed by raftfleet commands' arguments."""
     if output.lines is not None:
         return
-    from raftfleet.suggestions import program
+    from raftfleet.util.suggestions import program
 
     terminal = output.terminal()
     terminal.parts((f"{'next':<10}", "dim"), (lines[0], ""))

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import click
 from msgspec.structs import replace
 
-from raftfleet.drill_names import drill_id, listed_name
+from raftfleet.domain.drill_names import drill_id, listed_name
 from raftfleet.errors import ExitCode, JournalError, TaskError, UsageError, worst
 
 from .audit_options import ignore_finding_option, no_audit_option
@@ -24,10 +24,10 @@ from .output import output_options
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from raftfleet.checks.series import PercentileLimit
     from raftfleet.cluster import RaftView
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.journal.audit import Audit
+    from raftfleet.judge.checks.series import PercentileLimit
     from raftfleet.playbook import Playbook
     from raftfleet.project.shipped_drills import Step
     from raftfleet.session import ExportOptions, RunOptions, Session
@@ -114,7 +114,7 @@ def command(
     Ctrl-C undoes the faults before raftfleet exits. If raftfleet is killed, each host undoes them
     after 15 s. To undo them immediately, run `raftfleet heal`.
     """
-    from raftfleet.preflight.disk_space import check_free_space
+    from raftfleet.drills.preflight.disk_space import check_free_space
     from raftfleet.project.shipped_drills import steps_of
 
     from .run_and_show import run_and_show
@@ -176,7 +176,7 @@ def series_options(options: RunOptions) -> dict[str, str]:
     """
     from raftfleet.inventory import load_inventory
     from raftfleet.project.secret_variables import register_secret_variables
-    from raftfleet.redaction import without_secrets
+    from raftfleet.util.redaction import without_secrets
 
     if options.extra_vars:  # the products in the inventory declare which variables are secret
         inventory = load_inventory(options.inventories, merge=options.ansible.merge)
@@ -195,9 +195,9 @@ def series_options(options: RunOptions) -> dict[str, str]:
 
 
 def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) -> int:
-    from raftfleet.plan.dry_run import dry_run, inspect_cluster, query_settings
-    from raftfleet.preflight.privileges import by_reason
-    from raftfleet.report import Terminal
+    from raftfleet.drills.plan.dry_run import dry_run, inspect_cluster, query_settings
+    from raftfleet.drills.preflight.privileges import by_reason
+    from raftfleet.judge.report import Terminal
     from raftfleet.session import Session
 
     from .drill_heading import run_title, show_heading
@@ -265,8 +265,8 @@ def _show_notes(notes: Sequence[str], *, wrap: bool) -> None:
 
 def _finding_lines(audit: Audit) -> Iterator[str]:
     """Yield a line for each finding of an audit, and one for its unchecked rules."""
-    from raftfleet.report.audit import finding_line, unchecked_line
-    from raftfleet.report.text import one_line
+    from raftfleet.judge.report.audit import finding_line, unchecked_line
+    from raftfleet.judge.report.text import one_line
 
     for finding in audit.findings:
         fix = "" if finding.accepted else f". Fix: {one_line(finding.short_fix)}"
@@ -329,7 +329,7 @@ def _report_privileges(
 
 def _disk_full(runs: Path, say: Callable[[str], None]) -> Iterator[ExitCode]:
     """Print an error and yield an exit code if the disk for run directories is nearly full."""
-    from raftfleet.preflight.disk_space import check_free_space
+    from raftfleet.drills.preflight.disk_space import check_free_space
 
     try:
         check_free_space(runs)

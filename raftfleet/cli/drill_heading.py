@@ -4,22 +4,22 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.drill_names import listed_name
+from raftfleet.domain.drill_names import listed_name
 from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.journal.events import ClusterDescribed, DrillsRequested
+from raftfleet.judge.report.text import WIDTH, labelled, one_line, wrapped
 from raftfleet.project.playbook_kinds import drill_ids
 from raftfleet.project.shipped_drills import accepted_names, playbook_of, risk_of
-from raftfleet.report.text import WIDTH, labelled, one_line, wrapped
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
     from raftfleet.journal import Journal
+    from raftfleet.judge.report import Terminal
     from raftfleet.playbook import Playbook
     from raftfleet.project.fleet import Fleet
     from raftfleet.project.shipped_drills import Step
-    from raftfleet.report import Terminal
 
 __all__ = ["run_title", "show_heading", "show_recorded_heading"]
 

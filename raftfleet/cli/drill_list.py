@@ -7,11 +7,11 @@ from dataclasses import asdict
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.commands.applicability import assess
-from raftfleet.drill_names import DRILL_ALIASES, drill_id, listed_name
+from raftfleet.domain.drill_names import DRILL_ALIASES, drill_id, listed_name
 from raftfleet.errors import ExitCode
+from raftfleet.judge.report import Terminal
+from raftfleet.judge.report.text import one_line, wrapped
 from raftfleet.project.shipped_drills import SEQUENCES, UPGRADE, drills, playbook_of, risks
-from raftfleet.report import Terminal
-from raftfleet.report.text import one_line, wrapped
 from raftfleet.session import Session, Step
 
 from .json_option import print_json

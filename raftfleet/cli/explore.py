@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING
 import click
 from msgspec.structs import replace
 
-from raftfleet.clock import SystemClock
 from raftfleet.errors import ExitCode, JournalError, TaskError, UsageError, nearest_hint
-from raftfleet.report.finding_labels import check_name
-from raftfleet.suggestions import program
+from raftfleet.judge.report.finding_labels import check_name
+from raftfleet.util.clock import SystemClock
+from raftfleet.util.suggestions import program
 
 from .json_option import json_option, print_json
 from .messaging_options import messaging_options
@@ -27,11 +27,11 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection
     from pathlib import Path
 
+    from raftfleet.commands.explore.exploration import Exploration
+    from raftfleet.commands.explore.shrinking import Counterexample
+    from raftfleet.commands.explore.trials import Trial
     from raftfleet.commands.series import Request
-    from raftfleet.explore.exploration import Exploration
-    from raftfleet.explore.shrinking import Counterexample
-    from raftfleet.explore.trials import Trial
-    from raftfleet.report import Terminal
+    from raftfleet.judge.report import Terminal
     from raftfleet.session import RunOptions, RunResult
 
     from .options import SharedOptions
@@ -50,7 +50,7 @@ def _seconds(_: click.Context, option: click.Parameter, value: str) -> float:
 
 
 def _kinds(_: click.Context, option: click.Parameter, value: str | None) -> tuple[str, ...]:
-    from raftfleet.explore.sequences import DEFAULT_KINDS, KIND_NAMES, KINDS
+    from raftfleet.commands.explore.sequences import DEFAULT_KINDS, KIND_NAMES, KINDS
 
     if value == "all":
         return tuple(KINDS)
@@ -61,7 +61,7 @@ def _kinds(_: click.Context, option: click.Parameter, value: str | None) -> tupl
 
 
 def _checks(_: click.Context, option: click.Parameter, value: str | None) -> tuple[str, ...]:
-    from raftfleet.checks.all_checks import ALIASES, CHECKS, canonical_names
+    from raftfleet.judge.checks.all_checks import ALIASES, CHECKS, canonical_names
 
     return canonical_names(_named(value, [*CHECKS, *ALIASES], f"{option.opts[0]}: unknown check"))
 
@@ -141,7 +141,7 @@ def command(
     that still fails is saved as a playbook, which you can run with `raftfleet drill`.
     """
     from raftfleet.commands.series import Request, continue_series
-    from raftfleet.redaction import without_secrets
+    from raftfleet.util.redaction import without_secrets
 
     from .drill import series_options
 
@@ -182,20 +182,20 @@ def _kinds_as_stored(kinds: tuple[str, ...]) -> str:
     For the default kinds and for `all`, the planned operations are left out of the text. Searches
     that were begun before those kinds existed can then be resumed.
     """
-    from raftfleet.explore.sequences import DEFAULT_KINDS, KINDS, OPERATIONS
+    from raftfleet.commands.explore.sequences import DEFAULT_KINDS, KINDS, OPERATIONS
 
     implied = OPERATIONS if kinds in {DEFAULT_KINDS, tuple(KINDS)} else ()
     return ",".join(kind for kind in kinds if kind not in implied)
 
 
 def _begin(options: RunOptions, request: Request, kinds: tuple[str, ...], seed: int | None) -> Path:
+    from raftfleet.commands.explore.applicability import describe_settings, exploration_limits
+    from raftfleet.commands.explore.trials import Plan, begin_exploration
     from raftfleet.commands.series import begin_series
-    from raftfleet.explore.applicability import describe_settings, exploration_limits
-    from raftfleet.explore.trials import Plan, begin_exploration
-    from raftfleet.messages import warn
-    from raftfleet.preflight.disk_space import check_free_space
-    from raftfleet.redaction import without_secrets
+    from raftfleet.drills.preflight.disk_space import check_free_space
     from raftfleet.session import Session
+    from raftfleet.util.messages import warn
+    from raftfleet.util.redaction import without_secrets
 
     check_free_space(options.runs)
     beyond_quorum = bool(request.words["--allow-quorum-loss"])
@@ -223,14 +223,14 @@ def _explore(
     If a sequence fails, a command that reproduces it is printed. ``drill_args`` holds the ``-i``
     and ``-e`` options for that command.
     """
-    from raftfleet.explore.exploration import Exploration
-    from raftfleet.explore.trials import OutOfTime, Runs, Trials, read_plan
-    from raftfleet.messages import warn
+    from raftfleet.commands.explore.exploration import Exploration
+    from raftfleet.commands.explore.trials import OutOfTime, Runs, Trials, read_plan
+    from raftfleet.judge.report.scope_text import scope_text
+    from raftfleet.judge.results.exports import Exports, write_series_junit
     from raftfleet.project.options import PROJECT
     from raftfleet.project.shipped_drills import Step
-    from raftfleet.report.scope_text import scope_text
-    from raftfleet.results.exports import Exports, write_series_junit
     from raftfleet.session.ctrl_c import signals_as_ctrl_c
+    from raftfleet.util.messages import warn
 
     from .run_and_show import run_live, show_notices
 
@@ -288,7 +288,7 @@ class _Progress:
         self._left = left
 
     def tried(self, number: int, trial: Trial, new_states: int) -> None:
-        from raftfleet.explore.sequences import describe
+        from raftfleet.commands.explore.sequences import describe
 
         if self._terminal is None:
             return
@@ -302,7 +302,7 @@ class _Progress:
 
     def failure(self, failure: Counterexample) -> None:
         if self._terminal is not None:
-            from raftfleet.explore.sequences import describe
+            from raftfleet.commands.explore.sequences import describe
 
             detail = _PERSISTENT if failure.persistent else describe(failure.sequence)
             self._terminal.line(f"  {check_name(failure.check)} fails: {detail}", "red")
@@ -312,7 +312,7 @@ def _show_result(
     exploration: Exploration, folder: Path, output: OutputOptions, drill_args: str, scope: str
 ) -> None:
     """Print the failing fault sequences, each with the command that reproduces the failure."""
-    from raftfleet.explore.sequences import describe
+    from raftfleet.commands.explore.sequences import describe
 
     failures, trials = exploration.failures, exploration.trials
     shown = [

@@ -15,9 +15,9 @@ from .options import RUNS, destination_options
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.checks import Judgement
     from raftfleet.journal import Journal
-    from raftfleet.results.exports import Exports
+    from raftfleet.judge.checks import Judgement
+    from raftfleet.judge.results.exports import Exports
     from raftfleet.session import ExportOptions
 
 
@@ -53,13 +53,13 @@ def command(
     imported recording, or to send metrics to another destination. To backfill Prometheus, convert
     the `--openmetrics` file with `promtool tsdb create-blocks-from openmetrics FILE DATA`.
     """
-    from raftfleet.checks import judge
-    from raftfleet.history.stored_runs import import_or_warn
     from raftfleet.journal import find_run, read_journal, runs_of
-    from raftfleet.messages import warn
-    from raftfleet.metrics.run_samples import cluster_of
+    from raftfleet.judge.checks import judge
+    from raftfleet.judge.history.stored_runs import import_or_warn
+    from raftfleet.judge.metrics.run_samples import cluster_of
+    from raftfleet.judge.results.exports import Exports
     from raftfleet.project.options import PROJECT
-    from raftfleet.results.exports import Exports
+    from raftfleet.util.messages import warn
 
     if delete and not exports.push_gateway:
         raise UsageError(
@@ -104,9 +104,9 @@ def _export_verdicts(folder: Path, exporter: Exports) -> None:
 
         exporter.deliver_series(read_series(folder, brief=True))
     elif is_validation(folder):
-        from raftfleet.validate.record import read_validation
-        from raftfleet.validate.reports import export_verdicts
-        from raftfleet.validate.result import Attempts, result_of
+        from raftfleet.commands.validate.record import read_validation
+        from raftfleet.commands.validate.reports import export_verdicts
+        from raftfleet.commands.validate.result import Attempts, result_of
 
         validation = read_validation(folder)
         result = result_of(folder.name, validation, Attempts(folder))
@@ -116,19 +116,19 @@ def _export_verdicts(folder: Path, exporter: Exports) -> None:
 def _journals(folders: Sequence[Path]) -> Iterator[Journal]:
     """Yield the runs' journals. Among several runs, those that reached no cluster are left out."""
     from raftfleet.journal import read_journal
-    from raftfleet.metrics.run_samples import cluster_of
+    from raftfleet.judge.metrics.run_samples import cluster_of
 
     journals = map(read_journal, folders)
     return journals if len(folders) == 1 else filter(cluster_of, journals)
 
 
 def _write_openmetrics(judgement: Judgement, journal: Journal, path: Path) -> Path:
-    from raftfleet.metrics.backfill import write_openmetrics
+    from raftfleet.judge.metrics.backfill import write_openmetrics
 
     return write_openmetrics(judgement, journal, path)
 
 
 def _delete(cluster: str, url: str) -> str:
-    from raftfleet.metrics.pushgateway import Pushgateway
+    from raftfleet.judge.metrics.pushgateway import Pushgateway
 
     return Pushgateway(url).delete(cluster)

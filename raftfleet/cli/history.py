@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING
 
 import click
 
-from raftfleet.drill_names import drill_id, listed_name
+from raftfleet.domain.drill_names import drill_id, listed_name
 from raftfleet.errors import ExitCode, UsageError
 
 from .options import RUNS
 
 if TYPE_CHECKING:
-    from raftfleet.history import History
+    from raftfleet.judge.history import History
 
 _CLUSTER = click.option("--cluster", metavar="NAME", help="Select only this cluster.")
 _DRILL = click.option("--drill", metavar="NAME", help="Select only this drill or procedure.")
@@ -73,9 +73,9 @@ def command(
         if any(context.params.values()):
             raise UsageError(f"the options of `history {subcommand}` belong after `{subcommand}`")
         return ExitCode.PASSED
-    from raftfleet.history import history_path
-    from raftfleet.history.period import parse_period
-    from raftfleet.report.history import history_json, history_lines, write_csv
+    from raftfleet.judge.history import history_path
+    from raftfleet.judge.history.period import parse_period
+    from raftfleet.judge.report.history import history_json, history_lines, write_csv
 
     if as_json and as_csv:
         raise UsageError("--json and --csv cannot be combined")
@@ -83,7 +83,7 @@ def command(
     whole = _read(cluster, drill)
     history = whole.select(cluster=cluster, drill=drill, measure=measure, since=start, until=end)
     if html:
-        from raftfleet.report.page.history_page import write_history_page
+        from raftfleet.judge.report.page.history_page import write_history_page
 
         write_history_page(html, history, since=start, until=end)
     if as_json:
@@ -103,7 +103,7 @@ def command(
 
 def _read(cluster: str | None, drill: str | None) -> History:
     """Read the history. Raise `UsageError` if it does not have this cluster or drill."""
-    from raftfleet.history import history_path, read_history
+    from raftfleet.judge.history import history_path, read_history
 
     history = read_history(history_path())
     clusters = {name for known in history.clusters for name in (known.label, known.identity.name)}
@@ -139,8 +139,8 @@ def accept(
 
     A further slowdown of the same timing is reported as a new regression.
     """
-    from raftfleet.history import Acceptance, history_path, writer
-    from raftfleet.report.text import one_line
+    from raftfleet.judge.history import Acceptance, history_path, writer
+    from raftfleet.judge.report.text import one_line
 
     if not reason.strip():
         raise UsageError("--reason is empty", hint="state why the slower timing is acceptable")
@@ -172,8 +172,8 @@ def import_(directories: tuple[Path, ...], runs: Path) -> None:
 
     A run is never counted twice.
     """
-    from raftfleet.history import history_path
-    from raftfleet.history.stored_runs import import_runs, run_directories
+    from raftfleet.judge.history import history_path
+    from raftfleet.judge.history.stored_runs import import_runs, run_directories
 
     places = directories or (runs,)
     folders = [folder for place in places for folder in run_directories(place)]
@@ -197,8 +197,8 @@ def merge(files: tuple[Path, ...]) -> None:
 
     A run is never counted twice, and FILES are not changed.
     """
-    from raftfleet.history import history_path, writer
     from raftfleet.journal.run_order import Arrival
+    from raftfleet.judge.history import history_path, writer
 
     for file in files:
         added = writer.merge(history_path(), file, Arrival(time.time()))

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import click
 
-from raftfleet.debug_log import run_log
+from raftfleet.util.debug_log import run_log
 
 from .options import RUNS
 
@@ -20,9 +20,9 @@ def command(recording: Path, runs: Path) -> int:
     Only the recorded actions and observations are imported, not the recording tool's conclusions.
     Run `raftfleet report --details` on the new directory to get a verdict.
     """
-    from raftfleet.clock import SystemClock
     from raftfleet.journal import Recorder, make_run_folder, set_latest
     from raftfleet.systems import read_recording
+    from raftfleet.util.clock import SystemClock
 
     source = read_recording(recording)
     clock = SystemClock()

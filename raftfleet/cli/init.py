@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from raftfleet.errors import ExitCode, UsageError
-from raftfleet.redaction import escape_controls, is_secret_name
+from raftfleet.util.redaction import escape_controls, is_secret_name
 
 from .options import shared_options
 from .password_options import password_arguments
@@ -17,8 +17,8 @@ from .password_options import password_arguments
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.init.attach import ClusterInitResult, EnvironmentInitResult
-    from raftfleet.init.cluster import FoundCluster
+    from raftfleet.commands.init.attach import ClusterInitResult, EnvironmentInitResult
+    from raftfleet.commands.init.cluster import FoundCluster
     from raftfleet.project.options import RunOptions
 
     from .options import SharedOptions
@@ -71,7 +71,7 @@ def command(
     After the cluster has grown, --add inserts the new hosts into its inventory. The rest of that
     file stays as it is.
     """
-    from raftfleet.init.attach import ClusterInitResult, attach
+    from raftfleet.commands.init.attach import ClusterInitResult, attach
 
     options = shared.for_session("init", localhost=True, keep=False, read_only=True)
     if add:
@@ -116,7 +116,7 @@ def command(
 
 
 def _add(options: RunOptions, hosts: Sequence[str], *, conflicts: bool) -> int:
-    from raftfleet.init.add_hosts import add_hosts
+    from raftfleet.commands.init.add_hosts import add_hosts
 
     if conflicts or not (hosts and options.inventories):
         raise UsageError(
@@ -201,7 +201,7 @@ def _show_next_steps(
     raftfleet command ``first`` with `--plan`.
     """
     from raftfleet.cluster.inspection.sudoers import sudoers_text
-    from raftfleet.suggestions import program
+    from raftfleet.util.suggestions import program
 
     if secrets:
         click.echo(
@@ -222,7 +222,7 @@ def _show_next_steps(
 
 def _show_endpoints(cluster: FoundCluster, *, written: bool, indent: str = "") -> None:
     """Print the endpoints that proxies provide. Print their YAML too, unless it was ``written``."""
-    from raftfleet.init.inventory_file import endpoints_text
+    from raftfleet.commands.init.inventory_file import endpoints_text
 
     for note in cluster.proposal.notes:
         click.echo(f"{indent}{escape_controls(note)}")

@@ -124,7 +124,7 @@ def command(
 
 
 def _cluster_table(clusters: Iterable[InventoryCluster]) -> str:
-    from raftfleet.report.text import aligned
+    from raftfleet.judge.report.text import aligned
 
     rows = [
         (each.name, each.system, ", ".join(each.depends_on) or "-", ", ".join(each.hosts))
@@ -161,7 +161,7 @@ def _limited(inventory: Inventory, limit: str | None) -> set[str]:
 
 
 def _graph(lines: Iterator[str]) -> str:
-    from raftfleet.report.text import plain
+    from raftfleet.judge.report.text import plain
 
     return "".join(f"{plain(line)}\n" for line in lines)
 

@@ -21,8 +21,8 @@ if TYPE_CHECKING:
 
     from click.decorators import FC
 
+    from raftfleet.commands.observe.procedure import Procedure
     from raftfleet.drills.time_limits import TimeLimit
-    from raftfleet.observe.procedure import Procedure
     from raftfleet.session import ExportOptions
 
     from .options import SharedOptions
@@ -114,11 +114,11 @@ def command(
     A command that exits with a status other than 0 fails. If raftfleet is killed, the command keeps
     running.
     """
-    from raftfleet.observe.observation import observe_procedure
-    from raftfleet.observe.procedure import Command, Manual
-    from raftfleet.observe.steps import ObservationSettings
-    from raftfleet.report import show_end
-    from raftfleet.report.procedure_console import ProcedureConsole
+    from raftfleet.commands.observe.observation import observe_procedure
+    from raftfleet.commands.observe.procedure import Command, Manual
+    from raftfleet.commands.observe.steps import ObservationSettings
+    from raftfleet.judge.report import show_end
+    from raftfleet.judge.report.procedure_console import ProcedureConsole
     from raftfleet.session import Session
 
     from .run_and_show import print_summary, show_notices, subscribe_lines

@@ -10,7 +10,7 @@ import click
 from click.core import ParameterSource
 
 from raftfleet.errors import UsageError
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .caller import Caller
 from .completion import cluster_names, host_names
@@ -259,7 +259,7 @@ _METRICS_PORT = click.option(
 def _parse_stale_after(_context: object, _option: object, text: str | None) -> float | None:
     if text is None:
         return None
-    from raftfleet.clock import seconds_in
+    from raftfleet.util.clock import seconds_in
 
     seconds = 0.0 if text == "never" else seconds_in(text) or None
     if seconds is None:

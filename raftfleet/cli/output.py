@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from raftfleet.errors import ExitCode, UsageError
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .caller import Caller
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from raftfleet.journal.events import RunError
-    from raftfleet.report import JsonLines, LiveConsole, Terminal
+    from raftfleet.judge.report import JsonLines, LiveConsole, Terminal
 
 __all__ = ["OutputOptions", "error_event", "output_options", "wants_lines"]
 
@@ -69,7 +69,7 @@ class OutputOptions(Record, frozen=True, kw_only=True):
 
     def terminal(self) -> Terminal:
         """Return the terminal on which human-readable text is printed."""
-        from raftfleet.report import Terminal
+        from raftfleet.judge.report import Terminal
 
         return Terminal(colour=self.colour)
 
@@ -78,7 +78,7 @@ class OutputOptions(Record, frozen=True, kw_only=True):
 
         If ``nodes`` is true, it also shows each node's current state during a drill.
         """
-        from raftfleet.report import CompactConsole, LiveConsole, QuietConsole
+        from raftfleet.judge.report import CompactConsole, LiveConsole, QuietConsole
 
         if self.compact_drills and not self.quiet:
             return CompactConsole(self.terminal(), drills=self.compact_drills)
@@ -121,7 +121,7 @@ def output_options(function: Callable[..., int]) -> Callable[..., int]:
 def _write_error_as_junit(error: Exception, path: Path) -> None:
     """Write a JUnit file that reports an error which prevented the run from starting."""
     from raftfleet.journal import Journal
-    from raftfleet.results.exports import write_junit
+    from raftfleet.judge.results.exports import write_junit
 
     write_junit(Journal((error_event(error),), live=True), path)
 
@@ -153,7 +153,7 @@ def _json_lines() -> JsonLines:
 
     Do not call its `finish` method. `raftfleet.cli.run` does that when the command has ended.
     """
-    from raftfleet.report import JsonLines
+    from raftfleet.judge.report import JsonLines
 
     return Caller.current().lines or JsonLines()
 

@@ -13,7 +13,7 @@ from .json_option import json_option, print_json, refuse_json
 from .options import shared_options
 
 if TYPE_CHECKING:
-    from raftfleet.report import Terminal
+    from raftfleet.judge.report import Terminal
     from raftfleet.transport.probe import Health
 
     from .options import SharedOptions
@@ -38,7 +38,7 @@ def command(shared: SharedOptions, pattern: str, output: str) -> int:
     fails on a host, or if a host is missing something that drills require.
     """
     from raftfleet.commands.ping import hosts_of, ping_hosts
-    from raftfleet.report import Terminal
+    from raftfleet.judge.report import Terminal
     from raftfleet.session import Session
 
     if output == "jsonl":

@@ -8,22 +8,30 @@ from collections import Counter
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.limits import LOST_WRITES, limit_amount, limit_name
-from raftfleet.checks.finding import count_of
-from raftfleet.drill_names import listed_name
-from raftfleet.plan.impact import impact_of
-from raftfleet.plan.outline import outline
+from raftfleet.domain.drill_names import listed_name
+from raftfleet.drills.plan.impact import impact_of
+from raftfleet.drills.plan.outline import outline
+from raftfleet.judge.analysis.limits import LOST_WRITES, limit_amount, limit_name
+from raftfleet.judge.checks.finding import count_of
+from raftfleet.judge.report.text import (
+    WIDTH,
+    aligned,
+    labelled,
+    one_line,
+    plain,
+    shortened,
+    wrapped,
+)
 from raftfleet.project.shipped_drills import risk_of
-from raftfleet.report.text import WIDTH, aligned, labelled, one_line, plain, shortened, wrapped
-from raftfleet.suggestions import runnable
+from raftfleet.util.suggestions import runnable
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
+    from raftfleet.drills.plan.dry_run import DryRun
+    from raftfleet.drills.plan.dry_run_cluster import PlanStep
+    from raftfleet.drills.plan.impact import Impact
     from raftfleet.journal.audit import Audit
-    from raftfleet.plan.dry_run import DryRun
-    from raftfleet.plan.dry_run_cluster import PlanStep
-    from raftfleet.plan.impact import Impact
 
 __all__ = ["audit_lines", "note_lines", "plan_json", "step_table", "summary_lines"]
 

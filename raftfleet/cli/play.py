@@ -132,8 +132,8 @@ def _explain(playbooks: Sequence[Path]) -> int:
     """Print which modules raftfleet runs itself, which Ansible runs, and which tasks cannot run."""
     from collections import Counter
 
+    from raftfleet.judge.report.text import one_line
     from raftfleet.project.ansible_cfg import ansible_settings
-    from raftfleet.report.text import one_line
     from raftfleet.session.playbooks import explain
 
     counts: dict[str, Counter[str]] = {}
@@ -172,8 +172,8 @@ def _show_listing(
 
     With `--output jsonl`, one object is printed for each play.
     """
+    from raftfleet.judge.report.text import one_line
     from raftfleet.playbook import list_plays
-    from raftfleet.report.text import one_line
     from raftfleet.session import Session
 
     session = Session(options)
@@ -219,7 +219,7 @@ def _as_text(number: int, play: PlayListing, shown: Collection[str]) -> Iterator
 
     The format must not differ, because users' scripts may parse it.
     """
-    from raftfleet.report.text import one_line, plain
+    from raftfleet.judge.report.text import one_line, plain
 
     title = f"play #{number} ({','.join(play.patterns)}): {play.name}"
     yield f"\n  {one_line(title)}\tTAGS: [{','.join(play.tags)}]"

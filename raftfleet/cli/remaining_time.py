@@ -10,8 +10,8 @@ from raftfleet.journal.values import reaction_of
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from raftfleet.judge.report import Terminal
     from raftfleet.project.shipped_drills import Effort
-    from raftfleet.report import Terminal
 
 __all__ = ["RemainingTime"]
 

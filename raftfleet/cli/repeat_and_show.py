@@ -8,24 +8,24 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.percentiles import values_needed
-from raftfleet.checks import judge
-from raftfleet.clock import SystemClock
 from raftfleet.commands.heal import nodes_left_down
 from raftfleet.commands.series import begin_series, continue_series, make_runs, read_series
-from raftfleet.drill_names import listed_name
+from raftfleet.domain.drill_names import listed_name
 from raftfleet.errors import ExitCode, RaftfleetError
 from raftfleet.journal.reader import journal_of, read_journal
-from raftfleet.messages import warn
+from raftfleet.judge.analysis.percentiles import values_needed
+from raftfleet.judge.checks import judge
+from raftfleet.judge.report.series import show_run_of_series, show_series
+from raftfleet.judge.report.summary_json import series_json
+from raftfleet.judge.report.verdict_cluster import cluster_rows
+from raftfleet.judge.results.exports import Exports, write_series_junit
 from raftfleet.project.options import PROJECT
 from raftfleet.project.playbook_kinds import is_shipped
 from raftfleet.project.shipped_drills import restart_step
-from raftfleet.report.series import show_run_of_series, show_series
-from raftfleet.report.summary_json import series_json
-from raftfleet.report.verdict_cluster import cluster_rows
-from raftfleet.results.exports import Exports, write_series_junit
 from raftfleet.session import Session
 from raftfleet.session.ctrl_c import signals_as_ctrl_c
+from raftfleet.util.clock import SystemClock
+from raftfleet.util.messages import warn
 
 from .drill_heading import run_title, show_heading
 from .json_option import print_json, wants_json
@@ -35,9 +35,9 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
-    from raftfleet.checks.series import Series
     from raftfleet.commands.series import Request
-    from raftfleet.report.rows import ResultRow
+    from raftfleet.judge.checks.series import Series
+    from raftfleet.judge.report.rows import ResultRow
     from raftfleet.session import RunOptions, RunResult, Step
 
     from .output import OutputOptions

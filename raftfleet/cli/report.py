@@ -16,9 +16,9 @@ from .output import output_options
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from raftfleet.checks import Judgement
     from raftfleet.journal import Journal
-    from raftfleet.report import Terminal
+    from raftfleet.judge.checks import Judgement
+    from raftfleet.judge.report import Terminal
 
     from .output import OutputOptions
 
@@ -58,7 +58,7 @@ def command(
     """
     from raftfleet.journal import find_run, is_series, read_journal
     from raftfleet.journal.run_folder import is_validation
-    from raftfleet.results.exports import write_junit
+    from raftfleet.judge.results.exports import write_junit
 
     folder = find_run(run, runs)
     if (details or as_markdown) and output.lines is not None:
@@ -87,11 +87,11 @@ def command(
 
 def _replay(folder: Path, runs: Path, output: OutputOptions, verbose: int) -> None:
     """Print a run as it was printed at the time, and write its reports again."""
-    from raftfleet.checks import judge
     from raftfleet.journal import read_journal
     from raftfleet.journal.events import DrillsRequested, RunEnded
-    from raftfleet.report import show_end
-    from raftfleet.results.exports import write_index, write_junit, write_report
+    from raftfleet.judge.checks import judge
+    from raftfleet.judge.report import show_end
+    from raftfleet.judge.results.exports import write_index, write_junit, write_report
 
     journal = read_journal(folder)
     judgement = judge(journal)
@@ -118,8 +118,8 @@ def _replay(folder: Path, runs: Path, output: OutputOptions, verbose: int) -> No
 def replay_drills(judgement: Judgement, journal: Journal, folder: Path, terminal: Terminal) -> None:
     """Print the heading, the timed events and the verdict of a stored run of bundled drills."""
     from raftfleet.journal.events import RunStarted
-    from raftfleet.report import show_end
-    from raftfleet.report.drill_console import DrillConsole
+    from raftfleet.judge.report import show_end
+    from raftfleet.judge.report.drill_console import DrillConsole
 
     from .drill_heading import show_recorded_heading
 
@@ -133,18 +133,18 @@ def replay_drills(judgement: Judgement, journal: Journal, folder: Path, terminal
 
 def show_details(folder: Path, terminal: Terminal | None = None, *, as_markdown: bool) -> int:
     """Print all results of a stored run, and return the exit code of its verdict."""
-    from raftfleet.checks import judge
     from raftfleet.journal import read_journal
-    from raftfleet.report import show_judgement
-    from raftfleet.report.summary_json import judgement_json
+    from raftfleet.judge.checks import judge
+    from raftfleet.judge.report import show_judgement
+    from raftfleet.judge.report.summary_json import judgement_json
 
     journal = read_journal(folder)
     judgement = judge(journal)
     if wants_json():
         print_json(judgement_json(judgement))
     elif as_markdown:
-        from raftfleet.report.markdown import markdown
-        from raftfleet.report.verdict_summary import summarize_verdict
+        from raftfleet.judge.report.markdown import markdown
+        from raftfleet.judge.report.verdict_summary import summarize_verdict
 
         click.echo(markdown(summarize_verdict(judgement, journal)), nl=False)
     else:
@@ -153,8 +153,8 @@ def show_details(folder: Path, terminal: Terminal | None = None, *, as_markdown:
 
 
 def _report_validation(folder: Path, output: OutputOptions, *, details: bool) -> None:
-    from raftfleet.validate.record import read_validation
-    from raftfleet.validate.result import Attempts, result_of
+    from raftfleet.commands.validate.record import read_validation
+    from raftfleet.commands.validate.result import Attempts, result_of
 
     from .validate import show_validation
 
@@ -166,7 +166,7 @@ def _report_validation(folder: Path, output: OutputOptions, *, details: bool) ->
 
 def _report_series(folder: Path, output: OutputOptions) -> None:
     from raftfleet.commands.series import read_series
-    from raftfleet.results.exports import write_series_page
+    from raftfleet.judge.results.exports import write_series_page
 
     from .repeat_and_show import show_result
 

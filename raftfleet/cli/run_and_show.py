@@ -9,9 +9,9 @@ import click
 
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.events import DrillsRequested, RunStarted
+from raftfleet.judge.report import show_closing
+from raftfleet.judge.report.drill_console import DrillConsole
 from raftfleet.project.playbook_kinds import is_drill, is_shipped
-from raftfleet.report import show_closing
-from raftfleet.report.drill_console import DrillConsole
 from raftfleet.session import Session
 
 from .drill_heading import run_title, show_heading
@@ -21,9 +21,9 @@ from .remaining_time import RemainingTime
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
+    from raftfleet.judge.report import LiveConsole, Terminal
     from raftfleet.playbook import Playbook
     from raftfleet.project.shipped_drills import Effort, Step
-    from raftfleet.report import LiveConsole, Terminal
     from raftfleet.session import RunOptions, RunResult
 
     from .output import OutputOptions
@@ -66,8 +66,8 @@ def run_and_show(
 def print_summary(result: RunResult) -> None:
     """With `--json`, print a run's result in the format of summary.json."""
     if wants_json():
-        from raftfleet.checks import judge
-        from raftfleet.report.summary_json import judgement_json
+        from raftfleet.judge.checks import judge
+        from raftfleet.judge.report.summary_json import judgement_json
 
         print_json(judgement_json(result.judgement or judge(result.journal)))
 
@@ -155,7 +155,7 @@ def _show_result(session: Session, result: RunResult, terminal: Terminal) -> Non
         terminal.line()
         show_closing(terminal, result.journal, result.folder)
     else:
-        from raftfleet.report import show_end  # it needs the checks
+        from raftfleet.judge.report import show_end  # it needs the checks
 
         show_end(
             result.judgement,
@@ -171,7 +171,7 @@ def _show_result(session: Session, result: RunResult, terminal: Terminal) -> Non
 def _show_unfulfilled(session: Session, terminal: Terminal, *, with_error: bool) -> None:
     """Print the verdict and the cluster's state if an exception ended the requested drills."""
     if (journal := session.recorder.journal()).of(DrillsRequested):
-        from raftfleet.checks import judge
-        from raftfleet.report import show_end
+        from raftfleet.judge.checks import judge
+        from raftfleet.judge.report import show_end
 
         show_end(judge(journal), journal, session.folder, terminal, with_error=with_error)

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from raftfleet.clock import seconds_in
 from raftfleet.errors import UsageError
+from raftfleet.util.clock import seconds_in
 
 from .json_option import json_option, print_json, refuse_json, wants_json
 from .options import RUNS
@@ -34,7 +34,7 @@ def command(context: click.Context, runs: Path, cluster: str | None, *, everythi
     if context.invoked_subcommand:
         refuse_json(context.invoked_subcommand)
         return
-    from raftfleet.report.run_list import run_rows, run_table
+    from raftfleet.judge.report.run_list import run_rows, run_table
 
     rows = run_rows(runs)
     known = sorted({row.cluster for row in rows} - {""})
@@ -88,8 +88,8 @@ def prune(runs: Path, keep: int | None, older_than: float | None, *, dry_run: bo
     The latest drill and any run that may still be active are always kept. So is a run whose test
     keys are still in a cluster, because `raftfleet heal` needs its journal to delete them.
     """
-    from raftfleet.history.stored_runs import import_or_warn
     from raftfleet.journal import list_runs, runs_of
+    from raftfleet.judge.history.stored_runs import import_or_warn
 
     if keep is None and older_than is None:
         raise UsageError(

@@ -10,7 +10,7 @@ import click
 from .options import destination_options, shared_options
 
 if TYPE_CHECKING:
-    from raftfleet.serve.history_pages import ReportAccess
+    from raftfleet.commands.serve.history_pages import ReportAccess
     from raftfleet.session import ExportOptions
 
     from .options import SharedOptions
@@ -70,7 +70,7 @@ def command(
     On SIGTERM during a drill, the stopped nodes are restarted, the result is recorded, and the exit
     code is 130. Between drills the exit code is 0. SIGHUP reloads all files.
     """  # noqa: D301 - Click does not rewrap a paragraph that starts with \b
-    from raftfleet.serve.start import ServeOptions, check_files, serve
+    from raftfleet.commands.serve.start import ServeOptions, check_files, serve
 
     options = ServeOptions(
         run=shared.for_session("serve", keep=False, exports=exports),

@@ -30,8 +30,8 @@ def command(shared: SharedOptions, groups: str) -> int:
     The exit code is 0 if all nodes are up and agree, 2 if not, and 4 if a host is unreachable.
     """
     from raftfleet.commands.status import look_at_cluster
-    from raftfleet.report import show_cluster_state
-    from raftfleet.report.status_json import status_json
+    from raftfleet.judge.report import show_cluster_state
+    from raftfleet.judge.report.status_json import status_json
     from raftfleet.session import Session
 
     with Session(shared.for_session("status", keep=False, read_only=True)) as session:

@@ -29,7 +29,7 @@ def command(shared: SharedOptions, *, broad: bool) -> int:
     and pausing a node. Lines that a host already has are left out. Nothing is changed on the hosts.
     """
     from raftfleet.cluster.inspection.sudoers import sudoers_text
-    from raftfleet.preflight.privileges import all_missing_privileges
+    from raftfleet.drills.preflight.privileges import all_missing_privileges
     from raftfleet.session import Session
 
     with Session(shared.for_session("sudoers", keep=False, read_only=True)) as session:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from raftfleet.drill_names import drill_id
+from raftfleet.domain.drill_names import drill_id
 from raftfleet.drills.suite import LEVELS, OPT_INS
 from raftfleet.errors import ExitCode, UsageError, nearest_hint
 
@@ -23,9 +23,9 @@ from .output import output_options
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from raftfleet.commands.validate.outcomes import Result
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.session import ExportOptions
-    from raftfleet.validate.outcomes import Result
 
     from .options import SharedOptions
     from .output import OutputOptions
@@ -155,9 +155,9 @@ def command(
     host and no dependency are drilled in parallel. An inconclusive drill is retried once. The
     clusters are left running.
     """
-    from raftfleet.results.exports import write_index
-    from raftfleet.validate.screen import ProgressDisplay
-    from raftfleet.validate.validator import Request, Validator
+    from raftfleet.commands.validate.screen import ProgressDisplay
+    from raftfleet.commands.validate.validator import Request, Validator
+    from raftfleet.judge.results.exports import write_index
 
     from .drill import series_options
     from .run_and_show import show_notices
@@ -221,8 +221,8 @@ def show_validation(
     """
     import msgspec
 
-    from raftfleet.validate.reports import write_reports
-    from raftfleet.validate.result_screen import show_result
+    from raftfleet.commands.validate.reports import write_reports
+    from raftfleet.commands.validate.result_screen import show_result
 
     try:
         write_reports(result, folder, {"--junit": output.junit, **copies})

@@ -11,9 +11,9 @@ from raftfleet.journal.events import NodeStartIntent
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import ClusterState, Recorder
     from raftfleet.journal.events import Event
+    from raftfleet.util.clock import Clock
 
 __all__ = ["BrokenNodes"]
 

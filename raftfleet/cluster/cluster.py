@@ -11,7 +11,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.events import ClusterDescribed
 from raftfleet.journal.values import MemberState
 from raftfleet.systems.protocol import PARTS, AccessError, ExitTimes
-from raftfleet.threads import ThreadPool
+from raftfleet.util.threads import ThreadPool
 
 from .api.helper_session import EVERY
 from .api.settings import access_to
@@ -45,13 +45,13 @@ if TYPE_CHECKING:
     import threading
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from raftfleet.clock import Clock
     from raftfleet.errors import RaftfleetError
     from raftfleet.journal import Recorder
     from raftfleet.journal.events import LogTally
     from raftfleet.journal.tuning import Setting
     from raftfleet.systems.protocol import Access, Node, System
     from raftfleet.transport.protocol import Transport
+    from raftfleet.util.clock import Clock
 
     from .api.connections import NodeAccess
     from .inspection.supervision import Supervision

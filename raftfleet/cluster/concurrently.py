@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from raftfleet.errors import RaftfleetError
-from raftfleet.threads import ThreadPool
+from raftfleet.util.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator

@@ -14,8 +14,8 @@ from raftfleet.errors import PrerequisiteError, TaskError, UnreachableError, Usa
 from raftfleet.journal import no_failover, no_successor
 from raftfleet.journal.events import UndoIncomplete
 from raftfleet.journal.values import reaction_of
-from raftfleet.reasons import Cause, Reason, joined
 from raftfleet.transport import Command
+from raftfleet.util.reasons import Cause, Reason, joined
 from raftfleet.workload.drill_writes import DrillWrites
 
 from .api.direct_address import direct_address

@@ -11,7 +11,7 @@ from msgspec import field
 from raftfleet.errors import TaskError, nearest, nearest_hint
 from raftfleet.journal import ProcessState
 from raftfleet.journal.dynamic_groups import some_of
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -15,7 +15,7 @@ from raftfleet.errors import TaskError
 from raftfleet.journal.conditions import IN_LOGS, Condition
 from raftfleet.journal.events import FaultAwaits, FaultDue, FaultStruck
 from raftfleet.journal.values import Interval
-from raftfleet.reasons import Cause, Reason
+from raftfleet.util.reasons import Cause, Reason
 
 from .selection import in_words, possible, view_of
 

@@ -6,7 +6,6 @@ import math
 import threading
 from typing import TYPE_CHECKING, TypeVar
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import InterruptedRun
 from raftfleet.journal import ProcessState, behind, disagreement, lag, watermarks
 from raftfleet.journal.agreement import SETTLES, describe_status, unmarked
@@ -14,7 +13,8 @@ from raftfleet.journal.cluster_state import ISOLATING
 from raftfleet.journal.dynamic_groups import has_no_successor, is_out_of_service, some_of
 from raftfleet.journal.product_terms import in_product_terms, is_whole_cluster
 from raftfleet.journal.values import Role, describe_group
-from raftfleet.record import Record
+from raftfleet.util.clock import Deadline
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence

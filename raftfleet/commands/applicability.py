@@ -14,29 +14,29 @@ from typing import TYPE_CHECKING, Any, Final
 from msgspec.structs import replace
 
 from raftfleet.audit.host import read_host
-from raftfleet.checks.evidence import NEEDS
-from raftfleet.checks.selection import requires_listings, requires_logs
 from raftfleet.cluster import is_externally_managed
 from raftfleet.cluster.membership.operations import why_unsupported
-from raftfleet.drill_names import listed_name
+from raftfleet.domain.drill_names import listed_name
 from raftfleet.drills.declaration import Declaration
+from raftfleet.drills.plan.dry_run import dry_run
+from raftfleet.drills.plan.dry_run_cluster import fresh_view
+from raftfleet.drills.plan.impact import impact_of
+from raftfleet.drills.preflight.privileges import by_reason
 from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.faults import FillDisk, RemoveMember, injected_by, stalls_nodes
 from raftfleet.faults.link_ends import runs_on_controller
 from raftfleet.journal.audit import Hazard
-from raftfleet.plan.dry_run import dry_run
-from raftfleet.plan.dry_run_cluster import fresh_view
-from raftfleet.plan.impact import impact_of
-from raftfleet.portability import boot_id
-from raftfleet.preflight.privileges import by_reason
+from raftfleet.judge.checks.evidence import NEEDS
+from raftfleet.judge.checks.selection import requires_listings, requires_logs
 from raftfleet.project import shipped_drills
 from raftfleet.project.playbook_kinds import is_drill
 from raftfleet.project.shipped_drills import Step, playbook_of
-from raftfleet.reasons import Cause, FaultSkipped, Reason, causes_of
-from raftfleet.record import Record
 from raftfleet.systems.protocol import PARTS
-from raftfleet.threads import ThreadPool
 from raftfleet.transport import Command
+from raftfleet.util.portability import boot_id
+from raftfleet.util.reasons import Cause, FaultSkipped, Reason, causes_of
+from raftfleet.util.record import Record
+from raftfleet.util.threads import ThreadPool
 
 from .single_points import why_quorum_at_risk
 
@@ -44,8 +44,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
     from raftfleet.cluster import Control
+    from raftfleet.drills.plan.dry_run import DryRun
     from raftfleet.journal.audit import Audit
-    from raftfleet.plan.dry_run import DryRun
     from raftfleet.playbook import Playbook
     from raftfleet.session.session import Session
     from raftfleet.systems.protocol import System

@@ -12,10 +12,10 @@ from raftfleet.audit import Target, collect, evaluate, load_rules
 from raftfleet.audit.acceptance import unmatched_items
 from raftfleet.audit.client_probes import ClientHosts
 from raftfleet.audit.declared import declared_facts, finds_single_points
-from raftfleet.checks.recommendations import from_configuration
 from raftfleet.cluster.inspection.tunable_settings import tunable_settings
 from raftfleet.cluster.membership.unlisted import unlisted_members
 from raftfleet.drills.declaration import Declaration, with_limits
+from raftfleet.judge.checks.recommendations import from_configuration
 from raftfleet.project.audit_settings import accepted_findings, application_hosts
 from raftfleet.project.fleet import offline_fleet
 from raftfleet.project.options import ExportOptions
@@ -24,7 +24,7 @@ from raftfleet.project.unused_settings import warn_about_unused_settings, warn_o
 from raftfleet.session.session import Session
 from raftfleet.systems import system_named
 from raftfleet.systems.unread_config import ASSUME_DEFAULTS
-from raftfleet.threads import ThreadPool
+from raftfleet.util.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

@@ -22,9 +22,9 @@ from raftfleet.cluster.supervisors import EXTERNAL_SUPERVISORS
 from raftfleet.cluster.supervisors.external import by_sudo
 from raftfleet.playbook.templating import Scope
 from raftfleet.project.fleet import offline_fleet
-from raftfleet.redaction import is_secret_name
 from raftfleet.systems import system_names
 from raftfleet.systems.described.adapter import Described
+from raftfleet.util.redaction import is_secret_name
 
 from .audit import selected_clusters
 

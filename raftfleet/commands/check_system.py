@@ -5,9 +5,9 @@ from __future__ import annotations
 from secrets import token_hex
 from typing import TYPE_CHECKING
 
+from raftfleet.drills.preflight.privileges import privileges_missing_for
 from raftfleet.errors import RaftfleetError, SourceError, UsageError
 from raftfleet.inventory import mark_of
-from raftfleet.preflight.privileges import privileges_missing_for
 from raftfleet.systems.described import Described
 from raftfleet.systems.described.trial import (
     TrialResult,

@@ -5,15 +5,15 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from raftfleet.checks import judge
 from raftfleet.cluster.api.direct_address import direct_address
 from raftfleet.cluster.locking.heal import take_over
 from raftfleet.errors import ExitCode, JournalError, worst
 from raftfleet.faults import undo_residue
 from raftfleet.journal import failover_obstacles, fold, read_journal
 from raftfleet.journal.events import DrillStarted, RunEnded
-from raftfleet.messages import say
+from raftfleet.judge.checks import judge
 from raftfleet.systems.protocol import AccessError
+from raftfleet.util.messages import say
 from raftfleet.workload.residual_keys import find_residual_keys, remove
 
 from .status import advice_for_stuck_nodes

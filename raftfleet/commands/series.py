@@ -13,11 +13,6 @@ from typing import TYPE_CHECKING, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
-from raftfleet.checks import Severity, Verdict, judge
-from raftfleet.checks.accepted import recorded_entries
-from raftfleet.checks.drill_outcomes import not_passed
-from raftfleet.checks.parallel import can_fork, in_parallel
-from raftfleet.checks.series import PercentileLimit, Series, SeriesRun
 from raftfleet.errors import ExitCode, JournalError, UsageError
 from raftfleet.journal import (
     is_series,
@@ -37,18 +32,23 @@ from raftfleet.journal.events import (
     RunError,
 )
 from raftfleet.journal.run_folder import SERIES
-from raftfleet.redaction import same_without_secrets
-from raftfleet.results.exports import write_index, write_series_page
+from raftfleet.judge.checks import Severity, Verdict, judge
+from raftfleet.judge.checks.accepted import recorded_entries
+from raftfleet.judge.checks.drill_outcomes import not_passed
+from raftfleet.judge.checks.parallel import can_fork, in_parallel
+from raftfleet.judge.checks.series import PercentileLimit, Series, SeriesRun
+from raftfleet.judge.results.exports import write_index, write_series_page
+from raftfleet.util.redaction import same_without_secrets
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from raftfleet.checks import Finding, Judgement
-    from raftfleet.clock import Clock
     from raftfleet.journal import Journal
     from raftfleet.journal.events.drills import Acceptance
+    from raftfleet.judge.checks import Finding, Judgement
     from raftfleet.session.session import RunResult
+    from raftfleet.util.clock import Clock
 
 __all__ = [
     "Request",
@@ -176,7 +176,7 @@ def make_one_more(folder: Path, series: Series, run: Callable[[Series], RunResul
 
 
 def _write(series: Series, folder: Path) -> None:
-    from raftfleet.report.summary_json import series_json  # noqa: PLC0415 - reports import Click
+    from raftfleet.judge.report.summary_json import series_json  # noqa: PLC0415 - reports import Click
 
     write_summary(folder, series_json(series))
     write_series_page(series, folder)

@@ -12,8 +12,8 @@ from raftfleet.errors import RaftfleetError
 from raftfleet.journal.values import majority
 from raftfleet.project.fleet import offline_fleet
 from raftfleet.project.options import ExportOptions
-from raftfleet.record import Record
 from raftfleet.session.session import Session
+from raftfleet.util.record import Record
 
 from .audit import audit
 

@@ -23,7 +23,7 @@ from raftfleet.journal import ProcessState, failover_obstacles
 from raftfleet.journal.agreement import stalled_replicas
 from raftfleet.journal.takeover import describe_arbitrators
 from raftfleet.journal.values import MemberState
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator

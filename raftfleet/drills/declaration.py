@@ -8,19 +8,19 @@ from typing import TYPE_CHECKING, Any
 from msgspec import field
 from msgspec.structs import replace
 
-from raftfleet.checks import ALIASES, CHECKS, EVIDENCE, canonical_names
-from raftfleet.checks.data_loss_limit import LOST_WRITES
-from raftfleet.checks.finding import Topic
-from raftfleet.checks.selection import OF_DATA, STANDARD
-from raftfleet.checks.weighing import protects_data
-from raftfleet.clock import seconds_in
 from raftfleet.errors import SourceError, UsageError
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.booleans import as_boolean
 from raftfleet.inventory.settings_reader import SettingsReader
 from raftfleet.journal.run_kinds import RunKind, run_kind
+from raftfleet.judge.checks import ALIASES, CHECKS, EVIDENCE, canonical_names
+from raftfleet.judge.checks.data_loss_limit import LOST_WRITES
+from raftfleet.judge.checks.finding import Topic
+from raftfleet.judge.checks.selection import OF_DATA, STANDARD
+from raftfleet.judge.checks.weighing import protects_data
 from raftfleet.playbook import has_template
-from raftfleet.record import Record
+from raftfleet.util.clock import seconds_in
+from raftfleet.util.record import Record
 from raftfleet.workload.rates import Rates, key_count_of, value_size_of
 from raftfleet.workload.verification import Verification
 

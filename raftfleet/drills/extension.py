@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from raftfleet.errors import UsageError
 from raftfleet.playbook import Scope
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence

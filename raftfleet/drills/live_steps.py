@@ -27,7 +27,7 @@ from raftfleet.journal.events import (
     WritesAdded,
     WritesSkipped,
 )
-from raftfleet.reasons import Cause, Reason, causes_of, no_steady_state, prefixed
+from raftfleet.util.reasons import Cause, Reason, causes_of, no_steady_state, prefixed
 from raftfleet.workload.participants import Participants
 
 from .convergence import observe_recovery, record_disagreement

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Protocol
 
 from raftfleet.errors import InterruptedRun, RaftfleetError
-from raftfleet.reasons import joined, prefixed
+from raftfleet.util.reasons import joined, prefixed
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -8,11 +8,11 @@ from email.utils import parsedate_to_datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, Final
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.cluster.hosts.host_faults import FaultPlan
-from raftfleet.reasons import Cause, Reason
 from raftfleet.systems.protocol import AccessError
 from raftfleet.transport.old_python import for_old_python
+from raftfleet.util.clock import Deadline, SystemClock
+from raftfleet.util.reasons import Cause, Reason
 
 from .host_fault import HostFault, functions_of
 

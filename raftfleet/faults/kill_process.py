@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, ClassVar, Final
 
 from raftfleet.cluster.hosts.host_faults import FaultPlan
-from raftfleet.reasons import Cause, Reason
+from raftfleet.util.reasons import Cause, Reason
 
 from .host_fault import HostFault, functions_of
 

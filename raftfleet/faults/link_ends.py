@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 from raftfleet.cluster.inspection.node_network import NodeNetwork, is_ip_address
 from raftfleet.errors import RaftfleetError
-from raftfleet.record import Record
-from raftfleet.threads import ThreadPool
+from raftfleet.util.record import Record
+from raftfleet.util.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence

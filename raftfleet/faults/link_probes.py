@@ -7,7 +7,7 @@ from itertools import product
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from raftfleet.errors import ForwardingError, PrerequisiteError, RaftfleetError
-from raftfleet.threads import ThreadPool
+from raftfleet.util.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, ClassVar
 
 from raftfleet.cluster.hosts.host_faults import FaultPlan
 from raftfleet.journal.values import Chooser
-from raftfleet.reasons import Cause, Reason
+from raftfleet.util.reasons import Cause, Reason
 
 from .host_fault import HostFault, functions_of
 

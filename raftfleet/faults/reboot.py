@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, ClassVar
 
 from raftfleet.cluster.hosts.host_faults import FaultPlan
 from raftfleet.journal.values import REBOOT
-from raftfleet.portability import boot_id, pid_namespace
+from raftfleet.util.portability import boot_id, pid_namespace
 
 from .host_fault import HostFault, functions_of, neighbour
 

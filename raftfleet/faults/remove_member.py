@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, ClassVar
 from raftfleet.cluster.membership.operations import Conditional
 from raftfleet.cluster.supervisors import is_externally_managed
 from raftfleet.journal.values import MemberState
-from raftfleet.reasons import Cause, Reason
+from raftfleet.util.reasons import Cause, Reason
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

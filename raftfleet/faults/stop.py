@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, ClassVar
 
 from raftfleet.cluster import Ending
 from raftfleet.cluster.supervisors import EXTERNAL_SUPERVISORS, is_externally_managed
-from raftfleet.reasons import Cause, Reason
+from raftfleet.util.reasons import Cause, Reason
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -7,10 +7,10 @@ what it provides in ``__all__``:
     __init__.py   a `Feature`: inventory variables, tasks and the features that it imports
     events.py     subclasses of `raftfleet.journal.events.Event`
     run.py        a subclass of `raftfleet.session.feature_run.FeatureRun`
-    result.py     a subclass of `raftfleet.analysis.feature_results.FeatureResult`
-    checks.py     instances of `raftfleet.checks.finding.Check`
-    report.py     a subclass of `raftfleet.report.feature_report.FeatureReport`
-    metrics.py    a `raftfleet.metrics.definition.FeatureMetrics`
+    result.py     a subclass of `raftfleet.judge.analysis.feature_results.FeatureResult`
+    checks.py     instances of `raftfleet.judge.checks.finding.Check`
+    report.py     a subclass of `raftfleet.judge.report.feature_report.FeatureReport`
+    metrics.py    a `raftfleet.judge.metrics.definition.FeatureMetrics`
 
 `run.py` acts on the cluster and records events. The files after it only read the journal.
 """
@@ -22,7 +22,7 @@ from importlib import import_module
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -8,7 +8,7 @@ from msgspec import field
 from msgspec.structs import replace
 
 from raftfleet.errors import SourceError
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .hash_behaviour import replaced
 

@@ -8,7 +8,7 @@ import re
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import Mark
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from .marked import MarkedStr

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any
 from msgspec import structs
 
 from raftfleet.errors import SourceError
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .group_vars import VarsFolder
 from .host import LOCALHOST, Group, Host

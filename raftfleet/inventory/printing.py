@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec import field
 
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .marked import plain
 from .vault import DecryptedValue, EncryptedValue

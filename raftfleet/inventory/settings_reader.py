@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any, overload
 
 from msgspec.structs import replace
 
-from raftfleet.clock import seconds_in
 from raftfleet.errors import SourceError, nearest_hint
+from raftfleet.util.clock import seconds_in
 
 from .marked import MarkedDict, mark_of
 

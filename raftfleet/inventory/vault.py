@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any, Final
 from msgspec.structs import replace
 
 from raftfleet.errors import DecryptedText, SourceError, UsageError
-from raftfleet.redaction import conceal, is_concealed_in, is_secret_name
-from raftfleet.unavailable import Unavailable
+from raftfleet.util.redaction import conceal, is_concealed_in, is_secret_name
+from raftfleet.util.unavailable import Unavailable
 
 from .marked import MarkedStr
 from .vault_format import is_encrypted, parse_envelope

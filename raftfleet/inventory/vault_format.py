@@ -13,8 +13,8 @@ import os
 from functools import lru_cache
 from typing import Final
 
-from raftfleet.encodings import marked_encoding
-from raftfleet.record import Record
+from raftfleet.util.encodings import marked_encoding
+from raftfleet.util.record import Record
 
 __all__ = ["HEADER_BYTES", "Envelope", "encrypt", "is_encrypted", "parse_envelope"]
 

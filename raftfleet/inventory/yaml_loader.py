@@ -16,10 +16,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 import yaml
 
-from raftfleet.encodings import marked_encoding
 from raftfleet.errors import DecryptedText, Mark, SourceError, UsageError
-from raftfleet.record import Record
-from raftfleet.redaction import register_secrets
+from raftfleet.util.encodings import marked_encoding
+from raftfleet.util.record import Record
+from raftfleet.util.redaction import register_secrets
 
 from .marked import (
     MarkedDict,

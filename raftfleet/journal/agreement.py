@@ -8,7 +8,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, TypeVar
 
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .cluster_state import SETTLES, Mark, ProcessState
 from .dynamic_groups import is_changing, is_out_of_service, newest_status, some_of

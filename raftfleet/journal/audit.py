@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from raftfleet.claims import Claim
+from raftfleet.domain.claims import Claim
 
 from .replicas import ReplicaReadings
 from .unlisted_members import UnlistedMembers

@@ -9,7 +9,7 @@ from __future__ import annotations
 import enum
 from typing import TYPE_CHECKING
 
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .run_kinds import DRILL, RunKind
 from .unlisted_members import UnlistedMembers

@@ -5,7 +5,7 @@ from __future__ import annotations
 import gzip
 from typing import TYPE_CHECKING
 
-from raftfleet.debug_log import DEBUG_LOG, OLDER_DEBUG_LOG
+from raftfleet.util.debug_log import DEBUG_LOG, OLDER_DEBUG_LOG
 
 from .reader import JOURNAL
 from .run_folder import write_file

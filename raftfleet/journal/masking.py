@@ -8,7 +8,7 @@ from typing import Any, Final, TypeVar
 from msgspec import Struct
 from msgspec.structs import replace
 
-from raftfleet.redaction import has_secrets, mask_concealed
+from raftfleet.util.redaction import has_secrets, mask_concealed
 
 from . import events as ev
 

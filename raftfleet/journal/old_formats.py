@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
-from raftfleet.reasons import Cause
+from raftfleet.util.reasons import Cause
 
 from . import events as ev
 

@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING, BinaryIO, NamedTuple, TypeVar, cast, overload
 
 import msgspec
 
-from raftfleet.encodings import marked_encoding
 from raftfleet.errors import JournalError
-from raftfleet.record import Record
+from raftfleet.util.encodings import marked_encoding
+from raftfleet.util.record import Record
 
 from .codec import Stamps, decode, decode_lines, skim
 from .events import DrillEnded, DrillStarted, Event, RunEnded, RunStarted

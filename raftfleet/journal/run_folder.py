@@ -22,7 +22,7 @@ from .run_order import CLOCK_SKEW, STEP
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from raftfleet.clock import Clock
+    from raftfleet.util.clock import Clock
 
 __all__ = [
     "INDEX",

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 __all__ = ["DRILL", "OBSERVATION", "RunKind", "run_kind"]
 

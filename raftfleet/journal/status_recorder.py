@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from msgspec import field
 
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .events import Event, StatusMissed, StatusSeen
 from .fold import same_but_for_indices
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping
     from contextlib import AbstractContextManager
 
-    from raftfleet.clock import Clock
+    from raftfleet.util.clock import Clock
 
 __all__ = ["StatusRecorder"]
 

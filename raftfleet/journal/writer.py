@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Self, TypeVar
 
 import msgspec
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import JournalError
-from raftfleet.record import Record
+from raftfleet.util.clock import Deadline
+from raftfleet.util.record import Record
 
 from .cluster_state import ClusterState
 from .codec import encode
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from pathlib import Path
     from types import TracebackType
 
-    from raftfleet.clock import Clock
+    from raftfleet.util.clock import Clock
 
 __all__ = ["Recorder", "Wait"]
 

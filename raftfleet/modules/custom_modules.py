@@ -16,13 +16,13 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, cast
 
-from raftfleet.entry_points import offers
 from raftfleet.errors import Mark, RaftfleetError, SourceError, TaskError, UsageError
 from raftfleet.playbook.module import Argument, Result
 from raftfleet.playbook.syntax.actions import DYNAMIC, STATIC
 from raftfleet.playbook.syntax.argument_kinds import KINDS
 from raftfleet.playbook.syntax.keywords import BLOCK, HANDLER
-from raftfleet.record import Record
+from raftfleet.util.entry_points import offers
+from raftfleet.util.record import Record
 
 from .base import TaskModule
 

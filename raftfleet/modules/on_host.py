@@ -6,11 +6,11 @@ from pathlib import PurePosixPath
 from shlex import quote
 from typing import TYPE_CHECKING
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import CommandFailedError, TaskError, UnreachableError
 from raftfleet.transport.capture import CAP
 from raftfleet.transport.protocol import Command, Exited, Lost, Signalled, TimedOut
 from raftfleet.transport.retry import CONNECTION_HINT, attempts, interrupted
+from raftfleet.util.clock import Deadline
 
 from .expansion import has_variables, quoted_but_expanded
 

@@ -9,15 +9,15 @@ import termios
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import InterruptedRun, TaskError
-from raftfleet.record import Record
-from raftfleet.report.text import one_line
+from raftfleet.judge.report.text import one_line
+from raftfleet.util.clock import Deadline
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from raftfleet.clock import Clock
+    from raftfleet.util.clock import Clock
 
 __all__ = ["PromptOptions", "ask", "has_terminal"]
 

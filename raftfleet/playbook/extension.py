@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Protocol
 
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import RaftfleetError
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .engine.live_inventory import LiveInventory
 from .engine.options import Options

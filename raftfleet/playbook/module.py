@@ -15,10 +15,10 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
     from pathlib import Path
 
-    from raftfleet.clock import Clock
     from raftfleet.errors import Mark
     from raftfleet.inventory import Host
     from raftfleet.transport.protocol import Transport
+    from raftfleet.util.clock import Clock
 
 
 __all__ = [

@@ -9,7 +9,7 @@ from msgspec.structs import asdict
 
 from raftfleet.errors import ExitCode
 from raftfleet.journal.events import TaskResult
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from raftfleet.dates import AmbiguousDateError, parse_date
 from raftfleet.errors import SourceError, nearest_hint
 from raftfleet.inventory import mark_of
-from raftfleet.record import Record
+from raftfleet.util.dates import AmbiguousDateError, parse_date
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     import datetime as dt

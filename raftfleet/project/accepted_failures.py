@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
-from raftfleet.checks import ALIASES, CHECKS, canonical_names
-from raftfleet.drill_names import DRILL_ALIASES, drill_id
+from raftfleet.domain.drill_names import DRILL_ALIASES, drill_id
 from raftfleet.errors import SourceError, UsageError, nearest_hint
 from raftfleet.inventory import mark_of
 from raftfleet.journal.events import DrillStarted, FailuresAccepted
 from raftfleet.journal.events.drills import Acceptance
+from raftfleet.judge.checks import ALIASES, CHECKS, canonical_names
 
 from .acceptances import AcceptanceList, names_in
 from .playbook_kinds import drill_ids

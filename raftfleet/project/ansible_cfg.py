@@ -20,8 +20,8 @@ from msgspec.structs import replace
 from raftfleet.errors import Mark, SourceError, UsageError
 from raftfleet.inventory.yaml_loader import read_text
 from raftfleet.playbook import Options
-from raftfleet.record import Record
 from raftfleet.transport.ssh_arguments import read_arguments
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     import configparser

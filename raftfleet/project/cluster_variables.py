@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from raftfleet.errors import UsageError
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.booleans import as_boolean
-from raftfleet.unavailable import Unavailable
+from raftfleet.util.unavailable import Unavailable
 
 if TYPE_CHECKING:
     from raftfleet.errors import Mark

@@ -11,7 +11,7 @@ from raftfleet.errors import Mark, SourceError, UsageError
 from raftfleet.inventory import load_yaml, mark_of
 from raftfleet.inventory.hash_behaviour import merged, replaced
 from raftfleet.inventory.yaml_loader import load_variables_file
-from raftfleet.redaction import without_secrets
+from raftfleet.util.redaction import without_secrets
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

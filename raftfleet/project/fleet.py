@@ -14,11 +14,11 @@ from msgspec.structs import replace
 from raftfleet.errors import RaftfleetError, SourceError, UsageError, nearest
 from raftfleet.inventory import load_inventory, mark_of
 from raftfleet.inventory.hash_behaviour import merged, replaced
-from raftfleet.messages import warn
 from raftfleet.playbook import Scope, has_template, trust_as_template
-from raftfleet.redaction import is_secret_name, register_secrets
 from raftfleet.transport import CONNECTION_VARIABLES, add_defaults, options_from_variables
-from raftfleet.unavailable import Unavailable
+from raftfleet.util.messages import warn
+from raftfleet.util.redaction import is_secret_name, register_secrets
+from raftfleet.util.unavailable import Unavailable
 
 from .clusters import (
     DEFAULT_GROUP,

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.playbook import Options
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .ansible_cfg import AnsibleSettings, ansible_settings
 from .passwords import Passwords, read_passwords
@@ -17,8 +17,8 @@ from .raftfleet_toml import default_inventories
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.checks.series import PercentileLimit
     from raftfleet.drills.time_limits import TimeLimit
+    from raftfleet.judge.checks.series import PercentileLimit
     from raftfleet.transport import Transport
 
 __all__ = ["PROJECT", "ExportOptions", "RunOptions"]

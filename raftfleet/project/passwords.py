@@ -13,12 +13,12 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.encodings import marked_encoding
 from raftfleet.errors import UsageError
 from raftfleet.inventory.size_limit import read_input
 from raftfleet.inventory.vault import VAULT, VaultPassword
-from raftfleet.messages import warn
-from raftfleet.redaction import conceal, concealed
+from raftfleet.util.encodings import marked_encoding
+from raftfleet.util.messages import warn
+from raftfleet.util.redaction import conceal, concealed
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -17,7 +17,7 @@ from raftfleet.inventory.positions import mark_at
 from raftfleet.inventory.settings_reader import SettingsReader
 from raftfleet.inventory.yaml_errors import name_character
 from raftfleet.inventory.yaml_loader import read_text
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

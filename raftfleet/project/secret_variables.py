@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import RaftfleetError
 from raftfleet.playbook import Scope, trust_as_template
-from raftfleet.redaction import keep_readable, register_secrets
+from raftfleet.util.redaction import keep_readable, register_secrets
 
 if TYPE_CHECKING:
     from raftfleet.inventory import Inventory

@@ -11,7 +11,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
 
-from raftfleet.drill_names import DRILL_ALIASES, drill_id
+from raftfleet.domain.drill_names import DRILL_ALIASES, drill_id
 from raftfleet.errors import UsageError, nearest
 from raftfleet.shipped import shipped
 

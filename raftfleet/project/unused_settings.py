@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from raftfleet.drills.time_limits import LIMITS
-from raftfleet.messages import warn
+from raftfleet.util.messages import warn
 
 from .raftfleet_toml import project_settings
 

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from raftfleet.errors import SandboxError
-from raftfleet.portability import boot_id
 from raftfleet.sandbox import lookup, network, owner, rootless, state
 from raftfleet.sandbox.host_files import hide, write_seed
 from raftfleet.sandbox.keys import make_keys
@@ -20,6 +19,7 @@ from raftfleet.sandbox.remove import clear, clear_rootless, down
 from raftfleet.sandbox.start_hosts import starting_hosts
 from raftfleet.sandbox.tools import require_machine, require_systemd
 from raftfleet.sandbox.user_namespaces import require_user_namespaces
+from raftfleet.util.portability import boot_id
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

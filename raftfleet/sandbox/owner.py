@@ -11,7 +11,7 @@ import stat
 from pathlib import Path
 
 from raftfleet.errors import SandboxError
-from raftfleet.portability import boot_id, is_linux
+from raftfleet.util.portability import boot_id, is_linux
 
 __all__ = ["HOME", "HOME_VARIABLE", "INSIDE", "ROOTLESS", "prepare", "require_linux"]
 

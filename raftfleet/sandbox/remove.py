@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from raftfleet.portability import boot_id
 from raftfleet.sandbox import cgroups, network, owner, rootless, state
 from raftfleet.sandbox.model import Phase, check_name
 from raftfleet.sandbox.processes import end, kill_tagged
 from raftfleet.sandbox.tools import call, require_root
+from raftfleet.util.portability import boot_id
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -5,8 +5,8 @@ from __future__ import annotations
 import threading
 from typing import TYPE_CHECKING
 
-from raftfleet.clock import Clock, Deadline, SystemClock
 from raftfleet.errors import SandboxError
+from raftfleet.util.clock import Clock, Deadline, SystemClock
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -13,18 +13,18 @@ from raftfleet.errors import (
 )
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import Event, FaultInterfered, LockNotShared
-from raftfleet.threads import ThreadPool
 from raftfleet.transport import SILENT_HOST_TIMEOUT, add_defaults
+from raftfleet.util.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.clock import SystemClock
     from raftfleet.cluster import Cluster, Control
     from raftfleet.inventory import Host
     from raftfleet.project.fleet import Fleet, Variables
     from raftfleet.project.options import RunOptions
     from raftfleet.systems import Node
+    from raftfleet.util.clock import SystemClock
 
     from .connections import Connections
     from .ctrl_c import SignalHandler
@@ -113,7 +113,7 @@ class ClusterAccess:
         """
         from raftfleet.cluster import Cluster, Holder  # noqa: PLC0415 - only for a cluster
         from raftfleet.cluster.watch.observer import PERIOD  # noqa: PLC0415
-        from raftfleet.preflight.default_system import check_default_system  # noqa: PLC0415
+        from raftfleet.drills.preflight.default_system import check_default_system  # noqa: PLC0415
 
         if not fleet.nodes:
             raise fleet.no_cluster()

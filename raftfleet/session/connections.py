@@ -10,11 +10,8 @@ from typing import TYPE_CHECKING
 
 from msgspec import field
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.journal.events import HostConnected, HostLost
-from raftfleet.record import Record
-from raftfleet.threads import ThreadPool
 from raftfleet.transport import (
     Command,
     Exited,
@@ -27,15 +24,18 @@ from raftfleet.transport import (
     options_from_variables,
     resolve,
 )
+from raftfleet.util.clock import Deadline
+from raftfleet.util.record import Record
+from raftfleet.util.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
     from pathlib import Path
 
-    from raftfleet.clock import Clock
     from raftfleet.inventory import Host
     from raftfleet.journal import Recorder
     from raftfleet.transport import SshOptions, Transport
+    from raftfleet.util.clock import Clock
 
     _Transports = dict[tuple[str, SshOptions | LocalOptions], Transport]
 

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import ExitCode
 from raftfleet.journal import ProcessState
-from raftfleet.messages import say
-from raftfleet.suggestions import runnable
+from raftfleet.util.messages import say
+from raftfleet.util.suggestions import runnable
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -9,19 +9,19 @@ from typing import TYPE_CHECKING
 from raftfleet.cluster.inspection.watchdogs import HostResetError
 from raftfleet.cluster.membership.unlisted import compare_membership
 from raftfleet.drills.live_steps import LiveSteps
+from raftfleet.drills.plan.dry_run import dry_run
+from raftfleet.drills.plan.dry_run_cluster import is_predictable
+from raftfleet.drills.preflight.privileges import unsupported_faults
 from raftfleet.journal import no_successor
-from raftfleet.plan.dry_run import dry_run
-from raftfleet.plan.dry_run_cluster import is_predictable
-from raftfleet.preflight.privileges import unsupported_faults
 from raftfleet.project.playbook_kinds import is_shipped
-from raftfleet.reasons import Cause, Reason, joined
+from raftfleet.util.reasons import Cause, Reason, joined
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from raftfleet.cluster import RaftView
     from raftfleet.drills.declaration import Declaration
-    from raftfleet.plan.dry_run import DryRun, Session, Step
+    from raftfleet.drills.plan.dry_run import DryRun, Session, Step
     from raftfleet.playbook import Playbook
 
     from .feature_run import FeatureRuns

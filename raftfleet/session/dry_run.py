@@ -1,7 +1,7 @@
-"""The documented import path of `dry_run`, which is implemented in `raftfleet.plan.dry_run`."""
+"""The documented import path of `dry_run`, which is implemented in `raftfleet.drills.plan.dry_run`."""
 
 from __future__ import annotations
 
-from raftfleet.plan.dry_run import DryRun, dry_run
+from raftfleet.drills.plan.dry_run import DryRun, dry_run
 
 __all__ = ["DryRun", "dry_run"]

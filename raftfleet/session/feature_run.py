@@ -10,25 +10,25 @@ from msgspec import field
 from raftfleet.audit import RuleSet, load_rules
 from raftfleet.cluster.api.node_tunnels import NodeTunnels
 from raftfleet.features import provided_classes
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 from raftfleet.workload.participants import Participants
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
 
-    from raftfleet.clock import Clock
     from raftfleet.cluster import Control
     from raftfleet.drills.declaration import Declaration
+    from raftfleet.drills.plan.dry_run import DryRun
+    from raftfleet.drills.plan.dry_run_cluster import DryRunCluster
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.errors import ExitCode
     from raftfleet.journal import Recorder
     from raftfleet.journal.audit import Audit
-    from raftfleet.plan.dry_run import DryRun
-    from raftfleet.plan.dry_run_cluster import DryRunCluster
     from raftfleet.playbook import Playbook
     from raftfleet.project.fleet import Fleet
     from raftfleet.project.options import RunOptions
     from raftfleet.systems import Node, System
+    from raftfleet.util.clock import Clock
     from raftfleet.workload.participants import Participant
 
     from .connections import Connections

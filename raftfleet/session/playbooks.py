@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Final, NoReturn
 
 from raftfleet.drills.extension import DrillExtension
 from raftfleet.errors import SourceError, UsageError
-from raftfleet.messages import warn
 from raftfleet.modules.ansible import ALTERNATIVES, ansible_modules
 from raftfleet.modules.ansible_library.ansible_functions import AnsibleFunctions
 from raftfleet.modules.ansible_library.installed_ansible import ansible_connection
@@ -27,6 +26,7 @@ from raftfleet.project.ansible_cfg import AnsibleSettings
 from raftfleet.project.options import PROJECT
 from raftfleet.project.raftfleet_toml import project_settings
 from raftfleet.shipped import shipped
+from raftfleet.util.messages import warn
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence

@@ -17,9 +17,14 @@ from typing import TYPE_CHECKING, Any, Self
 import msgspec
 
 from raftfleet import __version__
-from raftfleet.clock import SystemClock, take_startup_time
-from raftfleet.debug_log import internal_error_text, run_log
 from raftfleet.drills.extension import DrillExtension, DrillTarget
+from raftfleet.drills.preflight.disk_space import check_free_space
+from raftfleet.drills.preflight.privileges import (
+    by_reason,
+    find_watchdogs,
+    privileges_missing_for,
+    unsupported_faults,
+)
 from raftfleet.drills.time_limits import LIMITS, named_limit
 from raftfleet.errors import (
     ExitCode,
@@ -42,17 +47,11 @@ from raftfleet.journal.events import (
 )
 from raftfleet.journal.old_formats import FORMAT
 from raftfleet.journal.run_folder import recorded_position
-from raftfleet.messages import say, warn
+from raftfleet.judge.results.exports import Exports, write_junit
+from raftfleet.judge.results.outcome import RunResult, finish, write_results
 from raftfleet.playbook import Engine, FactCache, Options, index_of_start_playbook, undefined
 from raftfleet.playbook.syntax.problems import raise_together
 from raftfleet.playbook.templating.other_functions import close_ansible_fallback
-from raftfleet.preflight.disk_space import check_free_space
-from raftfleet.preflight.privileges import (
-    by_reason,
-    find_watchdogs,
-    privileges_missing_for,
-    unsupported_faults,
-)
 from raftfleet.project.fleet import Fleet
 from raftfleet.project.options import PROJECT
 from raftfleet.project.playbook_kinds import (
@@ -64,10 +63,11 @@ from raftfleet.project.playbook_kinds import (
 )
 from raftfleet.project.raftfleet_toml import project_settings
 from raftfleet.project.shipped_drills import BuildUse, steps_of
-from raftfleet.redaction import without_secrets
-from raftfleet.results.exports import Exports, write_junit
-from raftfleet.results.outcome import RunResult, finish, write_results
 from raftfleet.shipped import shipped
+from raftfleet.util.clock import SystemClock, take_startup_time
+from raftfleet.util.debug_log import internal_error_text, run_log
+from raftfleet.util.messages import say, warn
+from raftfleet.util.redaction import without_secrets
 
 from .cluster_access import ClusterAccess
 from .connections import Connections
@@ -82,13 +82,13 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
     from types import TracebackType
 
-    from raftfleet.checks import Judgement
     from raftfleet.cluster import Control, MissingPrivilege, TaskControl
     from raftfleet.cluster.inspection.watchdogs import Watchdog
     from raftfleet.drills.misspelt_variables import MisnamedLimits
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Host
     from raftfleet.journal import ClusterState, Journal
+    from raftfleet.judge.checks import Judgement
     from raftfleet.playbook import Playbook, PlayExtension
     from raftfleet.playbook.module import Module
     from raftfleet.project.options import RunOptions
@@ -230,7 +230,7 @@ class Session:
     def _deliver_unfulfilled(self) -> None:
         """Write the results of a request that an error ended, so that no earlier pass stands for it."""
         if self._owes_results and self.folder is not None:
-            from raftfleet.checks import judge  # noqa: PLC0415 - only for drills
+            from raftfleet.judge.checks import judge  # noqa: PLC0415 - only for drills
 
             judgement = judge(journal := self.recorder.journal())
             write_results(judgement, journal, self.folder, self.options.runs)
@@ -254,7 +254,7 @@ class Session:
         checked if ``installs`` is true or if a step is the `upgrade` drill.
         """
         if self.fleet.hosts and any(step.build for step in steps):
-            from raftfleet.preflight.build import steps_for_build  # noqa: PLC0415 - only for `build-check`
+            from raftfleet.drills.preflight.build import steps_for_build  # noqa: PLC0415 - only for `build-check`
 
             steps = steps_for_build(self.fleet, steps)
         playbooks = self.load_all([step.path for step in steps])
@@ -336,7 +336,7 @@ class Session:
 
     def _fails_next_drill(self) -> bool:
         """Return whether a failed start is the product's fault. The next drill then records it."""
-        from raftfleet.preflight.before_drill import failed_start  # noqa: PLC0415 - only for drills
+        from raftfleet.drills.preflight.before_drill import failed_start  # noqa: PLC0415 - only for drills
 
         control = self.control()
         control.drill_obstacle = failed_start(self.recorder.journal())
@@ -345,7 +345,7 @@ class Session:
     def _require_build(self, step: Step) -> ExitCode:
         """Report an error if a step requires the inventory's build, and the hosts have another."""
         if step.build is BuildUse.REQUIRES:
-            from raftfleet.preflight.build import require_build  # noqa: PLC0415 - only for `build-check`
+            from raftfleet.drills.preflight.build import require_build  # noqa: PLC0415 - only for `build-check`
 
             try:
                 require_build(self.fleet, self.control())
@@ -396,7 +396,7 @@ class Session:
             record_accepted_failures(self.fleet, self.recorder, names)
 
     def _is_observable(self) -> bool:
-        from raftfleet.preflight.before_drill import is_observable  # noqa: PLC0415 - only for drills
+        from raftfleet.drills.preflight.before_drill import is_observable  # noqa: PLC0415 - only for drills
 
         return not self.fleet.hosts or is_observable(self.control())
 

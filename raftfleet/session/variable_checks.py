@@ -5,10 +5,10 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from raftfleet.messages import warn
 from raftfleet.project.playbook_kinds import acts_on_cluster, is_drill
 from raftfleet.project.raftfleet_toml import project_settings
 from raftfleet.project.unused_settings import warn_about_unused_settings
+from raftfleet.util.messages import warn
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence

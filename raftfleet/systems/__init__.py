@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import UsageError, nearest_hint
 from raftfleet.products import product_module, products_with
-from raftfleet.secret_syntax import declare_secret_names
+from raftfleet.util.secret_syntax import declare_secret_names
 
 from .installed import installed_names, installed_system
 from .protocol import (

@@ -9,9 +9,9 @@ import re
 import shlex
 from typing import TYPE_CHECKING
 
-from raftfleet.record import Record
 from raftfleet.systems.protocol import MARKER, Problem
 from raftfleet.transport.protocol import Command
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence

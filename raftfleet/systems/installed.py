@@ -9,14 +9,14 @@ from __future__ import annotations
 import inspect
 from typing import TYPE_CHECKING, Final, cast
 
-from raftfleet.entry_points import offers
+from raftfleet.util.entry_points import offers
 
 from .protocol import System
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from raftfleet.entry_points import PluginEntryPoint
+    from raftfleet.util.entry_points import PluginEntryPoint
 
 __all__ = ["GROUP", "installed_names", "installed_system"]
 

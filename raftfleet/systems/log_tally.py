@@ -11,11 +11,11 @@ from collections import Counter
 from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
-from raftfleet.analysis.log_wording import describes_error
 from raftfleet.journal.events import LogTally
 from raftfleet.journal.log_rules import LineBurst
-from raftfleet.record import Record
-from raftfleet.redaction import mask_log
+from raftfleet.judge.analysis.log_wording import describes_error
+from raftfleet.util.record import Record
+from raftfleet.util.redaction import mask_log
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -10,7 +10,7 @@ import ipaddress
 from itertools import combinations, product
 from typing import TYPE_CHECKING
 
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .setting_errors import mark_at, setting_error
 

@@ -11,16 +11,16 @@ import time
 from itertools import chain, zip_longest
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.history import History, Run, Sample, read_history
-from raftfleet.history.identity import Identity
-from raftfleet.history.model import Entry
-from raftfleet.history.writer import add_entries
+from raftfleet.judge.history import History, Run, Sample, read_history
+from raftfleet.judge.history.identity import Identity
+from raftfleet.judge.history.model import Entry
+from raftfleet.judge.history.writer import add_entries
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
     from pathlib import Path
 
-    from raftfleet.analysis.settings_state import State
+    from raftfleet.judge.analysis.settings_state import State
 
 __all__ = ["DAY", "START", "make_history", "nightly", "noisy"]
 

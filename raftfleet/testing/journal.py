@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any, Self
 
 from msgspec.structs import replace
 
-from raftfleet.clock import FakeClock
 from raftfleet.journal.codec import encode
 from raftfleet.journal.events import (
     CoverageSampled,
@@ -60,8 +59,9 @@ from raftfleet.journal.values import (
     VoteOrder,
 )
 from raftfleet.journal.writer import Recorder
-from raftfleet.reasons import causes_of
 from raftfleet.testing.story_system import GRACEFUL, MARKERS, POLL, RULES, TIMING, story_cluster
+from raftfleet.util.clock import FakeClock
+from raftfleet.util.reasons import causes_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence

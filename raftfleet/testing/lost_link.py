@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.reader import Journal
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .story_system import POLL
 

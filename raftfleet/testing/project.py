@@ -21,12 +21,12 @@ from unittest import mock
 import yaml
 
 from raftfleet.cli import run
-from raftfleet.clock import SystemClock
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import TaskResult, TaskStarted
 from raftfleet.journal.reader import JOURNAL
 from raftfleet.playbook import Recap
 from raftfleet.testing.transport import FakeTransport
+from raftfleet.util.clock import SystemClock
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

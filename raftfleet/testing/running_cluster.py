@@ -7,12 +7,12 @@ import socket
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Self
 
-from raftfleet.clock import SystemClock
 from raftfleet.cluster import Cluster, make_nodes
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal import Recorder
 from raftfleet.systems.protocol import MARKER, needed
 from raftfleet.transport import Command, LocalOptions, make_transport
+from raftfleet.util.clock import SystemClock
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence

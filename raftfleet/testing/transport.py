@@ -16,7 +16,6 @@ from collections import deque
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Self
 
-from raftfleet.clock import Clock, FakeClock
 from raftfleet.errors import TaskError, UnreachableError
 from raftfleet.transport import shell
 from raftfleet.transport.local import SocketTunnel
@@ -32,6 +31,7 @@ from raftfleet.transport.protocol import (
 )
 from raftfleet.transport.retry import CONNECTION_HINT
 from raftfleet.transport.transfer import Source, receive_file
+from raftfleet.util.clock import Clock, FakeClock
 
 if TYPE_CHECKING:
     import re

@@ -18,9 +18,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
     from contextlib import AbstractContextManager
 
-    from raftfleet.clock import Clock
     from raftfleet.transport.protocol import Transport
     from raftfleet.transport.wrapper import TransportCall
+    from raftfleet.util.clock import Clock
 
 __all__ = ["SILENT_HOST_TIMEOUT", "UnreachableTransport", "ask_all"]
 

@@ -20,20 +20,20 @@ from paramiko.agent import AgentKey, AgentSSH
 from paramiko.pkey import PublicBlob
 
 from raftfleet.errors import AuthenticationError
-from raftfleet.record import Record
 from raftfleet.transport.key_files import KeyFile, bare_key, find_certificates, read_public_key
 from raftfleet.transport.password_login import (
     PASSWORD_METHODS,
     PasswordLoginError,
     log_in_with_password,
 )
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.clock import Deadline
     from raftfleet.transport.options import SshOptions
     from raftfleet.transport.paramiko_fixes import FixedTransport
+    from raftfleet.util.clock import Deadline
 
 __all__ = ["Keyring"]
 

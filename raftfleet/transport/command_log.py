@@ -12,8 +12,8 @@ from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import RaftfleetError
-from raftfleet.redaction import escape_controls, redact
 from raftfleet.transport.protocol import Exited, Lost, Signalled
+from raftfleet.util.redaction import escape_controls, redact
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -10,7 +10,6 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
 from raftfleet.transport import files, shell
 from raftfleet.transport.capture import Capture, Lines
@@ -26,6 +25,7 @@ from raftfleet.transport.sudo import (
     SudoDialogue,
     needs_password_for_all,
 )
+from raftfleet.util.clock import Deadline, SystemClock
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -12,13 +12,13 @@ from typing import TYPE_CHECKING
 
 import paramiko
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import AuthenticationError, HostKeyError, UnreachableError
 from raftfleet.transport.authentication import Keyring
 from raftfleet.transport.host_keys import HostKeyPolicy, KnownHosts, known_as
 from raftfleet.transport.route import open_wire
 from raftfleet.transport.ssh_config import resolve
 from raftfleet.transport.ssh_connection import SshConnection
+from raftfleet.util.clock import Deadline, SystemClock
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -13,7 +13,6 @@ import paramiko
 from invoke.exceptions import AuthFailure, ResponseNotAccepted
 from invoke.watchers import StreamWatcher
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import TaskError
 from raftfleet.transport.connect import connect
 from raftfleet.transport.options import LocalOptions
@@ -22,6 +21,7 @@ from raftfleet.transport.protocol import Command
 from raftfleet.transport.running_command import ConnectionLostError, Refused
 from raftfleet.transport.shell import login_line
 from raftfleet.transport.ssh_config import resolve
+from raftfleet.util.clock import Deadline, SystemClock
 
 if TYPE_CHECKING:
     from raftfleet.transport.options import SshOptions

@@ -9,7 +9,6 @@ from __future__ import annotations
 import secrets
 from typing import TYPE_CHECKING
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import (
     AuthenticationError,
     HostKeyError,
@@ -17,13 +16,14 @@ from raftfleet.errors import (
     TaskError,
     UnreachableError,
 )
-from raftfleet.record import Record
 from raftfleet.transport import shell
 from raftfleet.transport.capture import Capture
 from raftfleet.transport.protocol import Command, Exited, Lost, Outcome, TimedOut, Transfer
 from raftfleet.transport.retry import CONNECTION_HINT, attempts, interrupted
 from raftfleet.transport.running_command import BytesFeed
 from raftfleet.transport.transfer import Source, receive_file
+from raftfleet.util.clock import Deadline, SystemClock
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Callable

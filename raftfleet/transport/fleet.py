@@ -9,12 +9,12 @@ import sys
 import threading
 from typing import TYPE_CHECKING, Any, Protocol, Self, TypeVar
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import UsageError
-from raftfleet.portability import raise_open_file_limit
 from raftfleet.transport.local import LocalTransport
 from raftfleet.transport.options import LocalOptions
 from raftfleet.transport.ssh_config import prefetch_config
+from raftfleet.util.clock import Deadline, SystemClock
+from raftfleet.util.portability import raise_open_file_limit
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping

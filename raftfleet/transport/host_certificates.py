@@ -13,7 +13,7 @@ from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 from cryptography.hazmat.primitives import serialization as ssh
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 __all__ = ["HostCertificate"]
 

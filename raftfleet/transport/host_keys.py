@@ -21,12 +21,12 @@ import paramiko
 from paramiko.hostkeys import HostKeys
 
 from raftfleet.errors import HostKeyError, UsageError
-from raftfleet.record import Record
 from raftfleet.transport.host_certificates import HostCertificate
 from raftfleet.transport.key_files import PublicKey, public_key
 from raftfleet.transport.options import HostKeyRules
 from raftfleet.transport.revoked_keys import revoked_by
 from raftfleet.transport.text_files import lines_of
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

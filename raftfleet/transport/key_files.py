@@ -12,10 +12,10 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import serialization
 from paramiko.pkey import PublicBlob, UnknownKeyType
 
-from raftfleet.encodings import marked_encoding
 from raftfleet.errors import AuthenticationError, UsageError
-from raftfleet.record import Record
 from raftfleet.transport.text_files import decode
+from raftfleet.util.encodings import marked_encoding
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

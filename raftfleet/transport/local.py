@@ -17,9 +17,7 @@ import time
 from shlex import quote
 from typing import IO, TYPE_CHECKING
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import TaskError
-from raftfleet.portability import exit_descriptor, is_linux
 from raftfleet.transport import shell
 from raftfleet.transport.capture import Capture, StartMarkerFilter
 from raftfleet.transport.commands import CommandTransport
@@ -27,6 +25,8 @@ from raftfleet.transport.deadline_socket import left
 from raftfleet.transport.options import LocalOptions
 from raftfleet.transport.protocol import Command, Endpoint, Exited, Lost, Outcome, Signalled
 from raftfleet.transport.running_command import SILENCE, BytesFeed
+from raftfleet.util.clock import Deadline, SystemClock
+from raftfleet.util.portability import exit_descriptor, is_linux
 
 if TYPE_CHECKING:
     from collections.abc import Callable

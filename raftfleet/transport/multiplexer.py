@@ -19,7 +19,6 @@ from typing import TYPE_CHECKING, Protocol
 
 import paramiko
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.transport import multiplexer_on_host as frames
 from raftfleet.transport import shell
 from raftfleet.transport.capture import Capture, StartMarkerFilter
@@ -28,6 +27,7 @@ from raftfleet.transport.old_python import PYTHON_FROM_STDIN, for_old_python, pr
 from raftfleet.transport.paramiko_fixes import Wakeup
 from raftfleet.transport.protocol import Command
 from raftfleet.transport.running_command import ConnectionLostError, Refused
+from raftfleet.util.clock import Deadline, SystemClock
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -8,7 +8,7 @@ import zlib
 from functools import cache
 from typing import Final
 
-from raftfleet.disk_cache import DiskCache
+from raftfleet.util.disk_cache import DiskCache
 
 __all__ = ["NO_PYTHON_STATUS", "PYTHON_FROM_STDIN", "for_old_python", "program_input"]
 

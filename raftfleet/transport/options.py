@@ -6,7 +6,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import UsageError, nearest
-from raftfleet.record import Record
 from raftfleet.transport.passwords import (
     SSH_PASSWORD_VARIABLES,
     SUDO_PASSWORD_VARIABLES,
@@ -14,7 +13,8 @@ from raftfleet.transport.passwords import (
     password_from,
 )
 from raftfleet.transport.ssh_arguments import Arguments, read_arguments
-from raftfleet.unavailable import Unavailable
+from raftfleet.util.record import Record
+from raftfleet.util.unavailable import Unavailable
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -11,10 +11,10 @@ from raftfleet.transport.passwords import PasswordWithheldError, password_attemp
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.clock import Deadline
     from raftfleet.transport.options import SshOptions
     from raftfleet.transport.paramiko_fixes import FixedTransport
     from raftfleet.transport.passwords import Attempt
+    from raftfleet.util.clock import Deadline
 
 __all__ = ["PASSWORD_METHODS", "PasswordLoginError", "log_in_with_password"]
 

@@ -9,13 +9,13 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import UsageError
-from raftfleet.redaction import conceal
-from raftfleet.unavailable import Unavailable
+from raftfleet.util.redaction import conceal
+from raftfleet.util.unavailable import Unavailable
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from raftfleet.clock import Deadline
+    from raftfleet.util.clock import Deadline
 
 __all__ = [
     "SSH_PASSWORD_VARIABLES",

@@ -14,9 +14,9 @@ from msgspec import field
 from msgspec.structs import asdict
 
 from raftfleet.errors import TaskError, UnreachableError
-from raftfleet.reasons import Cause
-from raftfleet.record import Record
 from raftfleet.transport.protocol import Command, Exited
+from raftfleet.util.reasons import Cause
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
     from pathlib import Path, PurePosixPath
 
-    from raftfleet.clock import Deadline
+    from raftfleet.util.clock import Deadline
 
 __all__ = [
     "Command",

@@ -17,10 +17,10 @@ from dataclasses import replace
 from shlex import quote
 from typing import TYPE_CHECKING
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import AuthenticationError, HostKeyError, UnreachableError
 from raftfleet.transport.protocol import Command, Exited, Lost, Outcome, TimedOut
 from raftfleet.transport.retry import attempts, interrupted
+from raftfleet.util.clock import Deadline, SystemClock
 
 if TYPE_CHECKING:
     from collections.abc import Callable

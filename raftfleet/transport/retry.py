@@ -12,8 +12,8 @@ from raftfleet.transport.protocol import Lost
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.clock import Deadline
     from raftfleet.transport.protocol import Outcome
+    from raftfleet.util.clock import Deadline
 
 __all__ = ["ATTEMPTS", "CLOSED", "CONNECTION_HINT", "attempts", "interrupted"]
 

@@ -27,9 +27,9 @@ if TYPE_CHECKING:
 
     import paramiko
 
-    from raftfleet.clock import Deadline
     from raftfleet.transport.options import SshOptions
     from raftfleet.transport.ssh_connection import SshConnection
+    from raftfleet.util.clock import Deadline
 
     Jumps = tuple[SshOptions, ...]
     Connect = Callable[[str, SshOptions, Deadline, Jumps], SshConnection]

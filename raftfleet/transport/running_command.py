@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Protocol, TypedDict
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from raftfleet.clock import Deadline
     from raftfleet.transport.protocol import Outcome
+    from raftfleet.util.clock import Deadline
 
 __all__ = [
     "SILENCE",

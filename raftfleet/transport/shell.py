@@ -16,7 +16,7 @@ from shlex import quote
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import UsageError
-from raftfleet.redaction import has_concealed
+from raftfleet.util.redaction import has_concealed
 
 if TYPE_CHECKING:
     from pathlib import PurePosixPath

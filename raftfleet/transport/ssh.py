@@ -16,9 +16,7 @@ from typing import TYPE_CHECKING
 
 import paramiko
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import ForwardingError, UnreachableError
-from raftfleet.reasons import Cause, Reason
 from raftfleet.transport.commands import CommandTransport
 from raftfleet.transport.connect import connect
 from raftfleet.transport.forward import Forwarder
@@ -28,6 +26,8 @@ from raftfleet.transport.running_command import ConnectionLostError, Prohibited,
 from raftfleet.transport.ssh_command import SshCommand
 from raftfleet.transport.ssh_connection import GRACE
 from raftfleet.transport.start_latency import StartLatency
+from raftfleet.util.clock import Deadline, SystemClock
+from raftfleet.util.reasons import Cause, Reason
 
 if TYPE_CHECKING:
     from collections.abc import Callable

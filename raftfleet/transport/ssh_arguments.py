@@ -7,7 +7,7 @@ import re
 import shlex
 
 from raftfleet.errors import UsageError, nearest
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 __all__ = ["Arguments", "read_arguments"]
 

@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING, TypeVar
 
 import paramiko
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import TaskError
 from raftfleet.transport import shell
 from raftfleet.transport.capture import Capture, StartMarkerFilter
@@ -31,6 +30,7 @@ from raftfleet.transport.running_command import (
     Refused,
 )
 from raftfleet.transport.ssh_connection import GRACE
+from raftfleet.util.clock import Deadline, SystemClock
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -21,10 +21,10 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import UnreachableError, UsageError
-from raftfleet.record import Record
 from raftfleet.transport.options import HostKeyRules, SshConfigQuery, SshOptions
+from raftfleet.util.clock import Deadline, SystemClock
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping

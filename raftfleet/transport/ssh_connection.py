@@ -15,11 +15,11 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import fabric
 import paramiko
 
-from raftfleet.clock import Deadline
 from raftfleet.transport.multiplexed_channel import Channel, MultiplexedChannel
 from raftfleet.transport.multiplexer import Multiplexer
 from raftfleet.transport.paramiko_fixes import FixedTransport, close_channel, keep_alive
 from raftfleet.transport.running_command import ConnectionLostError, Prohibited, Refused
+from raftfleet.util.clock import Deadline
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

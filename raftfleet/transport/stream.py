@@ -5,8 +5,8 @@ from __future__ import annotations
 import threading
 from typing import TYPE_CHECKING, Self
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.transport.protocol import Lost, Outcome, TimedOut
+from raftfleet.util.clock import Deadline, SystemClock
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

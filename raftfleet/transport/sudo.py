@@ -14,8 +14,8 @@ from raftfleet.errors import TaskError
 from raftfleet.transport.passwords import Password, PasswordWithheldError, password_attempt
 
 if TYPE_CHECKING:
-    from raftfleet.clock import Deadline
     from raftfleet.transport.running_command import Running
+    from raftfleet.util.clock import Deadline
 
 __all__ = ["ROOT_IF_PERMITTED", "SUDO_PASSWORD_HINT", "SudoDialogue", "needs_password_for_all"]
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from raftfleet.encodings import marked_encoding
 from raftfleet.errors import UsageError
+from raftfleet.util.encodings import marked_encoding
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -11,9 +11,9 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO
 
-from raftfleet.disk_cache import DiskCache
 from raftfleet.errors import TaskError
-from raftfleet.record import Record
+from raftfleet.util.disk_cache import DiskCache
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

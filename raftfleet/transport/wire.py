@@ -20,12 +20,12 @@ import threading
 import time
 from typing import TYPE_CHECKING, Any
 
-from raftfleet.portability import acknowledge_immediately, limit_retransmission
+from raftfleet.util.portability import acknowledge_immediately, limit_retransmission
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.clock import Deadline
+    from raftfleet.util.clock import Deadline
 
 __all__ = ["IDLE", "Wire", "dial"]
 

@@ -9,15 +9,15 @@ from msgspec import field
 
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.values import WriteRequest
-from raftfleet.record import Record
 from raftfleet.systems.protocol import Ack, CasMismatch, Refused, Unknown, needed
-from raftfleet.threads import ThreadPool
+from raftfleet.util.record import Record
+from raftfleet.util.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from raftfleet.clock import Clock
     from raftfleet.systems.protocol import Access, System, WriteOutcome
+    from raftfleet.util.clock import Clock
 
 __all__ = ["WriteClient", "WriteResult", "write_timeout"]
 

@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import raftfleet
 from raftfleet.errors import RaftfleetError
-from raftfleet.redaction import mask_concealed
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown
 from raftfleet.transport.via import Via
+from raftfleet.util.redaction import mask_concealed
 
 from .credentials import without_login
 

@@ -8,9 +8,9 @@ from urllib.parse import unquote
 
 from msgspec.structs import replace
 
-from raftfleet.redaction import HIDDEN, conceal, secrets_in
-from raftfleet.secret_syntax import SECRET_WORDS
 from raftfleet.systems.setting_errors import setting_error
+from raftfleet.util.redaction import HIDDEN, conceal, secrets_in
+from raftfleet.util.secret_syntax import SECRET_WORDS
 
 if TYPE_CHECKING:
     from raftfleet.errors import Mark, UsageError

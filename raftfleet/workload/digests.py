@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.clock import Deadline
 from raftfleet.journal import events as ev
 from raftfleet.systems.protocol import AccessError
-from raftfleet.threads import ThreadPool
+from raftfleet.util.clock import Deadline
+from raftfleet.util.threads import ThreadPool
 
 from .verification import REQUEST_TIMEOUT, format_size
 
@@ -20,9 +20,9 @@ if TYPE_CHECKING:
     import threading
     from collections.abc import Iterable, Mapping, Sequence
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
     from raftfleet.systems.protocol import Access, Digests, System
+    from raftfleet.util.clock import Clock
 
     from .verification import Verification
 

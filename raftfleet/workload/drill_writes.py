@@ -7,10 +7,10 @@ from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final, Protocol
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import NodeError, TaskError, UnreachableError
 from raftfleet.journal.agreement import awaits_quorum
 from raftfleet.systems.protocol import needed
+from raftfleet.util.clock import Deadline
 
 from .participants import Participants, Producer
 from .traffic import Rates, Traffic
@@ -19,9 +19,9 @@ if TYPE_CHECKING:
     import threading
     from collections.abc import Callable, Collection, Mapping, Sequence
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import ClusterState, Recorder
     from raftfleet.systems.protocol import Access, System
+    from raftfleet.util.clock import Clock
 
     from .load.plan import Address
     from .verification import Verification

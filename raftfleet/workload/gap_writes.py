@@ -15,8 +15,8 @@ from raftfleet.journal.timing_events import GapWritesStarted, GapWritesStopped
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
+    from raftfleet.util.clock import Clock
 
     from .node_writer import NodeWriter
 

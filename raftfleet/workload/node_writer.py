@@ -13,10 +13,10 @@ from .writer import Writer, outcome_name
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
     from raftfleet.journal.values import WriteRequest
     from raftfleet.systems.protocol import WriteOutcome
+    from raftfleet.util.clock import Clock
 
     from .client import WriteClient
     from .keys import Keys

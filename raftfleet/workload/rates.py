@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import UsageError
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .verification import bytes_in
 

@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.clock import Deadline
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import awaits_quorum
 from raftfleet.journal.values import MissingKeys
 from raftfleet.systems.protocol import AccessError, needed
-from raftfleet.threads import ThreadPool
+from raftfleet.util.clock import Deadline
+from raftfleet.util.threads import ThreadPool
 
 from .digests import DigestReader
 from .verification import REQUEST_TIMEOUT
@@ -25,9 +25,9 @@ if TYPE_CHECKING:
     import threading
     from collections.abc import Collection, Mapping, Sequence
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
     from raftfleet.systems.protocol import Access, Listing, System
+    from raftfleet.util.clock import Clock
 
     from .keys import WrittenKeys
     from .verification import Verification

@@ -20,9 +20,9 @@ from raftfleet.systems.protocol import AccessError, needed
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
     from raftfleet.systems.protocol import Access, System
+    from raftfleet.util.clock import Clock
 
 __all__ = ["Reader"]
 

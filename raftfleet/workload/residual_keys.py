@@ -13,8 +13,8 @@ from raftfleet.journal import finished_runs
 from raftfleet.journal.load_events import LoadSampled, LoadStarted
 from raftfleet.journal.reader import journal_of, parse_journal, unpacked
 from raftfleet.journal.values import MissingKeys
-from raftfleet.record import Record
 from raftfleet.systems.protocol import AccessError, needed
+from raftfleet.util.record import Record
 
 from .client import WriteClient
 from .keys import Creates, Registers
@@ -25,10 +25,10 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
     from pathlib import Path
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import Journal
     from raftfleet.journal.values import NodeIdentity
     from raftfleet.systems.protocol import Access, System
+    from raftfleet.util.clock import Clock
 
     from .load.plan import Locate
 

@@ -8,7 +8,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal.values import MemberState
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection

@@ -12,9 +12,9 @@ from raftfleet.systems.protocol import AccessError
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
     from raftfleet.systems.protocol import Access, Reads
+    from raftfleet.util.clock import Clock
 
     from .client import WriteClient
 

@@ -17,11 +17,11 @@ from typing import TYPE_CHECKING, Protocol
 
 from msgspec.structs import replace
 
-from raftfleet.clock import Deadline
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import MissingKeys
 from raftfleet.systems.protocol import needed
-from raftfleet.threads import ThreadPool
+from raftfleet.util.clock import Deadline
+from raftfleet.util.threads import ThreadPool
 
 from .client import WriteClient, write_timeout
 from .entry_budget import EntryBudget, Pace
@@ -38,9 +38,9 @@ from .verification import Verification
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
     from raftfleet.systems.protocol import Access, System
+    from raftfleet.util.clock import Clock
 
     from .keys import Keys
     from .load.plan import Locate

@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.clock import seconds_in
 from raftfleet.errors import UsageError
 from raftfleet.inventory.booleans import as_boolean
-from raftfleet.record import Record
+from raftfleet.util.clock import seconds_in
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -9,15 +9,15 @@ from abc import ABC, abstractmethod
 from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, Generic, NamedTuple, TypeVar
 
-from raftfleet.record import Record
 from raftfleet.systems.client import Client
 from raftfleet.systems.protocol import Ack, Refused, Unknown
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from raftfleet.clock import Clock
     from raftfleet.systems.protocol import WriteOutcome
+    from raftfleet.util.clock import Clock
 
     from .keys import Keys
 

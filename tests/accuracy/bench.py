@@ -7,13 +7,13 @@ import sys
 import threading
 from typing import TYPE_CHECKING, Any, Self
 
-from raftfleet.clock import SystemClock
 from raftfleet.cluster import Cluster, Control, make_nodes
 from raftfleet.cluster.process.start_script import START, start_file
 from raftfleet.journal import Recorder
 from raftfleet.journal.values import Interval
 from raftfleet.project.options import RunOptions
 from raftfleet.session.session import Session
+from raftfleet.util.clock import SystemClock
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -16,7 +16,6 @@ from signal import SIGTERM
 from typing import TYPE_CHECKING
 
 from raftfleet import sandbox
-from raftfleet.clock import SystemClock
 from raftfleet.cluster.hosts.host_clocks import HostClocks
 from raftfleet.cluster.hosts.host_shell import HostShell
 from raftfleet.cluster.process.node_process import NodeProcess
@@ -26,6 +25,7 @@ from raftfleet.sandbox.model import Init
 from raftfleet.session.session import Session
 from raftfleet.testing.system import FakeSystem, toy_node
 from raftfleet.transport import Command
+from raftfleet.util.clock import SystemClock
 
 from .kernel import Kernel, ended, pid_of, signalled
 

@@ -7,16 +7,16 @@ from dataclasses import dataclass
 from random import Random
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.drill import drills_of
-from raftfleet.analysis.run import Run
 from raftfleet.journal.events import DrillEnded, DrillStarted
+from raftfleet.judge.analysis.drill import drills_of
+from raftfleet.judge.analysis.run import Run
 from raftfleet.workload.traffic import Rates
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from raftfleet.analysis.drill import DrillFacts
     from raftfleet.journal.values import Incarnation
+    from raftfleet.judge.analysis.drill import DrillFacts
     from tests.accuracy.bench import Bench
 
 __all__ = ["Plan", "Trial", "plan", "run"]

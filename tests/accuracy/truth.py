@@ -10,10 +10,10 @@ import signal
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.failover_timelines import timelines
 from raftfleet.journal.agreement import watermarks
 from raftfleet.journal.events import NodeReady
 from raftfleet.journal.values import Interval
+from raftfleet.judge.analysis.failover_timelines import timelines
 from tests.accuracy import kernel
 from tests.accuracy.evaluation import Sample
 from tests.accuracy.trial import RATES

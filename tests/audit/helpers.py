@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from raftfleet.audit import evaluate, load_rules
 from raftfleet.journal.audit import Audit, AuditFinding, ClusterFacts, Facts, Unknown
-from raftfleet.report.audit_file import read_audits
+from raftfleet.judge.report.audit_file import read_audits
 from raftfleet.systems import system_named
 
 if TYPE_CHECKING:

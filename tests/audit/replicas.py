@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from raftfleet.audit import evaluate
 from raftfleet.audit.replica_sampling import sample_replicas
-from raftfleet.clock import FakeClock
+from raftfleet.util.clock import FakeClock
 
 from .helpers import cluster_facts, rules_of
 

@@ -11,11 +11,11 @@ from msgspec.structs import replace
 from raftfleet.audit import evaluate, load_rules
 from raftfleet.audit.advice import with_safe_restarts
 from raftfleet.cli import run
+from raftfleet.drills.plan.hazards import PlannedHazard
 from raftfleet.errors import SourceError
 from raftfleet.features.audit.refusal import refusal
 from raftfleet.journal.audit import Hazard
-from raftfleet.plan.hazards import PlannedHazard
-from raftfleet.report.audit import audit_cases, audit_json, audit_markdown
+from raftfleet.judge.report.audit import audit_cases, audit_json, audit_markdown
 from raftfleet.systems import system_named
 
 from .helpers import cluster_facts, findings_of, rules_of

@@ -9,12 +9,12 @@ from msgspec.structs import replace
 
 from raftfleet.audit import evaluate, load_rules
 from raftfleet.audit.collect import _confirm_split
+from raftfleet.commands.init.split import join_split_clusters
 from raftfleet.errors import SourceError
-from raftfleet.init.split import join_split_clusters
 from raftfleet.journal.audit import Unknown
-from raftfleet.redaction import secrets_in
-from raftfleet.report.audit import audit_markdown
+from raftfleet.judge.report.audit import audit_markdown
 from raftfleet.systems import system_named, system_names
+from raftfleet.util.redaction import secrets_in
 
 from .given_facts import GivenNode
 from .helpers import check_rule, cluster_facts, findings_of, rules_of

@@ -9,15 +9,15 @@ from unittest.mock import Mock
 import pytest
 from msgspec.structs import replace
 
-from raftfleet import claims
 from raftfleet.audit import evaluate, load_rules
 from raftfleet.audit.node_facts import NodeFacts
 from raftfleet.cli import run
+from raftfleet.domain import claims
 from raftfleet.features.audit.events import RisksUnchecked
 from raftfleet.features.audit.result import DrillAudit
-from raftfleet.history.finding_changes import finding_changes
 from raftfleet.journal.audit import Gap, Unknown
-from raftfleet.report.audit import audit_json, audit_junit, read_audits, unchecked_lines
+from raftfleet.judge.history.finding_changes import finding_changes
+from raftfleet.judge.report.audit import audit_json, audit_junit, read_audits, unchecked_lines
 from raftfleet.systems import system_named, system_names
 from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.systems.queries import Response

@@ -16,9 +16,9 @@ from raftfleet.cli import run
 from raftfleet.errors import RaftfleetError
 from raftfleet.inventory import load_yaml
 from raftfleet.journal.audit import AcceptedFinding, Unknown
+from raftfleet.judge.report.audit import audit_json, audit_junit, audit_markdown
 from raftfleet.playbook.templating import Scope
 from raftfleet.project.audit_settings import parse_accepted_findings
-from raftfleet.report.audit import audit_json, audit_junit, audit_markdown
 from raftfleet.systems import system_named
 from tests.audit.helpers import NOW, cluster_facts
 

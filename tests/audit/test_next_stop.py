@@ -12,7 +12,6 @@ import pytest
 
 from raftfleet.audit.node_facts import NodeFacts
 from raftfleet.audit.stop_diagnosis import Diagnosis
-from raftfleet.clock import FakeClock
 from raftfleet.features.audit.result import DrillAudit
 from raftfleet.features.audit.stop_watcher import StopWatcher
 from raftfleet.journal import Recorder
@@ -21,6 +20,7 @@ from raftfleet.journal.audit import Hazard
 from raftfleet.products import products_with
 from raftfleet.systems.facts import stop
 from raftfleet.systems.facts.unknown import UnknownFactError
+from raftfleet.util.clock import FakeClock
 
 from .helpers import check_rule, rules_of
 from .test_harms import is_refused

@@ -14,11 +14,11 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.drill import drills_of
-from raftfleet.analysis.run import Run
-from raftfleet.analysis.spans import joined
 from raftfleet.journal import events as ev
 from raftfleet.journal import read_journal
+from raftfleet.judge.analysis.drill import drills_of
+from raftfleet.judge.analysis.run import Run
+from raftfleet.judge.analysis.spans import joined
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

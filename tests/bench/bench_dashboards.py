@@ -23,28 +23,28 @@ from urllib.request import urlopen
 
 from msgspec.structs import replace
 
-from raftfleet.checks import judge
-from raftfleet.history.identity import identity_of
-from raftfleet.history.samples import MEASURES
-from raftfleet.history.writer import add_entries
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import ClusterDescribed
-from raftfleet.metrics import BUCKETS, METRICS, MetricValues, Sample
-from raftfleet.metrics.audit_samples import audit_metrics
-from raftfleet.metrics.collector import Collector
-from raftfleet.metrics.compact import compacted
-from raftfleet.metrics.history_samples import history_metrics
-from raftfleet.metrics.publication import Publication
-from raftfleet.metrics.run_samples import samples
-from raftfleet.metrics.state import add_run
-from raftfleet.metrics.zero_counters import group_labels, zeros
+from raftfleet.judge.checks import judge
+from raftfleet.judge.history.identity import identity_of
+from raftfleet.judge.history.samples import MEASURES
+from raftfleet.judge.history.writer import add_entries
+from raftfleet.judge.metrics import BUCKETS, METRICS, MetricValues, Sample
+from raftfleet.judge.metrics.audit_samples import audit_metrics
+from raftfleet.judge.metrics.collector import Collector
+from raftfleet.judge.metrics.compact import compacted
+from raftfleet.judge.metrics.history_samples import history_metrics
+from raftfleet.judge.metrics.publication import Publication
+from raftfleet.judge.metrics.run_samples import samples
+from raftfleet.judge.metrics.state import add_run
+from raftfleet.judge.metrics.zero_counters import group_labels, zeros
 from raftfleet.testing.history import nightly
 from tests.bench.tsdb_block import SeriesLabels, write_day
 from tests.compatibility.derived import BASELINE
 from tests.grafana.dashboard import DIRECTORY, all_panels
-from tests.metrics.servers import fetch, prometheus
-from tests.metrics.test_audit_samples import expiring_certificate
-from tests.metrics.test_live import watched
+from tests.judge.metrics.servers import fetch, prometheus
+from tests.judge.metrics.test_audit_samples import expiring_certificate
+from tests.judge.metrics.test_live import watched
 from tests.simulator.processes import free_ports
 
 if TYPE_CHECKING:

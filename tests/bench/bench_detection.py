@@ -18,12 +18,12 @@ from statistics import mean, median
 from typing import TYPE_CHECKING, NamedTuple
 
 from tests.bench.peers import peer
-from tests.history.series import MEASURED, drawn, first_alarm
+from tests.judge.history.series import MEASURED, drawn, first_alarm
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from raftfleet.history import Sample
+    from raftfleet.judge.history import Sample
 
     Tool = Callable[[list[list[Sample]]], list[int | None]]
 

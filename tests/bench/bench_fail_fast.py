@@ -4,7 +4,7 @@
 
 The delay runs from the evidence to the exit of the command. The time to restore the cluster is the
 part of it in which raftfleet starts nodes and waits for them. Every node also has the real broker's
-known defects. `--record` stores the journals that tests/checks/test_build_check.py replays.
+known defects. `--record` stores the journals that tests/judge/checks/test_build_check.py replays.
 """
 
 # ruff: noqa: T201
@@ -18,11 +18,11 @@ import tempfile
 import time
 from pathlib import Path
 
-from raftfleet.checks import cause_first, judge
 from raftfleet.journal import events as ev
 from raftfleet.journal import read_journal
-from tests.checks.regressions import CAUSES, RECORDED, first_lines
+from raftfleet.judge.checks import cause_first, judge
 from tests.e2e.conftest import Fleet, sandbox_fleet
+from tests.judge.checks.regressions import CAUSES, RECORDED, first_lines
 
 WANTED_SECONDS = 15
 

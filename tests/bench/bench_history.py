@@ -21,7 +21,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from tests.history.replay import replayed
+from tests.judge.history.replay import replayed
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -36,8 +36,8 @@ def in_new_process(function: Callable[..., Any], *arguments: object) -> Any:
 
 
 def fill(path: Path, runs: int) -> None:
-    from raftfleet.history.identity import Identity
-    from raftfleet.history.writer import add_entries
+    from raftfleet.judge.history.identity import Identity
+    from raftfleet.judge.history.writer import add_entries
     from raftfleet.testing.history import nightly, noisy
 
     times = noisy(0.5, runs - 20) + noisy(3.0, 20)
@@ -49,17 +49,17 @@ def fill(path: Path, runs: int) -> None:
 
 def drill_share(path: Path) -> tuple[float, float]:
     """Return the wall time and the CPU time that the history takes in a run of two drills."""
-    import raftfleet.metrics
+    import raftfleet.judge.metrics
     import raftfleet.session  # noqa: F401 - a drill has imported these anyway
-    from raftfleet.checks import judge
     from raftfleet.journal.events import ClusterDescribed
+    from raftfleet.judge.checks import judge
 
     recorder = replayed("slower")
     judgement = judge(recorder.journal())
     wall, cpu = time.perf_counter(), time.process_time()
-    from raftfleet.history.stored_runs import mark_unfinished
-    from raftfleet.metrics.history_samples import history_metrics
-    from raftfleet.results.history import add_to_history
+    from raftfleet.judge.history.stored_runs import mark_unfinished
+    from raftfleet.judge.metrics.history_samples import history_metrics
+    from raftfleet.judge.results.history import add_to_history
 
     mark_unfinished(path, path.parent)
     assert add_to_history(judgement, recorder, path.parent) is not judgement

@@ -14,13 +14,13 @@ import tempfile
 from pathlib import Path
 from resource import RUSAGE_CHILDREN, getrusage
 
-from tests.checks.histories import porcupine
+from tests.judge.checks.histories import porcupine
 
 OURS = """
 import sys
 from pathlib import Path
 from raftfleet.features.contention.analysis import first_unexplained
-from tests.checks.histories import histories, history
+from tests.judge.checks.histories import histories, history
 for file in histories(Path(sys.argv[1])):
     first_unexplained(history(file), 10**6)
 """

@@ -17,16 +17,16 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.checks import judge
 from raftfleet.journal import events as ev
 from raftfleet.journal import read_journal
 from raftfleet.journal.codec import encode
 from raftfleet.journal.reader import JOURNAL
 from raftfleet.journal.run_folder import REPORT
 from raftfleet.journal.values import GroupStatus, Incarnation, Interval, Role
-from raftfleet.report.page import run_page
+from raftfleet.judge.checks import judge
+from raftfleet.judge.report.page import run_page
 from tests.bench.bench_judging import GROUPS, NODES, Run
-from tests.report.page.browser import offline_browser
+from tests.judge.report.page.browser import offline_browser
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

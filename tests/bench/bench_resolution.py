@@ -34,10 +34,10 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any, BinaryIO
 
 from raftfleet import sandbox
-from raftfleet.analysis.drill import drills_of
-from raftfleet.analysis.outages import shortest_seen
-from raftfleet.analysis.run import Run
 from raftfleet.journal import read_journal
+from raftfleet.judge.analysis.drill import drills_of
+from raftfleet.judge.analysis.outages import shortest_seen
+from raftfleet.judge.analysis.run import Run
 from tests.accuracy import kernel
 from tests.e2e.links import delayed_links
 

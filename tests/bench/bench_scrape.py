@@ -17,10 +17,10 @@ from typing import TYPE_CHECKING
 from prometheus_client import CollectorRegistry, Gauge, start_http_server
 from prometheus_client.parser import text_string_to_metric_families
 
-from raftfleet.serve.address import Address, listen
-from raftfleet.serve.web_server import WebServer
-from tests.serve.conftest import get
-from tests.serve.fleet import LargeFleet
+from raftfleet.commands.serve.address import Address, listen
+from raftfleet.commands.serve.web_server import WebServer
+from tests.commands.serve.conftest import get
+from tests.commands.serve.fleet import LargeFleet
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -16,19 +16,19 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from raftfleet.checks import judge
-from raftfleet.clock import SystemClock
+from raftfleet.commands.explore.exploration import Exploration
+from raftfleet.commands.explore.sequences import DEFAULT_KINDS, Limits
+from raftfleet.commands.explore.trials import OutOfTime, Plan, Runs, Trials, begin_exploration
 from raftfleet.commands.series import Request, begin_series
 from raftfleet.errors import ExitCode
-from raftfleet.explore.exploration import Exploration
-from raftfleet.explore.sequences import DEFAULT_KINDS, Limits
-from raftfleet.explore.trials import OutOfTime, Plan, Runs, Trials, begin_exploration
 from raftfleet.journal import read_journal
 from raftfleet.journal.reader import JOURNAL
 from raftfleet.journal.run_folder import REPORT
-from raftfleet.results.exports import write_index
+from raftfleet.judge.checks import judge
+from raftfleet.judge.results.exports import write_index
 from raftfleet.session import RunResult
-from tests.report.page.browser import offline_browser
+from raftfleet.util.clock import SystemClock
+from tests.judge.report.page.browser import offline_browser
 
 RECORDED = Path(__file__).parents[1] / "compatibility/run"
 WANTED_MB, WANTED_DRAWN = 1000.0, 2.0

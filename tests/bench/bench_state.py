@@ -18,12 +18,12 @@ import time
 from contextlib import chdir, closing, contextmanager
 from pathlib import Path
 
-from raftfleet.analysis.data_changes import Circumstances, compare_data
-from raftfleet.analysis.definition_changes import compare_definitions
 from raftfleet.audit import Target, collect
 from raftfleet.commands.audit import for_audit, read_rules, selected_clusters
 from raftfleet.journal.codec import encode
 from raftfleet.journal.history_events import StateRecorded
+from raftfleet.judge.analysis.data_changes import Circumstances, compare_data
+from raftfleet.judge.analysis.definition_changes import compare_definitions
 from raftfleet.session import RunOptions, Session
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.products.cluster import cluster_class

@@ -10,10 +10,10 @@ import pytest
 
 from raftfleet.cluster.inspection.privileges import MissingPrivilege
 from raftfleet.commands.applicability import assess
-from raftfleet.plan.dry_run_cluster import fresh_view
+from raftfleet.drills.plan.dry_run_cluster import fresh_view
 from raftfleet.project.shipped_drills import playbook_of
-from raftfleet.reasons import Cause, Reason
 from raftfleet.session import RunOptions, Session, Step
+from raftfleet.util.reasons import Cause, Reason
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

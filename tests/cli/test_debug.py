@@ -10,8 +10,8 @@ import click
 import pytest
 
 from raftfleet import cli
-from raftfleet.debug_log import DEBUG_LOG, TRACEBACK_HINT
 from raftfleet.modules.ansible.ping import Ping
+from raftfleet.util.debug_log import DEBUG_LOG, TRACEBACK_HINT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

@@ -11,14 +11,14 @@ import click
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.checks import judge
-from raftfleet.checks.evidence import EVIDENCE
 from raftfleet.cli import run
 from raftfleet.cli.explore import _kinds
+from raftfleet.commands.explore.sequences import Limits
 from raftfleet.commands.series import read_series
 from raftfleet.errors import ExitCode
-from raftfleet.explore.sequences import Limits
 from raftfleet.journal import list_runs, read_journal
+from raftfleet.judge.checks import judge
+from raftfleet.judge.checks.evidence import EVIDENCE
 from raftfleet.session import RunResult
 
 if TYPE_CHECKING:
@@ -56,9 +56,11 @@ def words(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[str]:
     limits = Limits(3, 1, ("stop", "freeze"), 500)
     monkeypatch.setattr("raftfleet.session.Session.control", lambda _: None)
     monkeypatch.setattr(
-        "raftfleet.explore.applicability.exploration_limits", lambda *_, **__: (limits, [])
+        "raftfleet.commands.explore.applicability.exploration_limits", lambda *_, **__: (limits, [])
     )
-    monkeypatch.setattr("raftfleet.explore.applicability.describe_settings", lambda _: "3 nodes")
+    monkeypatch.setattr(
+        "raftfleet.commands.explore.applicability.describe_settings", lambda _: "3 nodes"
+    )
     return ["explore", "--for", "1h", "-i", str(inventory)]
 
 

@@ -12,9 +12,9 @@ import pytest
 from raftfleet.cli import COMMANDS, root, run
 from raftfleet.cli.examples import EXAMPLES
 from raftfleet.cli.options import shared_options
-from raftfleet.init.inventory_file import _HEADING
+from raftfleet.commands.init.inventory_file import _HEADING
 from raftfleet.project.fleet import offline_fleet
-from raftfleet.suggestions import runnable
+from raftfleet.util.suggestions import runnable
 
 TOP = {name: root.get_command(click.Context(root), name) for name in COMMANDS}
 ALL = TOP | {

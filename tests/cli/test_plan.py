@@ -11,11 +11,17 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from raftfleet.cli import run
-from raftfleet.explore.sequence_playbook import playbook
-from raftfleet.explore.sequences import KINDS, OPERATIONS, Limits, describe, random_sequence
-from raftfleet.plan.dry_run import query_settings
+from raftfleet.commands.explore.sequence_playbook import playbook
+from raftfleet.commands.explore.sequences import (
+    KINDS,
+    OPERATIONS,
+    Limits,
+    describe,
+    random_sequence,
+)
+from raftfleet.drills.plan.dry_run import query_settings
+from raftfleet.judge.report.text import cells
 from raftfleet.project.shipped_drills import SEQUENCES, drills
-from raftfleet.report.text import cells
 from raftfleet.session import Session
 from raftfleet.shipped import shipped
 

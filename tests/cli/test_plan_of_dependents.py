@@ -7,8 +7,8 @@ from pathlib import PurePosixPath
 import pytest
 
 from raftfleet.cluster.inspection.supervision import Supervision
+from raftfleet.drills.plan.dry_run_cluster import DryRunCluster, fresh_view
 from raftfleet.errors import TaskError
-from raftfleet.plan.dry_run_cluster import DryRunCluster, fresh_view
 from raftfleet.testing.system import FakeSystem, toy_node
 
 

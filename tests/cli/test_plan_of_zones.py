@@ -60,8 +60,8 @@ def planner(
     monkeypatch.setattr("raftfleet.project.fleet.Fleet.externally_managed", False)
     monkeypatch.setattr("raftfleet.session.connections.Connections.connect_all", None)
     monkeypatch.setattr("raftfleet.session.session.Session.check_failover", lambda *_: None)
-    monkeypatch.setattr("raftfleet.plan.dry_run.query_settings", lambda _: [])
-    monkeypatch.setattr("raftfleet.plan.dry_run.is_supervised", lambda _: False)
+    monkeypatch.setattr("raftfleet.drills.plan.dry_run.query_settings", lambda _: [])
+    monkeypatch.setattr("raftfleet.drills.plan.dry_run.is_supervised", lambda _: False)
     return Planner(tmp_path / "hosts.yml", capsys)
 
 

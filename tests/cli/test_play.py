@@ -460,7 +460,7 @@ def test_an_internal_error_in_the_live_output_does_not_stop_the_run(
     def broken(*_: object, **__: object) -> list[str]:
         raise TypeError("no order")
 
-    monkeypatch.setattr("raftfleet.report.console.result_lines", broken)
+    monkeypatch.setattr("raftfleet.judge.report.console.result_lines", broken)
     assert run(["play", "play.yml", "-i", "hosts.yml"]) == 0
     printed = capsys.readouterr().err
     assert re.search(r"internal error .*live output.*: TypeError: no order", printed)

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from raftfleet.cli import run
-from raftfleet.clock import SystemClock
 from raftfleet.journal import find_run, make_run_folder
+from raftfleet.util.clock import SystemClock
 
 RUN = Path(__file__).parents[1] / "compatibility/run"
 DAY = 86400

@@ -13,8 +13,8 @@ import yaml
 
 from raftfleet.errors import ExitCode
 from raftfleet.inventory.vault_format import encrypt
-from raftfleet.redaction import HIDDEN
-from raftfleet.secret_syntax import _declared
+from raftfleet.util.redaction import HIDDEN
+from raftfleet.util.secret_syntax import _declared
 from tests.canaries import PREFIX, PRODUCTS, canaries, declared, leaks, nested
 from tests.systems.described.examples import STORE
 

@@ -13,10 +13,7 @@ from unittest.mock import Mock
 import msgspec
 import pytest
 
-from raftfleet.checks import Finding, Severity, judge
-from raftfleet.checks.series import PercentileLimit
 from raftfleet.cli import run as command
-from raftfleet.clock import SystemClock
 from raftfleet.commands.series import (
     Request,
     begin_series,
@@ -26,10 +23,13 @@ from raftfleet.commands.series import (
 )
 from raftfleet.errors import ExitCode, UsageError
 from raftfleet.journal import find_run, read_journal
+from raftfleet.judge.checks import Finding, Severity, judge
+from raftfleet.judge.checks.series import PercentileLimit
 from raftfleet.session import RunResult
+from raftfleet.util.clock import SystemClock
 
 if TYPE_CHECKING:
-    from raftfleet.checks.series import Series
+    from raftfleet.judge.checks.series import Series
 
 RUN = Path(__file__).parents[1] / "compatibility/run"
 ASKED = Request(drills="crash", times=3, words={"-e": "victim=leader", "-i": "hosts.yml"})

@@ -297,7 +297,7 @@ def test_pickled_options_carry_typed_passwords_to_a_worker(monkeypatch: pytest.M
     options.extra_vars = extra_variables(["@secret.yml"])
     worker = """if True:
         import pickle, sys
-        from raftfleet.redaction import mask_concealed
+        from raftfleet.util.redaction import mask_concealed
         from raftfleet.session import Session
         session = Session(pickle.load(sys.stdin.buffer))
         values = session.fleet.variables(session.inventory.hosts["n1"])

@@ -10,7 +10,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
 
-from raftfleet.clock import SystemClock
 from raftfleet.cluster import Cluster
 from raftfleet.cluster.hosts.host_clocks import HostClocks
 from raftfleet.cluster.hosts.host_shell import HostShell
@@ -19,6 +18,7 @@ from raftfleet.journal.events import Event
 from raftfleet.testing.running_cluster import free_ports, install
 from raftfleet.testing.system import FakeSystem, toy_node
 from raftfleet.transport import Command, LocalOptions, Transport, make_transport
+from raftfleet.util.clock import SystemClock
 
 if TYPE_CHECKING:
     from collections.abc import Callable

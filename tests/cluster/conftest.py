@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet import sandbox
-from raftfleet.clock import SystemClock
 from raftfleet.journal import Recorder
 from raftfleet.transport import SshOptions, Transport, make_transport
+from raftfleet.util.clock import SystemClock
 from tests.cluster.bench import Bench, end_in, end_lives
 
 if TYPE_CHECKING:

@@ -14,7 +14,6 @@ import sys
 import time
 
 from raftfleet import sandbox
-from raftfleet.clock import SystemClock
 from raftfleet.cluster.hosts.host_shell import HostShell
 from raftfleet.cluster.locking.fence import Fence
 from raftfleet.cluster.locking.lock import ClusterLock, LockHosts
@@ -23,6 +22,7 @@ from raftfleet.errors import LockHeldError, LockLostError
 from raftfleet.journal import Recorder
 from raftfleet.testing.system import toy_node
 from raftfleet.transport import Command, SshOptions, make_transport
+from raftfleet.util.clock import SystemClock
 
 TICKS = "/var/log/raftfleet-ticks"
 

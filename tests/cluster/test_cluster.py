@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import SystemClock
 from raftfleet.cluster import Cluster, Ending, Stopped
 from raftfleet.cluster.api.helper_session import EVERY
 from raftfleet.cluster.waits import Waits
@@ -36,6 +35,7 @@ from raftfleet.testing.running_cluster import install
 from raftfleet.testing.system import FakeSystem, toy_node
 from raftfleet.testing.transport import FakeTransport
 from raftfleet.transport import Command
+from raftfleet.util.clock import SystemClock
 from tests.cluster.bench import TIMEOUT, LineSystem, events_of, until
 
 if TYPE_CHECKING:

@@ -6,12 +6,12 @@ from types import SimpleNamespace
 
 import pytest
 
-from raftfleet.clock import FakeClock
 from raftfleet.cluster.related.coordinator_members import stop_store_members
 from raftfleet.cluster.selection import RaftView
 from raftfleet.errors import InterruptedRun, TaskError
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import FaultConfirmed, FaultIntent, FaultUndone
+from raftfleet.util.clock import FakeClock
 from raftfleet.workload.participants import Participants
 
 

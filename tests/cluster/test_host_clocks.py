@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import FakeClock, SystemClock
 from raftfleet.cluster.hosts.host_clocks import METHODS, HostClocks
 from raftfleet.cluster.hosts.host_shell import HostShell
 from raftfleet.cluster.process.processes import ExitRecord
@@ -17,6 +16,7 @@ from raftfleet.journal.values import Interval
 from raftfleet.testing.system import toy_node
 from raftfleet.testing.transport import FakeTransport
 from raftfleet.transport import Exited
+from raftfleet.util.clock import FakeClock, SystemClock
 from tests.cluster.bench import events_of
 
 if TYPE_CHECKING:

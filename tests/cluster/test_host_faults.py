@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Any, cast
 import msgspec
 import pytest
 
-from raftfleet.clock import SystemClock
 from raftfleet.cluster.hosts.host_faults import FaultPlan, HostFaults
 from raftfleet.cluster.hosts.host_shell import Reply
 from raftfleet.cluster.locking.heal import find_residue
@@ -26,6 +25,7 @@ from raftfleet.journal.values import Interval
 from raftfleet.testing.system import FakeSystem, toy_node
 from raftfleet.testing.transport import FakeTransport
 from raftfleet.transport import Exited
+from raftfleet.util.clock import SystemClock
 from tests.cluster.bench import events_of, until
 
 if TYPE_CHECKING:

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.clock import SystemClock
 from raftfleet.cluster import ClusterLock, Holder
 from raftfleet.cluster.hosts.host_shell import host_script
 from raftfleet.cluster.locking.fence import Fence
@@ -15,6 +14,7 @@ from raftfleet.errors import LockHeldError
 from raftfleet.faults.host_fault import functions_of
 from raftfleet.journal import Recorder
 from raftfleet.transport import Command
+from raftfleet.util.clock import SystemClock
 from tests.cluster.contender import Contender
 
 if TYPE_CHECKING:

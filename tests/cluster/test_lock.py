@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.clock import FakeClock, SystemClock
 from raftfleet.cluster.hosts.host_shell import HostShell
 from raftfleet.cluster.locking import lock as lock_module
 from raftfleet.cluster.locking.fence import Fence
@@ -35,6 +34,7 @@ from raftfleet.systems.protocol import Node
 from raftfleet.testing.system import toy_node
 from raftfleet.testing.transport import FakeTransport
 from raftfleet.transport import Command, Exited, LocalOptions, Lost, make_transport
+from raftfleet.util.clock import FakeClock, SystemClock
 from tests.cluster.bench import events_of, until
 
 if TYPE_CHECKING:

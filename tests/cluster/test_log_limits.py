@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import Deadline, FakeClock
 from raftfleet.cluster.hosts.host_clocks import HostClocks
 from raftfleet.cluster.hosts.host_shell import HostShell
 from raftfleet.cluster.node_logs import log_download
@@ -22,6 +21,7 @@ from raftfleet.inventory import load_yaml
 from raftfleet.journal.events import LogCollected, LogLine, LogMissing, LogTally, WaitBegan
 from raftfleet.systems.protocol import OUTPUT
 from raftfleet.testing.system import FakeSystem
+from raftfleet.util.clock import Deadline, FakeClock
 from tests.cluster.test_logs import Logged
 
 if TYPE_CHECKING:

@@ -28,11 +28,11 @@ from raftfleet.journal.events import (
     LogTally,
 )
 from raftfleet.journal.values import Interval
-from raftfleet.redaction import register_secrets
 from raftfleet.systems.log_rules import load_log_rules
 from raftfleet.systems.protocol import OUTPUT, System
 from raftfleet.testing.system import FakeSystem
 from raftfleet.testing.transport import FakeTransport
+from raftfleet.util.redaction import register_secrets
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

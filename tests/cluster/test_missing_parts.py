@@ -8,16 +8,16 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.checks import CHECKS, judge
-from raftfleet.checks.evidence import NEEDS
-from raftfleet.checks.finding import Severity
-from raftfleet.checks.verdict import Verdict
 from raftfleet.cluster import Cluster, Control
 from raftfleet.drills.declaration import Declaration
 from raftfleet.drills.live_steps import LiveSteps
 from raftfleet.drills.run import run_drill
 from raftfleet.errors import TaskError
 from raftfleet.faults import Stop, inject
+from raftfleet.judge.checks import CHECKS, judge
+from raftfleet.judge.checks.evidence import NEEDS
+from raftfleet.judge.checks.finding import Severity
+from raftfleet.judge.checks.verdict import Verdict
 from raftfleet.modules.raft.write import RaftWrite
 from raftfleet.playbook.module import Status
 from raftfleet.systems.protocol import PARTS, System

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.clock import SystemClock
 from raftfleet.cluster import ClusterLock, Holder, make_nodes
 from raftfleet.cluster.hosts.host_shell import HostShell
 from raftfleet.cluster.locking.fence import Fence
@@ -18,10 +17,11 @@ from raftfleet.cluster.locking.reservations import node_keys
 from raftfleet.cluster.supervisors import supervisor_of
 from raftfleet.errors import LockHeldError
 from raftfleet.journal import Recorder
-from raftfleet.report.event_warnings import warning_of
+from raftfleet.judge.report.event_warnings import warning_of
 from raftfleet.systems import system_named
 from raftfleet.testing.system import toy_node
 from raftfleet.transport import LocalOptions, make_transport
+from raftfleet.util.clock import SystemClock
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, cast
 
 import pytest
 
-from raftfleet.clock import FakeClock
 from raftfleet.cluster import failover
 from raftfleet.cluster.broken_nodes import BrokenNodes
 from raftfleet.cluster.waits import Waits
@@ -30,6 +29,7 @@ from raftfleet.journal.events import (
 )
 from raftfleet.journal.fold import fold
 from raftfleet.journal.values import GroupStatus, Incarnation, Interval, Role
+from raftfleet.util.clock import FakeClock
 from tests.cluster.bench import events_of
 
 if TYPE_CHECKING:

@@ -137,7 +137,7 @@ def test_the_plan_refuses_only_faults_that_would_reset_the_host(
     monkeypatch.setattr("raftfleet.session.session.find_watchdogs", lambda _: {"n1": watchdog})
     for check in ("refusals", "privileges_missing_for", "unsupported_faults"):
         monkeypatch.setattr(f"raftfleet.session.Session.{check}", lambda *_: {})
-    monkeypatch.setattr("raftfleet.plan.dry_run.query_settings", lambda _: [])
+    monkeypatch.setattr("raftfleet.drills.plan.dry_run.query_settings", lambda _: [])
     project = fleet_project({"hosts.yml": INVENTORY})
     for host in ("n1", "n2", "n3"):
         project.fake(host)

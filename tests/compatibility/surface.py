@@ -19,12 +19,12 @@ import msgspec
 import yaml
 
 import raftfleet
-from raftfleet.checks import CHECKS, EVIDENCE, judge
 from raftfleet.cli import root
 from raftfleet.errors import ExitCode
 from raftfleet.journal import events, read_journal
-from raftfleet.metrics.names import METRICS
-from raftfleet.report.summary_json import judgement_json
+from raftfleet.judge.checks import CHECKS, EVIDENCE, judge
+from raftfleet.judge.metrics.names import METRICS
+from raftfleet.judge.report.summary_json import judgement_json
 from raftfleet.session.playbooks import task_modules
 
 if TYPE_CHECKING:

@@ -13,7 +13,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from tests.commands import workers
+from tests.command_line import workers
 from tests.conformance.bundle import CASES, difference, read_bundle, write_bundle
 from tests.conformance.on_hosts import placed, sandbox_host
 from tests.conformance.running import ANSIBLE, run_case

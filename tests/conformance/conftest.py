@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.commands import workers
+from tests.command_line import workers
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

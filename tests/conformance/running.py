@@ -12,7 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from tests import commands
+from tests import command_line
 from tests.conformance.bundle import COUNTERS, Case, Observed
 from tests.conformance.on_hosts import host_of
 
@@ -63,7 +63,7 @@ def run_folder(folder: Path, arguments: Sequence[str], engine: str = "raftfleet"
         recap = _recap_of_text(done.stdout)
     else:
         ours = ["play", *words, "--output", "jsonl"]
-        code = commands.run(ours, folder, _environment(folder), output, timeout=_TIMEOUT)
+        code = command_line.run(ours, folder, _environment(folder), output, timeout=_TIMEOUT)
         text = output.read_text(encoding="utf-8", errors="replace")
         recap = _recap_of_json(text)
     lines = trace.read_text(encoding="utf-8").splitlines() if trace.exists() else []

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.commands import workers
+from tests.command_line import workers
 from tests.conformance.expressions import Expression, case_of, read_expressions, values_of
 from tests.conformance.running import run_case
 

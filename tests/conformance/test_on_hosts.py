@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.commands import workers
+from tests.command_line import workers
 from tests.conformance import running
 from tests.conformance.bundle import Case, difference, read_bundle
 from tests.conformance.on_hosts import BUNDLES, placed, sandbox_host

@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
-from raftfleet.checks import Severity, judge
 from raftfleet.cluster.broken_nodes import BrokenNodes
 from raftfleet.cluster.waits import Waits
 from raftfleet.drills.convergence import record_disagreement
 from raftfleet.drills.setup import set_up
+from raftfleet.judge.checks import Severity, judge
 from raftfleet.testing.journal import Story
 
 

@@ -10,7 +10,6 @@ from unittest.mock import MagicMock
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.clock import FakeClock
 from raftfleet.drills.declaration import Declaration
 from raftfleet.drills.live_steps import LiveSteps
 from raftfleet.drills.run import run_drill
@@ -24,6 +23,7 @@ from raftfleet.errors import (
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import DrillEnded, DrillStarted, NodeStopIntent, WritesSkipped
 from raftfleet.session.drill_steps import PlaybookSteps
+from raftfleet.util.clock import FakeClock
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -9,8 +9,8 @@ from unittest.mock import MagicMock
 
 import pytest
 
+from raftfleet.commands.observe import steps
 from raftfleet.drills.setup import set_up
-from raftfleet.observe import steps
 from raftfleet.systems import AccessError
 
 

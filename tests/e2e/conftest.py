@@ -23,7 +23,7 @@ import yaml
 from raftfleet import sandbox
 from raftfleet.errors import ExitCode, SandboxError
 from raftfleet.sandbox.tools import require_systemd
-from tests import commands
+from tests import command_line
 from tests.requirements import need, need_hosts, unavailable
 
 if TYPE_CHECKING:
@@ -63,7 +63,7 @@ def soak_only(*values: object) -> list[Any]:
 
 @cache
 def _workers() -> ProcessPoolExecutor:
-    made = commands.workers(4)
+    made = command_line.workers(4)
     atexit.register(made.shutdown)
     return made
 
@@ -148,7 +148,7 @@ class Fleet:
         # An interrupted test removes the file, which ends the command before its hosts are removed.
         with ExitStack() as at_exit, tempfile.NamedTemporaryFile() as output:
             command = _workers().submit(
-                commands.run,
+                command_line.run,
                 [str(word) for word in words],
                 self.folder,
                 self.environment,

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.checks import judge
 from raftfleet.inventory import load_inventory
 from raftfleet.journal import read_journal
+from raftfleet.judge.checks import judge
 
 from .client_loop import ClientLoop
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from raftfleet.analysis.operations import operations_in
 from raftfleet.journal import read_journal
+from raftfleet.judge.analysis.operations import operations_in
 
 if TYPE_CHECKING:
     from .conftest import Fleet

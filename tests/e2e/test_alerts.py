@@ -14,7 +14,7 @@ import yaml
 from raftfleet.features.alerts.events import AlertHoldEnded
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import FaultUndone, NodeSignalled, NodeStartIntent
-from tests.metrics.servers import prometheus, running, until
+from tests.judge.metrics.servers import prometheus, running, until
 from tests.requirements import need
 from tests.simulator.processes import free_ports
 

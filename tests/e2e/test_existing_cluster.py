@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.commands.validate.jobs import Context, Recover
 from raftfleet.errors import SandboxError
 from raftfleet.inventory import load_inventory
 from raftfleet.sandbox.tools import require_systemd
 from raftfleet.session import RunOptions
-from raftfleet.validate.jobs import Context, Recover
 from tests.e2e.client_loop import EtcdMember
 from tests.e2e.conftest import REPOSITORY, SOAK, Fleet, need_hosts, only_in_soak
 from tests.e2e.many_kills import check_many_kills

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.testing.running_cluster import free_ports
-from tests.metrics.servers import prometheus, running, tool, until
+from tests.judge.metrics.servers import prometheus, running, tool, until
 from tests.products.etcd.cluster import start_etcd
 from tests.requirements import need
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from tests.metrics.servers import Prometheus
+    from tests.judge.metrics.servers import Prometheus
 
 pytestmark = pytest.mark.hosts
 

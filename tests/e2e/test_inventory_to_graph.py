@@ -17,7 +17,7 @@ from pathlib import Path
 import pytest
 
 from raftfleet import sandbox
-from tests.metrics.servers import until
+from tests.judge.metrics.servers import until
 from tests.requirements import need, need_hosts
 
 from .conftest import REPOSITORY

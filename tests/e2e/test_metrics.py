@@ -11,7 +11,7 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from raftfleet.journal.run_folder import list_runs
 from tests.e2e.conftest import only_in_soak
-from tests.metrics.servers import until
+from tests.judge.metrics.servers import until
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -17,7 +17,7 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from raftfleet.journal.old_formats import FORMAT
-from tests.metrics.servers import fetch, promtool
+from tests.judge.metrics.servers import fetch, promtool
 from tests.simulator.processes import free_ports
 
 from .test_metrics import of, textfile, values

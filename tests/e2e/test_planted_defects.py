@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import pytest
 import yaml
 
-from tests.checks.regressions import CAUSES, first_lines
+from tests.judge.checks.regressions import CAUSES, first_lines
 from tests.products.etcd.adapter.planted import planted
 
 from .conftest import only_in_soak, sandbox_fleet

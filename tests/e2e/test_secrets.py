@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.errors import ExitCode
-from raftfleet.redaction import HIDDEN
+from raftfleet.util.redaction import HIDDEN
 from tests.canaries import canaries, declared, leaks, nested
 from tests.requirements import need
 

@@ -17,9 +17,9 @@ import pytest
 import yaml
 
 from raftfleet import sandbox
+from tests.commands.validate.sample_jobs import is_running
 from tests.e2e.results import printed_json
 from tests.requirements import need
-from tests.validate.sample_jobs import is_running
 
 from .conftest import only_in_soak, sandbox_hosts
 from .leftovers import left_on

@@ -11,9 +11,9 @@ import pytest
 import yaml
 
 from raftfleet import sandbox
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import FaultAcrossClusters
+from raftfleet.util.clock import Deadline, SystemClock
 from tests.e2e.conftest import only_in_soak, soak_only
 from tests.products.redis.cluster import redis_pair
 

@@ -2,5 +2,5 @@
 
 from __future__ import annotations
 
-from tests.checks.conftest import _ask  # noqa: F401 - a fixture
 from tests.cluster.conftest import bench  # noqa: F401 - a fixture
+from tests.judge.checks.conftest import _ask  # noqa: F401 - a fixture

@@ -13,11 +13,11 @@ from raftfleet.features import FEATURES
 RUN = Path(__file__).parents[1] / "compatibility/run"
 READ = f"""
 from pathlib import Path
-from raftfleet.checks import judge
+from raftfleet.judge.checks import judge
 from raftfleet.journal import read_journal
-from raftfleet.metrics import METRICS
-from raftfleet.report.junit import junit_xml
-from raftfleet.report.page.run_page import run_page
+from raftfleet.judge.metrics import METRICS
+from raftfleet.judge.report.junit import junit_xml
+from raftfleet.judge.report.page.run_page import run_page
 journal = read_journal(Path({str(RUN)!r}))
 assert run_page(judge(journal), journal) and junit_xml(journal) and len(METRICS)
 """

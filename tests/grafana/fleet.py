@@ -8,24 +8,24 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.checks import judge
-from raftfleet.history.extract import entries_of
-from raftfleet.history.writer import add_entries
 from raftfleet.journal import events as ev
 from raftfleet.journal import read_journal
 from raftfleet.journal.values import Role, Timing
-from raftfleet.metrics import METRICS, MetricValues, run_metrics
-from raftfleet.metrics.audit_samples import audit_metrics
-from raftfleet.metrics.history_samples import history_metrics
-from raftfleet.metrics.publication import Publication
-from raftfleet.metrics.run_samples import setting_samples
-from raftfleet.metrics.state import add_run
+from raftfleet.judge.checks import judge
+from raftfleet.judge.history.extract import entries_of
+from raftfleet.judge.history.writer import add_entries
+from raftfleet.judge.metrics import METRICS, MetricValues, run_metrics
+from raftfleet.judge.metrics.audit_samples import audit_metrics
+from raftfleet.judge.metrics.history_samples import history_metrics
+from raftfleet.judge.metrics.publication import Publication
+from raftfleet.judge.metrics.run_samples import setting_samples
+from raftfleet.judge.metrics.state import add_run
 from raftfleet.testing.history import noisy
 from raftfleet.testing.journal import Story, with_changes
 from tests.audit.helpers import cluster_facts
 from tests.bench.tsdb_block import SeriesLabels, write_day
-from tests.metrics.test_audit_samples import expiring_certificate
-from tests.metrics.test_live import watched
+from tests.judge.metrics.test_audit_samples import expiring_certificate
+from tests.judge.metrics.test_live import watched
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -137,7 +137,7 @@ def _runs(night: int) -> Iterator[tuple[str, Journal]]:
 
 def write_recorded_run(directory: Path, night: int) -> None:
     """Add the metrics of one recorded run on real etcd, without any optional feature."""
-    file = Path(__file__).parents[1] / "history/journals/plain/journal.jsonl.gz"
+    file = Path(__file__).parents[1] / "judge/history/journals/plain/journal.jsonl.gz"
     run = dated(read_journal(file), "recorded", night)
     metrics = add_night(MetricValues(), run, directory / "recorded.sqlite")
     write_day(directory / "data", scrape_time(night), series_of(metrics))

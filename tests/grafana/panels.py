@@ -17,7 +17,7 @@ from grafana_foundation_sdk.models import common as style
 from grafana_foundation_sdk.models import dashboard as model
 from grafana_foundation_sdk.models.prometheus import PromQueryFormat
 
-from raftfleet.drill_names import DRILL_ALIASES
+from raftfleet.domain.drill_names import DRILL_ALIASES
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

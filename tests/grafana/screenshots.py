@@ -13,15 +13,15 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
-from raftfleet.metrics import MetricValues
-from raftfleet.metrics.audit_samples import audit_metrics
-from raftfleet.report.audit import read_audits
+from raftfleet.judge.metrics import MetricValues
+from raftfleet.judge.metrics.audit_samples import audit_metrics
+from raftfleet.judge.report.audit import read_audits
 from tests.grafana.dashboard import DIRECTORY
 from tests.grafana.fleet import add_night, series_of
 from tests.grafana.viewer import SCRIPTS, visit
-from tests.metrics.servers import fetch, prometheus, promtool
-from tests.report.page import example_runs
-from tests.report.page.browser import offline_browser
+from tests.judge.metrics.servers import fetch, prometheus, promtool
+from tests.judge.report.page import example_runs
+from tests.judge.report.page.browser import offline_browser
 from tests.simulator.processes import free_ports
 
 REPOSITORY = Path(__file__).parents[2]

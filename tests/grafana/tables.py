@@ -9,8 +9,8 @@ from grafana_foundation_sdk.builders import table
 from grafana_foundation_sdk.models import dashboard as model
 from grafana_foundation_sdk.models.prometheus import PromQueryFormat
 
-from raftfleet.drill_names import DRILL_ALIASES
-from raftfleet.history.samples import OUTAGE_NAMES
+from raftfleet.domain.drill_names import DRILL_ALIASES
+from raftfleet.judge.history.samples import OUTAGE_NAMES
 from tests.grafana.panels import GREY, Look, equipped, properties, target, thresholds, value_map
 
 if TYPE_CHECKING:

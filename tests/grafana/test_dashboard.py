@@ -11,13 +11,13 @@ from typing import Any
 import pytest
 import yaml
 
-from raftfleet.metrics import METRICS, TABLE
-from raftfleet.metrics.compact import OPTIONAL, REQUIRED
+from raftfleet.judge.metrics import METRICS, TABLE
+from raftfleet.judge.metrics.compact import OPTIONAL, REQUIRED
 from raftfleet.shipped import shipped
 from tests.grafana.dashboard import DIRECTORY, TITLE, all_panels, rendered
 from tests.grafana.details import PHASES
 from tests.grafana.viewer import SCRIPTS
-from tests.metrics.test_prometheus_files import unknown, wrong_labels
+from tests.judge.metrics.test_prometheus_files import unknown, wrong_labels
 
 CONFIG = shipped("config", "grafana")
 DASHBOARDS: dict[str, Any] = {

@@ -13,19 +13,19 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from raftfleet.checks import judge
-from raftfleet.drill_names import listed_name
+from raftfleet.commands.serve.past_drills import PastDrills
+from raftfleet.domain.drill_names import listed_name
 from raftfleet.features.messaging.events import DrainEnded
-from raftfleet.history import history_path, read_history
 from raftfleet.journal.events import ClusterDescribed, ReturnAwaited
 from raftfleet.journal.values import NodeReturn, Role
-from raftfleet.metrics.audit_samples import audit_metrics
-from raftfleet.metrics.backfill import write_openmetrics
-from raftfleet.metrics.compact import compacted
-from raftfleet.metrics.http_server import MetricsServer
+from raftfleet.judge.checks import judge
+from raftfleet.judge.history import history_path, read_history
+from raftfleet.judge.metrics.audit_samples import audit_metrics
+from raftfleet.judge.metrics.backfill import write_openmetrics
+from raftfleet.judge.metrics.compact import compacted
+from raftfleet.judge.metrics.http_server import MetricsServer
+from raftfleet.judge.results.exports import Exports
 from raftfleet.project.options import ExportOptions
-from raftfleet.results.exports import Exports
-from raftfleet.serve.past_drills import PastDrills
 from raftfleet.testing.journal import Story
 from tests.bench.tsdb_block import write_day
 from tests.features.alerts.story import with_alert
@@ -44,9 +44,9 @@ from tests.grafana.fleet import (
 )
 from tests.grafana.test_dashboard import DASHBOARDS
 from tests.grafana.viewer import SCRIPTS, viewer
-from tests.metrics.servers import fetch, prometheus, promtool
-from tests.metrics.test_publication import add_history
-from tests.metrics.test_pushed_totals import pushgateway
+from tests.judge.metrics.servers import fetch, prometheus, promtool
+from tests.judge.metrics.test_publication import add_history
+from tests.judge.metrics.test_pushed_totals import pushgateway
 from tests.requirements import need, unavailable
 from tests.simulator.processes import free_ports
 

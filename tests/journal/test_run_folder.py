@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import FakeClock
 from raftfleet.errors import JournalError
 from raftfleet.journal import (
     Recorder,
@@ -21,6 +20,7 @@ from raftfleet.journal import (
     write_file,
     write_summary,
 )
+from raftfleet.util.clock import FakeClock
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -17,7 +17,7 @@ REPOSITORY = Path(__file__).parents[2]
 WRITER = """
 import sys, threading
 from pathlib import Path
-from raftfleet.clock import SystemClock
+from raftfleet.util.clock import SystemClock
 from raftfleet.journal import Recorder
 from raftfleet.journal import events as ev
 

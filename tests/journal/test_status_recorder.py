@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.clock import FakeClock
 from raftfleet.journal import Recorder, StatusRecorder
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import GroupStatus, Role
+from raftfleet.util.clock import FakeClock
 
 POLL = 0.02
 BASE = GroupStatus(

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import FakeClock, SystemClock
 from raftfleet.errors import JournalError
 from raftfleet.journal import Recorder, read_journal
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import GroupStatus, Role
+from raftfleet.util.clock import FakeClock, SystemClock
 
 if TYPE_CHECKING:
     from pathlib import Path

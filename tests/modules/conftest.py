@@ -9,7 +9,6 @@ import jinja2
 import pytest
 from jinja2.nativetypes import NativeEnvironment
 
-from raftfleet.clock import SystemClock
 from raftfleet.errors import SourceError, TaskError
 from raftfleet.inventory import Host
 from raftfleet.inventory.yaml_loader import MarkedDict, MarkedStr
@@ -19,13 +18,14 @@ from raftfleet.playbook.syntax.arguments import finish_arguments, read_arguments
 from raftfleet.playbook.templating import Scope, TemplateFile
 from raftfleet.testing.transport import FakeTransport
 from raftfleet.transport.local import LocalTransport
+from raftfleet.util.clock import SystemClock
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from raftfleet.clock import Clock
     from raftfleet.transport.protocol import Transport
+    from raftfleet.util.clock import Clock
 
 MODULES = ansible_modules()
 

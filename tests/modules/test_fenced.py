@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import SystemClock
 from raftfleet.cluster.hosts.host_shell import HostShell
 from raftfleet.cluster.locking.fence import Fence
 from raftfleet.cluster.locking.lock import ClusterLock
@@ -18,6 +17,7 @@ from raftfleet.modules.ansible.files.attributes import Attributes
 from raftfleet.modules.ansible.files.write_file import write_file
 from raftfleet.modules.on_host import OnHost
 from raftfleet.testing.system import toy_node
+from raftfleet.util.clock import SystemClock
 
 if TYPE_CHECKING:
     from pathlib import Path

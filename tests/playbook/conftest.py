@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.clock import FakeClock
 from raftfleet.errors import TaskError, UnreachableError
 from raftfleet.inventory import load_inventory
 from raftfleet.journal.events import PlayStarted, TaskProgress, TaskResult, TaskStarted
@@ -19,6 +18,7 @@ from raftfleet.modules.ansible import ansible_modules
 from raftfleet.playbook import Argument, Engine, Options, Result, Status, load_playbook
 from raftfleet.testing.transport import FakeTransport
 from raftfleet.transport.protocol import Command, Lost
+from raftfleet.util.clock import FakeClock
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

@@ -20,9 +20,9 @@ EXTRAS = ",".join(PROJECT["project"]["optional-dependencies"])
 TEST_TOOLS = ("pytest", "pytest-xdist", "hypothesis", "jsonschema", "vermin")
 TESTS = (
     "tests/cli",
-    "tests/history",
+    "tests/judge/history",
     "tests/portability",
-    "tests/serve",
+    "tests/commands/serve",
     "tests/modules/test_fabric_task.py",
     "tests/e2e/test_first_drill.py",
 )

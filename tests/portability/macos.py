@@ -13,7 +13,7 @@ import socket
 import time
 from typing import Any
 
-from raftfleet import portability
+from raftfleet.util import portability
 
 AS_MACOS = "from tests.portability.macos import imitate; imitate()"
 """Python code for the start of a controller process."""

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from raftfleet.portability import LinuxSignal
 from raftfleet.transport import shell
+from raftfleet.util.portability import LinuxSignal
 
 from .macos import AS_MACOS
 

@@ -1,4 +1,4 @@
-"""Controller code uses Linux-only features only through `raftfleet.portability`."""
+"""Controller code uses Linux-only features only through `raftfleet.util.portability`."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ FORBIDDEN = {
     ),
     "os.fork",
 }
-LINUX_CODE = ("portability.py", "sandbox/", "simulator/", "testing/system_contract/", *SCRIPTS)
-ALLOWED = {"checks/parallel.py": {"os.fork"}}  # only if fork_is_safe()
+LINUX_CODE = ("util/portability.py", "sandbox/", "simulator/", "testing/system_contract/", *SCRIPTS)
+ALLOWED = {"judge/checks/parallel.py": {"os.fork"}}  # only if fork_is_safe()
 # A signal that is looked up by name is meant for a host, and needs LinuxSignal.
 _SIGNAL_BY_NAME = re.compile(r"\bSignals(?:\[|\.__members__)")
 _OPENS_PROC = re.compile(r"""\b(?:Path|open|readlink|listdir|scandir)\(f?["']/(?:proc|sys)\b""")

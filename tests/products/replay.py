@@ -21,11 +21,11 @@ import yaml
 
 from raftfleet.audit import evaluate
 from raftfleet.audit.collect import Target, collect
-from raftfleet.clock import FakeClock
 from raftfleet.systems import Node, system_named
 from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.systems.protocol import Answer
 from raftfleet.systems.queries import Response
+from raftfleet.util.clock import FakeClock
 from tests.audit.helpers import rules_of
 from tests.process_state import forget_secrets
 from tests.products import DIRECTORY, PRODUCTS, recorder

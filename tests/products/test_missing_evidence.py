@@ -8,8 +8,8 @@ import pytest
 from msgspec.structs import replace
 
 from raftfleet.audit import evaluate
-from raftfleet.history.finding_changes import finding_changes
 from raftfleet.journal.audit import Facts, Unknown
+from raftfleet.judge.history.finding_changes import finding_changes
 from tests.audit.helpers import rules_of
 from tests.products import PRODUCTS
 from tests.products.replay import recordings_of, replay

@@ -81,7 +81,7 @@ def test_an_interrupted_check_resumes_with_the_tests_that_have_not_passed(tmp_pa
 
 
 CHECKOUT = {
-    "raftfleet/clock.py": "CORE",
+    "raftfleet/util/clock.py": "CORE",
     "raftfleet/products/nats/audit.yml": "RULE",
     "roles/etcd/tasks/main.yml": "ROLE",
     "docs/index.md": "MANUAL",

@@ -9,10 +9,10 @@ import pytest
 import yaml
 
 from raftfleet.cli import run
-from raftfleet.clock import FakeClock
 from raftfleet.commands.series import Request, begin_series, continue_series
 from raftfleet.errors import UsageError
 from raftfleet.session import RunOptions, Session, list_clusters
+from raftfleet.util.clock import FakeClock
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from raftfleet.commands.init.command_line import _absolute_if_file
 from raftfleet.errors import UsageError
-from raftfleet.init.command_line import _absolute_if_file
 from raftfleet.project.extra_vars import extra_variables
 
 if TYPE_CHECKING:

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from raftfleet.commands.serve.serve_yml import read_settings
+from raftfleet.commands.serve.web_config import read_web_config
 from raftfleet.errors import SourceError, UsageError
-from raftfleet.metrics import MetricsState
+from raftfleet.judge.metrics import MetricsState
 from raftfleet.project.raftfleet_toml import project_settings
-from raftfleet.serve.serve_yml import read_settings
-from raftfleet.serve.web_config import read_web_config
 from raftfleet.systems.log_rules import read_log_rules
 from tests.inventory.test_files_as_saved import SAVED
 

@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 import yaml
 
-from raftfleet.checks import canonical_names
-from raftfleet.checks.selection import SAFETY
 from raftfleet.cli import run
-from raftfleet.drill_names import listed_name
+from raftfleet.domain.drill_names import listed_name
 from raftfleet.errors import UsageError
+from raftfleet.judge.checks import canonical_names
+from raftfleet.judge.checks.selection import SAFETY
 from raftfleet.project.shipped_drills import drills, full_run, playbook_of, risks, steps_of
 from raftfleet.session.playbooks import check_syntax
 from raftfleet.shipped import shipped

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.checks.selection import STANDARD
+from raftfleet.commands.validate.suite import select_drills
 from raftfleet.drills.declaration import parse_declaration
 from raftfleet.drills.suite import OPT_INS
 from raftfleet.inventory import load_yaml
-from raftfleet.validate.suite import select_drills
+from raftfleet.judge.checks.selection import STANDARD
 
 from .defect import is_right
 from .page import PAGE, defects, first_cell, page, row, rows

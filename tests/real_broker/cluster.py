@@ -13,16 +13,16 @@ from typing import TYPE_CHECKING, NamedTuple
 import pytest
 
 from raftfleet import sandbox
-from raftfleet.checks import judge
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal import Journal, read_journal
-from raftfleet.report.verdict_summary import summarize_verdict
+from raftfleet.judge.checks import judge
+from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.sandbox.model import Init
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.report.verdict_summary import DrillSummary
+    from raftfleet.judge.report.verdict_summary import DrillSummary
 
     from .expectations import Expected
 

@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from raftfleet.checks import Severity, Verdict
 from raftfleet.errors import UsageError, nearest_hint
+from raftfleet.judge.checks import Severity, Verdict
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.checks import Finding
-    from raftfleet.report.verdict_summary import DrillSummary
+    from raftfleet.judge.checks import Finding
+    from raftfleet.judge.report.verdict_summary import DrillSummary
 
 __all__ = ["FILE", "Expected", "chosen", "read_expected"]
 

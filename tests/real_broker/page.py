@@ -9,8 +9,8 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from raftfleet.drill_names import listed_name
-from raftfleet.report.verdict_lines import table_cells
+from raftfleet.domain.drill_names import listed_name
+from raftfleet.judge.report.verdict_lines import table_cells
 
 from .recorded import recorded_answers, recorded_drills
 

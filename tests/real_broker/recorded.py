@@ -14,18 +14,18 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.checks import judge
 from raftfleet.errors import JournalError
 from raftfleet.journal import Journal, events, read_journal
 from raftfleet.journal.codec import encode
 from raftfleet.journal.reader import parse_journal
-from raftfleet.report.summary_json import judgement_json
+from raftfleet.judge.checks import judge
+from raftfleet.judge.report.summary_json import judgement_json
 
 from .cluster import judged
 from .expectations import Expected, read_expected
 
 if TYPE_CHECKING:
-    from raftfleet.report.verdict_summary import DrillSummary
+    from raftfleet.judge.report.verdict_summary import DrillSummary
 
 __all__ = ["FINDINGS", "found", "record", "recorded_answers", "recorded_drills", "write_findings"]
 

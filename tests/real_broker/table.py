@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.report.text import aligned, one_line, shortened
-from raftfleet.report.verdict_lines import table_cells
+from raftfleet.judge.report.text import aligned, one_line, shortened
+from raftfleet.judge.report.verdict_lines import table_cells
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.checks import Verdict
 from raftfleet.errors import UsageError
+from raftfleet.judge.checks import Verdict
 
 from .cluster import Drilled
 from .expectations import chosen

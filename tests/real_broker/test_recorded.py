@@ -7,11 +7,11 @@ import lzma
 
 import pytest
 
-from raftfleet.checks import judge
 from raftfleet.journal.reader import parse_journal
+from raftfleet.judge.checks import judge
+from raftfleet.judge.report.verdict_lines import result_rows
+from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.project.shipped_drills import drills
-from raftfleet.report.verdict_lines import result_rows
-from raftfleet.report.verdict_summary import summarize_verdict
 
 from .expectations import Expected, read_expected
 from .page import PAGE, page

@@ -15,20 +15,21 @@ import click
 import yaml
 
 from raftfleet import errors
-from raftfleet.checks import ALIASES, CHECKS, EVIDENCE, evidence
-from raftfleet.checks.finding import Counter
-from raftfleet.checks.selection import SAFETY, STANDARD
 from raftfleet.cli import ALIASES as COMMAND_ALIASES
 from raftfleet.cli import root
 from raftfleet.cli.examples import example_lines
 from raftfleet.cli.option_sections import by_section
-from raftfleet.drill_names import listed_name
+from raftfleet.domain.drill_names import listed_name
 from raftfleet.drills import known_variables
 from raftfleet.drills.declaration import parse_declaration
 from raftfleet.features import provided
 from raftfleet.inventory import load_yaml
-from raftfleet.metrics import TABLE
-from raftfleet.metrics.names import LABELS
+from raftfleet.judge.checks import ALIASES, CHECKS, EVIDENCE, evidence
+from raftfleet.judge.checks.finding import Counter
+from raftfleet.judge.checks.selection import SAFETY, STANDARD
+from raftfleet.judge.metrics import TABLE
+from raftfleet.judge.metrics.names import LABELS
+from raftfleet.judge.report.finding_labels import check_name
 from raftfleet.modules.ansible import ansible_modules
 from raftfleet.modules.fabric.task import FabricTask
 from raftfleet.modules.raft import raft_modules
@@ -36,7 +37,6 @@ from raftfleet.modules.raft.fault_module import WAITING, FaultModule
 from raftfleet.modules.raft.host_wide import HostWideModule
 from raftfleet.products import product_file, products_with
 from raftfleet.project import shipped_drills
-from raftfleet.report.finding_labels import check_name
 from raftfleet.systems.described.description import Description
 from raftfleet.systems.described.keys import Keys
 

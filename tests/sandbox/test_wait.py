@@ -4,9 +4,9 @@ import re
 
 import pytest
 
-from raftfleet.clock import FakeClock
 from raftfleet.errors import SandboxError
 from raftfleet.sandbox.wait import POLL_INTERVAL, until
+from raftfleet.util.clock import FakeClock
 
 
 def test_a_condition_that_holds_already_costs_no_time() -> None:

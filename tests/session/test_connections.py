@@ -9,12 +9,12 @@ from unittest.mock import Mock
 
 import pytest
 
-from raftfleet.clock import FakeClock
 from raftfleet.errors import HostKeyError, UnreachableError
 from raftfleet.inventory import Host
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import HostLost
 from raftfleet.session.connections import Connections, _Attempts, reusing_connections
+from raftfleet.util.clock import FakeClock
 
 if TYPE_CHECKING:
     from pathlib import Path

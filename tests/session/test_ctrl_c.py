@@ -8,11 +8,11 @@ import signal
 
 import pytest
 
-from raftfleet.clock import FakeClock
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import NodeFound, NodeStopIntent
 from raftfleet.journal.values import Incarnation
 from raftfleet.session.ctrl_c import SignalHandler
+from raftfleet.util.clock import FakeClock
 
 
 class Left(Exception):  # noqa: N818 - stands for the end of the process

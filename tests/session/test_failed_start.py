@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from raftfleet.checks import Verdict, judge
+from raftfleet.drills.preflight.before_drill import failed_start
 from raftfleet.journal import events as ev
-from raftfleet.preflight.before_drill import failed_start
+from raftfleet.judge.checks import Verdict, judge
 from raftfleet.project.shipped_drills import steps_of
 from raftfleet.testing.journal import Story
 

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.drills.plan.dry_run import dry_run
 from raftfleet.errors import ExitCode, SourceError
-from raftfleet.plan.dry_run import dry_run
 from raftfleet.project.shipped_drills import Step
 from tests.features.messaging.test_run import session_with
 

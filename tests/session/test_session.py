@@ -15,9 +15,9 @@ from raftfleet.errors import ExitCode, UsageError
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import RunEnded, TaskResult
 from raftfleet.project.shipped_drills import steps_of
-from raftfleet.redaction import without_secrets
 from raftfleet.session import RunOptions, Session, Step
 from raftfleet.session.dry_run import dry_run
+from raftfleet.util.redaction import without_secrets
 from tests.cli.test_plan import INVENTORY
 
 if TYPE_CHECKING:

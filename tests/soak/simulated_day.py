@@ -14,7 +14,7 @@ from raftfleet import sandbox
 from raftfleet.errors import ExitCode
 from raftfleet.shipped import shipped
 from tests.e2e.daemon import serving, until
-from tests.metrics.servers import prometheus
+from tests.judge.metrics.servers import prometheus
 from tests.simulator.processes import free_ports
 from tests.soak.usage import Usage
 

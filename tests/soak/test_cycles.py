@@ -11,20 +11,20 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import SystemClock
+from raftfleet.commands.serve.address import Address, listen
+from raftfleet.commands.serve.pages import Pages
+from raftfleet.commands.serve.probe import Target
+from raftfleet.commands.serve.self_metrics import SelfMetrics
+from raftfleet.commands.serve.watch import ClusterMonitor
+from raftfleet.commands.serve.web_config import Users
+from raftfleet.commands.serve.web_server import WebServer
 from raftfleet.journal import Recorder
-from raftfleet.serve.address import Address, listen
-from raftfleet.serve.pages import Pages
-from raftfleet.serve.probe import Target
-from raftfleet.serve.self_metrics import SelfMetrics
-from raftfleet.serve.watch import ClusterMonitor
-from raftfleet.serve.web_config import Users
-from raftfleet.serve.web_server import WebServer
 from raftfleet.testing.system import FakeSystem
 from raftfleet.transport import LocalOptions, make_transport
+from raftfleet.util.clock import SystemClock
 from tests.cluster.bench import Bench, end_lives, until
-from tests.serve.conftest import get
-from tests.serve.test_daemon import Scene
+from tests.commands.serve.conftest import get
+from tests.commands.serve.test_daemon import Scene
 from tests.soak.usage import Usage, early_and_late, grown
 
 if TYPE_CHECKING:

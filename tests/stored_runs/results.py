@@ -16,15 +16,15 @@ import xml.etree.ElementTree as ET
 from pathlib import Path
 from typing import Any
 
-from raftfleet.checks import Judgement, judge
-from raftfleet.checks.certain import certain_violations
 from raftfleet.journal import Journal
 from raftfleet.journal import events as ev
 from raftfleet.journal.reader import parse_journal
-from raftfleet.metrics import run_metrics
-from raftfleet.metrics.textfile import write_textfile
-from raftfleet.report import Terminal, junit_xml, show_end
-from raftfleet.report.summary_json import judgement_json
+from raftfleet.judge.checks import Judgement, judge
+from raftfleet.judge.checks.certain import certain_violations
+from raftfleet.judge.metrics import run_metrics
+from raftfleet.judge.metrics.textfile import write_textfile
+from raftfleet.judge.report import Terminal, junit_xml, show_end
+from raftfleet.judge.report.summary_json import judgement_json
 
 _EVALUATIONS = 4
 

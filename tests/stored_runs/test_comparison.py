@@ -10,14 +10,14 @@ import pytest
 from tests.stored_runs import __main__ as command
 from tests.stored_runs.comparison import REPOSITORY, differences, journals_in
 
-HANGING_EXIT = REPOSITORY / "tests/checks/regression_journals/exit-hangs.jsonl.xz"
+HANGING_EXIT = REPOSITORY / "tests/judge/checks/regression_journals/exit-hangs.jsonl.xz"
 
 
 def test_a_violation_that_only_the_running_drill_would_miss_is_shown(tmp_path, monkeypatch, capsys):
     shutil.copytree(REPOSITORY / "raftfleet", tmp_path / "raftfleet")
     for name in ("config", "inventory", "playbooks", "roles", "pyproject.toml"):
         (tmp_path / name).symlink_to(REPOSITORY / name)
-    planted = tmp_path / "raftfleet/checks/certain.py"
+    planted = tmp_path / "raftfleet/judge/checks/certain.py"
     planted.write_text(planted.read_text().replace('    "exits-graceful",\n', ""))
     monkeypatch.setattr(command, "source_of", nullcontext)
     assert command.main([str(REPOSITORY), str(tmp_path), "--journals", str(HANGING_EXIT)]) == 1
@@ -38,7 +38,7 @@ def test_changed_added_and_removed_values_are_named():
 
 def test_recorded_responses_are_not_taken_for_journals():
     assert journals_in(REPOSITORY / "tests/products/robustmq/adapter") == []
-    assert HANGING_EXIT in journals_in(REPOSITORY / "tests/checks")
+    assert HANGING_EXIT in journals_in(REPOSITORY / "tests/judge/checks")
 
 
 def test_comparing_nothing_is_an_error(tmp_path):

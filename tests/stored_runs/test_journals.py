@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from raftfleet.checks import Severity, judge
 from raftfleet.journal import events as ev
+from raftfleet.judge.checks import Severity, judge
 from tests.products import GENERAL, PRODUCTS
 from tests.stored_runs.results import load
 

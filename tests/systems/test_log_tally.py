@@ -5,10 +5,10 @@ from __future__ import annotations
 import random
 from typing import TYPE_CHECKING
 
-from raftfleet import redaction
 from raftfleet.journal.log_rules import LineBurst, LogRule, LogVerdict
 from raftfleet.journal.values import NodeIdentity
 from raftfleet.systems.log_tally import Line, tally, template_of
+from raftfleet.util import redaction
 
 if TYPE_CHECKING:
     import pytest

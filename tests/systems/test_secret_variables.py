@@ -8,10 +8,10 @@ import yaml
 from raftfleet.errors import SourceError
 from raftfleet.products import product_file, products_with
 from raftfleet.products.robustmq.server_keys import server_keys
-from raftfleet.redaction import register_secrets
-from raftfleet.secret_syntax import _looks_secret
 from raftfleet.shipped import shipped
 from raftfleet.systems import system_named
+from raftfleet.util.redaction import register_secrets
+from raftfleet.util.secret_syntax import _looks_secret
 from tests.canaries import PRODUCTS, canaries, declared, leaks, nested
 from tests.systems.described.examples import STORE, described
 

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet import sandbox
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import SandboxError, UnreachableError
 from raftfleet.sandbox.tools import require_machine
 from raftfleet.transport import (
@@ -26,6 +25,7 @@ from raftfleet.transport import (
     ssh_connection,
 )
 from raftfleet.transport.ssh import SshTransport
+from raftfleet.util.clock import Deadline, SystemClock
 from tests.transport.lab import assert_ended_since
 
 if TYPE_CHECKING:

@@ -6,9 +6,9 @@ import re
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
-from raftfleet.debug_log import DEBUG_LOG, run_log
 from raftfleet.transport import Command
 from raftfleet.transport.command_log import commands_hidden
+from raftfleet.util.debug_log import DEBUG_LOG, run_log
 
 if TYPE_CHECKING:
     from tests.transport.conftest import MakeTransport

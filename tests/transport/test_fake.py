@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import FakeClock
 from raftfleet.errors import TaskError, UnreachableError
 from raftfleet.testing.transport import Call, FakeFile, FakeTransport
 from raftfleet.transport import Command, Exited, Lost, Signalled, TimedOut
+from raftfleet.util.clock import FakeClock
 
 if TYPE_CHECKING:
     from pathlib import Path

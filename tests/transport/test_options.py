@@ -9,7 +9,6 @@ from pathlib import Path
 
 import pytest
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import UsageError
 from raftfleet.transport import (
     LocalOptions,
@@ -18,6 +17,7 @@ from raftfleet.transport import (
     options_from_variables,
     resolve,
 )
+from raftfleet.util.clock import Deadline, SystemClock
 
 pytestmark = pytest.mark.needs("ssh")
 

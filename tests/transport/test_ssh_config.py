@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import UnreachableError, UsageError
 from raftfleet.transport import (
     Command,
@@ -21,6 +20,7 @@ from raftfleet.transport import (
     resolve,
     ssh_config,
 )
+from raftfleet.util.clock import Deadline, SystemClock
 from tests.transport.lab import concurrently
 from tests.transport.sshd import new_key
 

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.transport import wire
 from raftfleet.transport.wire import Wire, dial
+from raftfleet.util.clock import Deadline, SystemClock
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import FakeClock
 from raftfleet.cluster.api.connections import NodeAccess
 from raftfleet.systems.protocol import Ack, Refused, Unknown, WriteOutcome
 from raftfleet.testing.system import FakeSystem, toy_node
+from raftfleet.util.clock import FakeClock
 from raftfleet.workload.client import WriteClient, WriteResult
 
 if TYPE_CHECKING:

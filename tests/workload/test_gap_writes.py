@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.clock import FakeClock, SystemClock
 from raftfleet.cluster.api.connections import NodeAccess
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import WriteEnded
 from raftfleet.journal.timing_events import GapWritesStarted
 from raftfleet.systems.protocol import Refused
 from raftfleet.testing.system import FakeSystem, toy_node
+from raftfleet.util.clock import FakeClock, SystemClock
 from raftfleet.workload.gap_writes import GapWrites
 from raftfleet.workload.traffic import Rates, Traffic
 from raftfleet.workload.writer import Schedule

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 import pytest
 from cryptography import x509
 
-from raftfleet.clock import SystemClock
 from raftfleet.cluster.api.connections import NodeAccess
 from raftfleet.cluster.api.direct_address import direct_address
 from raftfleet.errors import UsageError
@@ -21,6 +20,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.load_events import LoadRead, LoadSampled, LoadStarted, LoadThrottled
 from raftfleet.journal.values import Incarnation
 from raftfleet.testing.system import FakeSystem, toy_node, toy_status
+from raftfleet.util.clock import SystemClock
 from raftfleet.workload import residual_keys
 from raftfleet.workload.load import supervisor
 from raftfleet.workload.load.plan import Plan

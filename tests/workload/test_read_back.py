@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import FakeClock
 from raftfleet.cluster.api.connections import NodeAccess
 from raftfleet.errors import UsageError
 from raftfleet.journal import Recorder
 from raftfleet.journal import events as ev
 from raftfleet.systems.protocol import AccessError, StoreDigest
 from raftfleet.testing.system import FakeSystem, ToyWrites, toy_node
+from raftfleet.util.clock import FakeClock
 from raftfleet.workload.keys import WrittenKeys
 from raftfleet.workload.read_back import ReadBack
 from raftfleet.workload.verification import Verification

@@ -7,7 +7,6 @@ from pathlib import Path, PurePosixPath
 
 import pytest
 
-from raftfleet.clock import SystemClock
 from raftfleet.cluster.api.connections import NodeAccess
 from raftfleet.cluster.cluster import describe_cluster
 from raftfleet.errors import ExitCode
@@ -17,6 +16,7 @@ from raftfleet.journal.compression import pack
 from raftfleet.journal.values import Incarnation, MissingKeys
 from raftfleet.systems.protocol import Access, AccessError, Ack, Unknown, WriteOutcome
 from raftfleet.testing.system import FakeSystem, toy_node, toy_status
+from raftfleet.util.clock import SystemClock
 from raftfleet.workload.keys import Registers
 from raftfleet.workload.residual_keys import find_residual_keys, remove
 from raftfleet.workload.traffic import Rates, Traffic

@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import SystemClock
 from raftfleet.cluster.api.connections import NodeAccess
 from raftfleet.journal import Recorder
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Incarnation
 from raftfleet.systems.protocol import Unknown, WriteOutcome
 from raftfleet.testing.system import FakeSystem, toy_node, toy_status
+from raftfleet.util.clock import SystemClock
 from raftfleet.workload.entry_budget import Pace
 from raftfleet.workload.read_back import ReadBack
 from raftfleet.workload.traffic import Rates, Traffic

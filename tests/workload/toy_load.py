@@ -7,9 +7,9 @@ import threading
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from raftfleet.record import Record
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown
 from raftfleet.systems.queries import TcpQuery
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     import ssl

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Final
 
 import httptools
 
-from raftfleet.record import Record
 from raftfleet.systems.protocol import Answer
 from raftfleet.transport.deadline_socket import left
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

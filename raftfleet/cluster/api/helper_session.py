@@ -16,7 +16,6 @@ from functools import cache, partial
 from itertools import count
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.clock import HostClock
 from raftfleet.cluster.hosts.host_clocks import combined
 from raftfleet.cluster.hosts.host_shell import host_script, plain
 from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
@@ -31,6 +30,7 @@ from raftfleet.transport.old_python import (
     program_input,
 )
 from raftfleet.transport.protocol import Command, Exited, TimedOut
+from raftfleet.util.clock import HostClock
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

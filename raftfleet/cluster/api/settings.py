@@ -15,9 +15,9 @@ from raftfleet.errors import UsageError, nearest
 from raftfleet.inventory.booleans import as_boolean
 from raftfleet.inventory.marked import MarkedDict
 from raftfleet.inventory.settings_reader import SettingsReader
-from raftfleet.record import Record
 from raftfleet.systems.setting_errors import mark_at, setting_error
 from raftfleet.transport import UnreachableTransport
+from raftfleet.util.record import Record
 
 from .connections import NodeAccess
 from .host_queries import HostQueries

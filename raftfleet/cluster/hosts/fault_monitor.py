@@ -16,8 +16,8 @@ from .pace import back_off
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
+    from raftfleet.util.clock import Clock
 
     from .host_shell import Reply
 

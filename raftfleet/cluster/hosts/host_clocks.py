@@ -12,18 +12,18 @@ import threading
 from collections import deque
 from typing import TYPE_CHECKING
 
-from raftfleet.clock import DRIFT, HostClock
 from raftfleet.journal.events import HostClockRead
 from raftfleet.journal.values import Interval
+from raftfleet.util.clock import DRIFT, HostClock
 
 from .host_shell import number
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from raftfleet.clock import Clock
     from raftfleet.cluster.process.processes import ExitRecord
     from raftfleet.journal import Recorder
+    from raftfleet.util.clock import Clock
 
     from .host_shell import HostShell, Reply
 

@@ -24,8 +24,8 @@ from raftfleet.cluster.process.reboots import LONGEST_BOOT, RebootWatch
 from raftfleet.errors import NodeError, RaftfleetError, try_all
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import REBOOT, Interval
-from raftfleet.record import Record
-from raftfleet.threads import ThreadPool
+from raftfleet.util.record import Record
+from raftfleet.util.threads import ThreadPool
 
 from .fault_monitor import FaultMonitor
 from .host_clocks import SHELL_TICK

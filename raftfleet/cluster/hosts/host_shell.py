@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING
 
 from msgspec import field
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.cluster.locking.fence import AFTER_LOSS
 from raftfleet.cluster.supervisors.external import user_with_sudo
 from raftfleet.errors import LockLostError, TaskError, UnreachableError
-from raftfleet.record import Record
 from raftfleet.transport.protocol import Command, Exited, Lost, TimedOut
 from raftfleet.transport.retry import attempts, interrupted
+from raftfleet.util.clock import Deadline, SystemClock
+from raftfleet.util.record import Record
 
 from .pace import SCRIPT_TIMEOUT, configured_seconds
 

@@ -12,7 +12,7 @@ from raftfleet.cluster.api.settings import api_settings_of
 from raftfleet.cluster.api.tls_detection import uses_tls
 from raftfleet.errors import AuthenticationError, RaftfleetError, UnreachableError, UsageError
 from raftfleet.systems.protocol import AccessError
-from raftfleet.threads import ThreadPool
+from raftfleet.util.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping

@@ -21,9 +21,9 @@ from raftfleet.cluster.nodes import identity_of
 from raftfleet.cluster.supervisors import EXTERNAL_SUPERVISORS, external_supervisor
 from raftfleet.errors import UsageError, nearest_hint
 from raftfleet.inventory.hash_behaviour import merged
-from raftfleet.record import Record
 from raftfleet.systems.protocol import Node, RunningProcess
 from raftfleet.systems.unread_config import ASSUME_DEFAULTS, UNREAD_CONFIG
+from raftfleet.util.record import Record
 
 from .container_setup import ContainerSetup
 from .node_certificates import with_certificates

@@ -9,7 +9,7 @@ import ipaddress
 import struct
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Collection

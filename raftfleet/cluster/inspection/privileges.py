@@ -15,10 +15,10 @@ from raftfleet.cluster.api.helper_session import INSTALL_PYTHON, NO_PYTHON
 from raftfleet.cluster.hosts.host_shell import HostShell, plain
 from raftfleet.cluster.node_logs.logs import parse_unreadable_log
 from raftfleet.cluster.supervisors import ExternalUnit, external_supervisor
-from raftfleet.record import Record
 from raftfleet.systems.protocol import OUTPUT
 from raftfleet.transport.passwords import SUDO_PASSWORD_VARIABLES, password_from
 from raftfleet.transport.sudo import SUDO_PASSWORD_HINT
+from raftfleet.util.record import Record
 
 from .hidden_processes import HIDDEN_NODE, HIDEPID_HINT
 from .supervision import read_supervision

@@ -21,9 +21,9 @@ from raftfleet.cluster.supervisors import (
 from raftfleet.cluster.supervisors.external_container import UNIT_OF_CONTAINER
 from raftfleet.cluster.supervisors.external_pod import IN_MANIFEST
 from raftfleet.errors import UnreachableError
-from raftfleet.record import Record
 from raftfleet.transport.protocol import Command, Exited
 from raftfleet.transport.sudo import ROOT_IF_PERMITTED
+from raftfleet.util.record import Record
 
 from .deployed_node import DeployedNode
 from .hidden_processes import HIDEPID, HIDEPID_HINT, HiddenProcessError

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.cluster.concurrently import on_each
 from raftfleet.cluster.hosts.host_shell import plain
 from raftfleet.cluster.process.ports import look
-from raftfleet.record import Record
 from raftfleet.systems.protocol import AccessError, UnsentError
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping

@@ -15,7 +15,7 @@ from raftfleet.cluster.hosts.host_shell import number, plain
 from raftfleet.cluster.process.stop import signal_number
 from raftfleet.cluster.supervisors import ExternalCommands, unit_of
 from raftfleet.errors import TaskError
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .pod_setup import PodSetup
 

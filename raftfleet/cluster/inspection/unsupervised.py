@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.hosts.host_shell import Reply, host_script, plain
 from raftfleet.errors import TaskError
-from raftfleet.redaction import is_secret_name
 from raftfleet.transport.protocol import Command
+from raftfleet.util.redaction import is_secret_name
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

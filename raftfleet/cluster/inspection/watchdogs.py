@@ -18,7 +18,7 @@ from raftfleet.cluster.supervisors import is_externally_managed
 from raftfleet.errors import TaskError
 from raftfleet.inventory.booleans import as_boolean
 from raftfleet.inventory.hash_behaviour import merged
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping

@@ -8,16 +8,16 @@ from __future__ import annotations
 import threading
 from typing import TYPE_CHECKING
 
-from raftfleet.clock import Deadline
 from raftfleet.cluster.hosts.host_shell import plain
 from raftfleet.errors import LockHeldError
-from raftfleet.record import Record
+from raftfleet.util.clock import Deadline
+from raftfleet.util.record import Record
 
 from .lock_holder import Holder, LockStatus
 
 if TYPE_CHECKING:
-    from raftfleet.clock import Clock
     from raftfleet.cluster.hosts.host_shell import HostShell, Reply
+    from raftfleet.util.clock import Clock
 
     from .lock import ClusterLock
 

@@ -27,13 +27,13 @@ from contextlib import suppress
 from functools import cache
 from typing import TYPE_CHECKING
 
-from raftfleet.clock import Deadline
 from raftfleet.cluster.hosts.host_shell import number
 from raftfleet.errors import LockHeldError, RaftfleetError, TaskError, UnreachableError
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import majority
-from raftfleet.reasons import Cause, Reason
-from raftfleet.threads import ThreadPool
+from raftfleet.util.clock import Deadline
+from raftfleet.util.reasons import Cause, Reason
+from raftfleet.util.threads import ThreadPool
 
 from .lock_holder import Holder, LockStatus
 from .reservations import reservation_variables
@@ -41,9 +41,9 @@ from .reservations import reservation_variables
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
 
-    from raftfleet.clock import Clock
     from raftfleet.cluster.hosts.host_shell import HostShell, Reply
     from raftfleet.journal import Recorder
+    from raftfleet.util.clock import Clock
 
     from .fence import Fence
 

@@ -12,8 +12,8 @@ from urllib.parse import parse_qsl
 from msgspec.structs import replace
 
 from raftfleet.cluster.hosts.host_shell import number, plain
-from raftfleet.portability import pid_namespace, process_start
-from raftfleet.record import Record
+from raftfleet.util.portability import pid_namespace, process_start
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Collection

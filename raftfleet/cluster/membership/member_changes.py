@@ -5,7 +5,6 @@ from __future__ import annotations
 import threading
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import InterruptedRun, RaftfleetError, TaskError
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval, MemberState
@@ -19,14 +18,15 @@ from raftfleet.systems.protocol import (
     WriteOutcome,
     needed,
 )
+from raftfleet.util.clock import Deadline
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from raftfleet.clock import Clock
     from raftfleet.cluster.hosts.host_shell import HostShell
     from raftfleet.journal import ClusterState, Recorder
     from raftfleet.systems.protocol import Access, System
+    from raftfleet.util.clock import Clock
 
 __all__ = ["MemberChanges"]
 

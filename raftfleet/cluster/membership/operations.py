@@ -5,12 +5,12 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Final, Protocol, runtime_checkable
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import TaskError
 from raftfleet.journal import events as ev
 from raftfleet.journal import no_failover, no_successor
-from raftfleet.reasons import Cause, Reason, causes_of
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown, UnsentError
+from raftfleet.util.clock import Deadline
+from raftfleet.util.reasons import Cause, Reason, causes_of
 
 from .maintenance_guard import why_unsafe
 

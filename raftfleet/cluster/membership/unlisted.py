@@ -12,8 +12,8 @@ from raftfleet.errors import RaftfleetError
 from raftfleet.journal.events import MembershipCompared
 from raftfleet.journal.unlisted_members import UnlistedMembers
 from raftfleet.journal.values import Role
-from raftfleet.redaction import escape_controls
 from raftfleet.systems.protocol import AccessError
+from raftfleet.util.redaction import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

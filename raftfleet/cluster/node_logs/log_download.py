@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
     from pathlib import PurePosixPath
 
-    from raftfleet.clock import Deadline
     from raftfleet.cluster.hosts.host_shell import HostShell
+    from raftfleet.util.clock import Deadline
 
 __all__ = ["Excerpt", "download_file", "download_output", "parse_within", "shares", "time_limit"]
 

@@ -15,7 +15,6 @@ from functools import lru_cache
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, TypeAlias
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.cluster.concurrently import meanwhile
 from raftfleet.cluster.process.node_process import CONSOLE
 from raftfleet.cluster.supervisors.external import ExternalSupervisor
@@ -23,10 +22,11 @@ from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.journal import events as ev
 from raftfleet.journal.log_rules import STDERR, LogVerdict
 from raftfleet.journal.values import Interval
-from raftfleet.record import Record
-from raftfleet.redaction import mask_concealed
 from raftfleet.systems.log_tally import Line, tally
 from raftfleet.systems.protocol import OUTPUT
+from raftfleet.util.clock import Deadline, SystemClock
+from raftfleet.util.record import Record
+from raftfleet.util.redaction import mask_concealed
 from raftfleet.workload.verification import format_size
 
 from .log_download import Excerpt, download_file, download_output, parse_within, shares, time_limit

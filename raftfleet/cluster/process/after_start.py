@@ -13,8 +13,8 @@ from raftfleet.errors import RaftfleetError
 from raftfleet.journal import ProcessState
 from raftfleet.journal.events import AfterStartEnded
 from raftfleet.journal.fold import same_process
-from raftfleet.reasons import Cause, Reason
 from raftfleet.systems.protocol import AccessError, UnsentError
+from raftfleet.util.reasons import Cause, Reason
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -8,7 +8,7 @@ import msgspec
 
 from raftfleet.cluster.hosts.host_shell import plain
 from raftfleet.errors import NodeError
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -23,8 +23,8 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.fold import same_process
 from raftfleet.journal.values import Interval
-from raftfleet.reasons import Cause, Reason
 from raftfleet.systems.protocol import JOINS, MARKER, needed
+from raftfleet.util.reasons import Cause, Reason
 
 from . import stop as stopping
 from .dependent_units import DependentUnits

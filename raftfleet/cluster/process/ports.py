@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.cluster.hosts.host_shell import plain
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .processes import process_in
 

@@ -14,7 +14,7 @@ from raftfleet.cluster.hosts.host_shell import number, plain
 from raftfleet.cluster.inspection.hidden_processes import HiddenProcessError
 from raftfleet.errors import UsageError
 from raftfleet.journal.values import Incarnation, Interval
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from raftfleet.cluster.hosts.host_shell import HostShell, Reply

@@ -6,9 +6,9 @@ import threading
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import NodeError, TaskError, UnreachableError
 from raftfleet.journal.values import Interval
+from raftfleet.util.clock import Deadline
 
 if TYPE_CHECKING:
     from raftfleet.cluster.cluster import Cluster

@@ -19,9 +19,9 @@ from .start import Readiness
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from raftfleet.clock import Deadline
     from raftfleet.cluster.cluster import Cluster
     from raftfleet.cluster.hosts.host_shell import Reply
+    from raftfleet.util.clock import Deadline
 
     from .boot_state import Mount
 

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 
 from msgspec import field
 
-from raftfleet.clock import Deadline
 from raftfleet.cluster.hosts.pace import back_off
 from raftfleet.errors import InterruptedRun, NodeError, RaftfleetError
 from raftfleet.journal.agreement import awaits_quorum
@@ -17,8 +16,9 @@ from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.events import NodeReady
 from raftfleet.journal.fold import same_process
 from raftfleet.journal.values import Role
-from raftfleet.reasons import LAST_LINES
-from raftfleet.record import Record
+from raftfleet.util.clock import Deadline
+from raftfleet.util.reasons import LAST_LINES
+from raftfleet.util.record import Record
 
 from .ports import holders, look
 from .processes import latest_process
@@ -26,11 +26,11 @@ from .processes import latest_process
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Sequence
 
-    from raftfleet.clock import Clock
     from raftfleet.cluster.broken_nodes import BrokenNodes
     from raftfleet.journal import ClusterState, Recorder
     from raftfleet.journal.values import Incarnation, Port
     from raftfleet.systems.protocol import System
+    from raftfleet.util.clock import Clock
 
     from .after_start import AfterStartSteps
     from .node_process import NodeProcess

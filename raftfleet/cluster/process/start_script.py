@@ -13,10 +13,10 @@ from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.supervisors import MANAGER, is_externally_managed, manager_of
-from raftfleet.record import Record
-from raftfleet.redaction import is_secret_name
 from raftfleet.systems.protocol import needed
 from raftfleet.transport.shell import script
+from raftfleet.util.record import Record
+from raftfleet.util.redaction import is_secret_name
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence

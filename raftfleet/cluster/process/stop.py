@@ -19,9 +19,9 @@ from raftfleet.cluster.hosts.host_shell import ConnectionBrokenError, host_scrip
 from raftfleet.errors import TaskError, UnreachableError, UsageError, nearest_hint
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
-from raftfleet.portability import LinuxSignal
-from raftfleet.record import Record
 from raftfleet.transport.old_python import for_old_python
+from raftfleet.util.portability import LinuxSignal
+from raftfleet.util.record import Record
 
 from .processes import exit_in, find
 

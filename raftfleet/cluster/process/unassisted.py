@@ -6,12 +6,12 @@ from contextlib import ExitStack, contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import try_all
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.values import REBOOT, Interval
-from raftfleet.threads import ThreadPool
+from raftfleet.util.clock import Deadline
+from raftfleet.util.threads import ThreadPool
 
 from .boot_state import start_units
 from .returning_node import ReturningNode

@@ -5,7 +5,6 @@ from __future__ import annotations
 from shlex import join
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.clock import Deadline
 from raftfleet.cluster.hosts.host_shell import host_script
 from raftfleet.cluster.supervisors import is_externally_managed
 from raftfleet.cluster.supervisors.systemd import SystemdUnit
@@ -13,6 +12,7 @@ from raftfleet.errors import NodeError, TaskError
 from raftfleet.journal.events import UpgradeBegan, UpgradeEnded
 from raftfleet.systems.protocol import AccessError
 from raftfleet.transport.retry import attempts
+from raftfleet.util.clock import Deadline
 
 from .start_script import START
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.cluster.selection import SELECTORS, select
 from raftfleet.errors import PrerequisiteError, TaskError, nearest_hint
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence

@@ -9,8 +9,8 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, ClassVar
 
 from raftfleet.inventory.booleans import as_boolean
-from raftfleet.record import Record
 from raftfleet.transport.sudo import ROOT_IF_PERMITTED
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping

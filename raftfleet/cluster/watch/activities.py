@@ -9,19 +9,19 @@ from __future__ import annotations
 import threading
 from typing import TYPE_CHECKING
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.journal.conditions import IN_LOGS
 from raftfleet.journal.events import NodeActivity
 from raftfleet.journal.values import Interval
+from raftfleet.util.clock import Deadline
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from raftfleet.clock import Clock
     from raftfleet.cluster.node_logs.logs import NodeLogs
     from raftfleet.journal import Recorder
     from raftfleet.transport.protocol import Stream
+    from raftfleet.util.clock import Clock
 
 __all__ = ["ActivityWatcher"]
 

@@ -11,12 +11,12 @@ import json
 from secrets import token_hex
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.clock import DRIFT
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.timing_events import HostClocksCompared
 from raftfleet.journal.values import Interval
 from raftfleet.systems.protocol import AccessError
-from raftfleet.threads import ThreadPool
+from raftfleet.util.clock import DRIFT
+from raftfleet.util.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -14,15 +14,15 @@ from raftfleet.cluster.concurrently import on_each
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.events import NodeBusy
 from raftfleet.journal.values import Incarnation
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from raftfleet.clock import Clock
     from raftfleet.cluster.hosts.host_shell import HostShell
     from raftfleet.journal import Recorder
     from raftfleet.transport.protocol import Stream
+    from raftfleet.util.clock import Clock
 
 __all__ = ["CpuTimeSampler"]
 

@@ -25,11 +25,11 @@ from .observer import PERIOD
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping
 
-    from raftfleet.clock import Clock
     from raftfleet.cluster.api.connections import NodeAccess
     from raftfleet.cluster.api.helper_session import Watch
     from raftfleet.journal import Recorder
     from raftfleet.systems.protocol import Leadership, SeenStatus
+    from raftfleet.util.clock import Clock
 
 __all__ = ["ElectionTimer"]
 

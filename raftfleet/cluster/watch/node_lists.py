@@ -15,9 +15,9 @@ from raftfleet.systems.protocol import AccessError
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
     from raftfleet.systems.protocol import Access, Peers
+    from raftfleet.util.clock import Clock
 
 __all__ = ["NodeListWatcher"]
 

@@ -14,16 +14,16 @@ from typing import TYPE_CHECKING, Self
 from raftfleet.cluster.hosts.pace import back_off
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.events import CoverageSampled
-from raftfleet.portability import pin_thread_to_one_cpu
+from raftfleet.util.portability import pin_thread_to_one_cpu
 
 from .poller import Poller
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
     from raftfleet.systems.protocol import Access, SeenStatus, System
+    from raftfleet.util.clock import Clock
 
 __all__ = ["PERIOD", "TIMEOUT", "Observer"]
 

@@ -16,10 +16,10 @@ from raftfleet.systems.protocol import AccessError, SeenStatus
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import Recorder, StatusRecorder
     from raftfleet.journal.values import GroupStatus
     from raftfleet.systems.protocol import Access, System
+    from raftfleet.util.clock import Clock
 
 __all__ = ["Poller", "Tally", "with_node_names"]
 

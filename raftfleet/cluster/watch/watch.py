@@ -15,13 +15,13 @@ from .node_lists import NodeListWatcher
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
-    from raftfleet.clock import Clock
     from raftfleet.cluster.api.connections import NodeAccess
     from raftfleet.cluster.hosts.host_shell import HostShell
     from raftfleet.cluster.node_logs.logs import NodeLogs
     from raftfleet.cluster.process.after_start import AfterStartSteps
     from raftfleet.journal import Recorder
     from raftfleet.systems.protocol import System
+    from raftfleet.util.clock import Clock
 
     from .election_timer import ElectionTimer
     from .observer import Observer

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .events import AlertHoldEnded, AlertPolled, AlertRuleRead
 

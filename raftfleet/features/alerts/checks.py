@@ -8,15 +8,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.checks.finding import Check, Examines, Finding, Severity
-from raftfleet.checks.incomplete_runs import why_not_started
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
+from raftfleet.judge.checks.incomplete_runs import why_not_started
 
 from .result import Alerts, Outcome
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
     from .result import AlertResult
 

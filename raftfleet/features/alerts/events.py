@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from raftfleet.journal.events import Event
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 __all__ = ["AlertExpected", "AlertHoldEnded", "AlertInstance", "AlertPolled", "AlertRuleRead"]
 

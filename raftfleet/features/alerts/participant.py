@@ -7,8 +7,8 @@ import threading
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.clock import Deadline
-from raftfleet.reasons import Cause, Reason
+from raftfleet.util.clock import Deadline
+from raftfleet.util.reasons import Cause, Reason
 from raftfleet.workload.participants import Participant
 
 from .analysis import RELEVANT, AlertHistory, describe_state, incident_in
@@ -18,10 +18,10 @@ from .servers import AlertReader
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from raftfleet.clock import Clock
     from raftfleet.drills.declaration import Declaration
     from raftfleet.journal import Recorder
     from raftfleet.journal.events import Event
+    from raftfleet.util.clock import Clock
 
     from .events import AlertExpected
     from .settings import Alert

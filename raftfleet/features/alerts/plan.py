@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from contextlib import AbstractContextManager
 
     from raftfleet.drills.declaration import Declaration
-    from raftfleet.plan.dry_run_cluster import DryRunCluster
+    from raftfleet.drills.plan.dry_run_cluster import DryRunCluster
 
     from .settings import Alert
 

@@ -6,14 +6,14 @@ import math
 from itertools import groupby
 from typing import TYPE_CHECKING, TypedDict
 
-from raftfleet.checks import Verdict
 from raftfleet.journal.values import Interval
-from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.json_values import OptionalText, Seconds, to_json
-from raftfleet.report.junit_cases import NOT_PASSED, Case
-from raftfleet.report.marks import Lane, Mark
-from raftfleet.report.rows import ResultRow
-from raftfleet.report.text import duration_range
+from raftfleet.judge.checks import Verdict
+from raftfleet.judge.report.feature_report import FeatureReport
+from raftfleet.judge.report.json_values import OptionalText, Seconds, to_json
+from raftfleet.judge.report.junit_cases import NOT_PASSED, Case
+from raftfleet.judge.report.marks import Lane, Mark
+from raftfleet.judge.report.rows import ResultRow
+from raftfleet.judge.report.text import duration_range
 
 from .checks import alert_findings
 from .events import AlertExpected, AlertPolled
@@ -22,10 +22,10 @@ from .result import Alerts, Outcome
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.checks import DrillJudgement, Judgement
     from raftfleet.journal import Journal
-    from raftfleet.report.rows import Rows
-    from raftfleet.report.verdict_summary import DrillSummary
+    from raftfleet.judge.checks import DrillJudgement, Judgement
+    from raftfleet.judge.report.rows import Rows
+    from raftfleet.judge.report.verdict_summary import DrillSummary
 
     from .result import AlertResult
 

@@ -6,13 +6,13 @@ import enum
 import math
 from typing import TYPE_CHECKING, Self
 
-from raftfleet.analysis.fault_periods import fault_periods
-from raftfleet.analysis.feature_results import FeatureResult
-from raftfleet.analysis.limits import Measurement, meets
-from raftfleet.analysis.spans import longest_of
-from raftfleet.claims import Evidence
+from raftfleet.domain.claims import Evidence
 from raftfleet.journal.values import Interval
-from raftfleet.record import Record
+from raftfleet.judge.analysis.fault_periods import fault_periods
+from raftfleet.judge.analysis.feature_results import FeatureResult
+from raftfleet.judge.analysis.limits import Measurement, meets
+from raftfleet.judge.analysis.spans import longest_of
+from raftfleet.util.record import Record
 
 from .analysis import RELEVANT, AlertHistory, describe_labels, describe_state, incident_in
 from .events import AlertExpected, AlertRuleRead
@@ -20,7 +20,7 @@ from .events import AlertExpected, AlertRuleRead
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from raftfleet.analysis.window import Window
+    from raftfleet.judge.analysis.window import Window
 
 __all__ = ["AlertResult", "Alerts", "Outcome"]
 

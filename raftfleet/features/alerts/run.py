@@ -5,9 +5,9 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from raftfleet.drill_names import DRILL_ALIASES, listed_name
+from raftfleet.domain.drill_names import DRILL_ALIASES, listed_name
 from raftfleet.errors import ExitCode, nearest
-from raftfleet.report.text import one_line
+from raftfleet.judge.report.text import one_line
 from raftfleet.session.feature_run import FeatureRun
 from raftfleet.shipped import shipped
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import Control
     from raftfleet.drills.declaration import Declaration
-    from raftfleet.plan.dry_run_cluster import DryRunCluster
+    from raftfleet.drills.plan.dry_run_cluster import DryRunCluster
     from raftfleet.workload.participants import Participant
 
     from .settings import Alert

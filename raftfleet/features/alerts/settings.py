@@ -8,9 +8,9 @@ from msgspec.structs import replace
 
 from raftfleet.errors import UsageError
 from raftfleet.features.probes.entries import CONNECTION_KEYS, Entry, Request, invalid_setting
-from raftfleet.record import Record
-from raftfleet.redaction import register_secrets
-from raftfleet.unavailable import Unavailable
+from raftfleet.util.record import Record
+from raftfleet.util.redaction import register_secrets
+from raftfleet.util.unavailable import Unavailable
 
 from .events import AlertExpected
 

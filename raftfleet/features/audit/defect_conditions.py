@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.operations import SWITCHOVER
 from raftfleet.journal.values import Role
+from raftfleet.judge.analysis.operations import SWITCHOVER
 
 if TYPE_CHECKING:
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
     from .events import DefectSuspected
 

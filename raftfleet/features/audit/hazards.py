@@ -6,16 +6,16 @@ import re
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.drills.plan.dry_run_cluster import is_predictable
+from raftfleet.drills.plan.hazards import PlannedHazard
 from raftfleet.errors import SourceError, TaskError, UnreachableError
 from raftfleet.journal.audit import Hazard
-from raftfleet.plan.dry_run_cluster import is_predictable
-from raftfleet.plan.hazards import PlannedHazard
 from raftfleet.playbook.syntax.model import Task
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator
 
-    from raftfleet.plan.dry_run import DryRun
+    from raftfleet.drills.plan.dry_run import DryRun
     from raftfleet.playbook import Playbook
 
 __all__ = ["ANY_NODE", "can_stop_other_clusters", "possible_events", "predicted_hazards"]

@@ -5,15 +5,15 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import TaskError
-from raftfleet.reasons import Cause, Reason
+from raftfleet.util.reasons import Cause, Reason
 
 from .hazards import ANY_NODE
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
+    from raftfleet.drills.plan.hazards import PlannedHazard
     from raftfleet.journal.audit import AuditFinding
-    from raftfleet.plan.hazards import PlannedHazard
 
 __all__ = ["refusal"]
 

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Self
 
-from raftfleet.analysis.feature_results import FeatureResult
-from raftfleet.claims import Unknown
+from raftfleet.domain.claims import Unknown
 from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.journal.events import StopDelayed
+from raftfleet.judge.analysis.feature_results import FeatureResult
 
 from .defect_conditions import exposed_nodes
 from .events import DefectSuspected, RisksUnchecked
 
 if TYPE_CHECKING:
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["DrillAudit"]
 

@@ -11,10 +11,10 @@ from raftfleet.audit import Target, collect, evaluate
 from raftfleet.audit.acceptance import unmatched_items
 from raftfleet.audit.stop_diagnosis import Diagnosis, diagnose
 from raftfleet.drills.declaration import Declaration, with_limits
+from raftfleet.drills.plan.hazards import PlannedHazard
 from raftfleet.errors import UsageError, nearest_hint
 from raftfleet.journal.audit import Hazard, Trigger
 from raftfleet.journal.history_events import FaultsPermitted, RisksFound
-from raftfleet.plan.hazards import PlannedHazard
 from raftfleet.playbook.engine.interrupt import pause
 from raftfleet.project.audit_settings import accepted_findings, is_audit_enabled
 from raftfleet.project.cluster_variables import cluster_names
@@ -33,9 +33,9 @@ if TYPE_CHECKING:
     from raftfleet.audit.defects import Defect
     from raftfleet.audit.rules import RuleSet
     from raftfleet.cluster import Control
+    from raftfleet.drills.plan.dry_run import DryRun
     from raftfleet.journal.audit import AcceptedFinding, Audit, AuditFinding
     from raftfleet.journal.events import Event
-    from raftfleet.plan.dry_run import DryRun
     from raftfleet.playbook import Playbook
     from raftfleet.session.feature_run import RunContext
 

@@ -14,8 +14,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from raftfleet.audit.stop_diagnosis import Diagnosis
-    from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
+    from raftfleet.util.clock import Clock
 
 __all__ = ["StopWatcher"]
 

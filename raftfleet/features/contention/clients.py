@@ -20,9 +20,9 @@ from .locks import LastingLease, Lock, LockRequests
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
     from raftfleet.systems.protocol import Access, System
+    from raftfleet.util.clock import Clock
     from raftfleet.workload.client import WriteClient
 
 __all__ = ["Clients"]

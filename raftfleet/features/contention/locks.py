@@ -13,9 +13,9 @@ from raftfleet.systems.protocol import Ack, CasMismatch, Refused, Unknown
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
     from raftfleet.systems.protocol import Access, Locks, WriteOutcome
+    from raftfleet.util.clock import Clock
 
 __all__ = ["LastingLease", "Lock", "LockRequests"]
 

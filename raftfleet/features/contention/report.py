@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
-from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.marks import Lane, Mark, in_rows
+from raftfleet.judge.report.feature_report import FeatureReport
+from raftfleet.judge.report.marks import Lane, Mark, in_rows
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from raftfleet.checks import Finding, Judgement
     from raftfleet.journal.reader import Journal
+    from raftfleet.judge.checks import Finding, Judgement
 
 __all__ = ["ContentionReport"]
 

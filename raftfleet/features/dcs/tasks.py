@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from raftfleet.errors import TaskError
 from raftfleet.modules.raft.base import RaftModule
 from raftfleet.playbook.module import Argument, Result, Status
-from raftfleet.reasons import Cause
+from raftfleet.util.reasons import Cause
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

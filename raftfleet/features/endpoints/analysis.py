@@ -9,23 +9,23 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 from msgspec.structs import asdict
 
-from raftfleet.analysis.client_hosts import hosts_down
-from raftfleet.analysis.client_outages import Attempt, ClientOutage, PeriodicClient
-from raftfleet.analysis.spans import TimeSpan, joined, longest_of, total, within
 from raftfleet.journal.events import ClusterGeneration
 from raftfleet.journal.values import Interval
-from raftfleet.record import Record
+from raftfleet.judge.analysis.client_hosts import hosts_down
+from raftfleet.judge.analysis.client_outages import Attempt, ClientOutage, PeriodicClient
+from raftfleet.judge.analysis.spans import TimeSpan, joined, longest_of, total, within
+from raftfleet.util.record import Record
 
 from . import events as ev
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
-    from raftfleet.analysis.allowed_losses import AllowedLosses
-    from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.analysis.takeovers import Takeover
-    from raftfleet.analysis.window import Window
     from raftfleet.journal.events import Event
+    from raftfleet.judge.analysis.allowed_losses import AllowedLosses
+    from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.takeovers import Takeover
+    from raftfleet.judge.analysis.window import Window
 
 __all__ = [
     "IN_A_ROW",

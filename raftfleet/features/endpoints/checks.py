@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.limits import meets
-from raftfleet.analysis.outages import longest_bounds
-from raftfleet.checks.data_loss_limit import exceeded_loss_limit, has_loss_limit
-from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
-from raftfleet.checks.selection import enforced_checks, required_checks
+from raftfleet.judge.analysis.limits import meets
+from raftfleet.judge.analysis.outages import longest_bounds
+from raftfleet.judge.checks.data_loss_limit import exceeded_loss_limit, has_loss_limit
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.selection import enforced_checks, required_checks
 
 from .analysis import lags_behind
 from .events import EndpointDescribed, EndpointKeysRemoved, EndpointWrite
@@ -23,7 +23,7 @@ from .result import Endpoints
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
     from .analysis import EndpointResult, FailedRecovery
 

@@ -6,7 +6,7 @@ import os
 from typing import TYPE_CHECKING
 
 from raftfleet.cluster.concurrently import on_each
-from raftfleet.reasons import Cause, Reason, joined
+from raftfleet.util.reasons import Cause, Reason, joined
 from raftfleet.workload.participants import Participant
 
 from .workload.traffic import EndpointTraffic

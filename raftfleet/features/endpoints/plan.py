@@ -9,7 +9,7 @@ from raftfleet.workload.participants import Participant
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.plan.dry_run_cluster import DryRunCluster
+    from raftfleet.drills.plan.dry_run_cluster import DryRunCluster
 
 __all__ = ["PlannedEndpoints"]
 

@@ -7,19 +7,19 @@ from typing import TYPE_CHECKING, Final, Self
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.feature_results import WorkloadResult
-from raftfleet.analysis.limits import Measurement, loss_measurements
-from raftfleet.analysis.scope import Scope
-from raftfleet.analysis.spans import longest_of
-from raftfleet.analysis.write_paths import (
+from raftfleet.domain.claims import Evidence, Unknown
+from raftfleet.journal.old_formats import was_configured
+from raftfleet.judge.analysis.feature_results import WorkloadResult
+from raftfleet.judge.analysis.limits import Measurement, loss_measurements
+from raftfleet.judge.analysis.scope import Scope
+from raftfleet.judge.analysis.spans import longest_of
+from raftfleet.judge.analysis.write_paths import (
     Sample,
     WritePath,
     partition_by_overlap,
     skipped_samples,
     unobserved_periods,
 )
-from raftfleet.claims import Evidence, Unknown
-from raftfleet.journal.old_formats import was_configured
 
 from . import events as ev
 from .analysis import EndpointResult, endpoint_results, via_host_down
@@ -27,8 +27,8 @@ from .analysis import EndpointResult, endpoint_results, via_host_down
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.analysis.spans import TimeSpan
+    from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.spans import TimeSpan
 
 __all__ = ["HINT_NOT_RUN", "Endpoints"]
 

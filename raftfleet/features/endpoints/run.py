@@ -7,11 +7,11 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import ExitCode, UsageError
-from raftfleet.messages import say
 from raftfleet.products import product_sections
 from raftfleet.project.cluster_variables import cluster_variable, has_standard_client
 from raftfleet.project.unused_settings import warn_once
 from raftfleet.session.feature_run import FeatureRun
+from raftfleet.util.messages import say
 from raftfleet.workload.participants import Participants
 
 from .plan import PlannedEndpoints
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import Control
     from raftfleet.drills.declaration import Declaration
-    from raftfleet.plan.dry_run_cluster import DryRunCluster
+    from raftfleet.drills.plan.dry_run_cluster import DryRunCluster
     from raftfleet.project.fleet import Fleet
     from raftfleet.session.connections import Connections
     from raftfleet.workload.participants import Participant

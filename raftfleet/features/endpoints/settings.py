@@ -13,7 +13,7 @@ from raftfleet.inventory.settings_reader import SettingsReader
 from raftfleet.systems.client import Target
 from raftfleet.systems.drivers import client_class
 from raftfleet.systems.setting_errors import mark_at
-from raftfleet.unavailable import Unavailable
+from raftfleet.util.unavailable import Unavailable
 from raftfleet.workload.connection import describe_error
 from raftfleet.workload.credentials import conceal_passwords, secret_setting_error, without_login
 

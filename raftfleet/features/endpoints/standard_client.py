@@ -12,9 +12,9 @@ from raftfleet.cluster.api.client_address import client_server, clients_use_ssh
 from raftfleet.cluster.api.routes import is_loopback
 from raftfleet.cluster.api.settings import api_settings_of, certified_name, tls_context
 from raftfleet.products import product_module
-from raftfleet.record import Record
 from raftfleet.systems.client import StandardSettings
 from raftfleet.systems.drivers import MissingLibraryError, load_client
+from raftfleet.util.record import Record
 from raftfleet.workload.credentials import conceal_passwords
 
 from .settings import Endpoint, EndpointSettings

@@ -10,8 +10,7 @@ from __future__ import annotations
 import shlex
 from typing import TYPE_CHECKING
 
-from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
-from raftfleet.drill_names import listed_name
+from raftfleet.domain.drill_names import listed_name
 from raftfleet.journal.history_events import (
     REGRESSION_CHECK,
     HistoryUnavailable,
@@ -19,11 +18,12 @@ from raftfleet.journal.history_events import (
     StateRecorded,
     TimingsCompared,
 )
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["NO_REGRESSION"]
 

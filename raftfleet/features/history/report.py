@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.checks import Severity
 from raftfleet.journal.history_events import REGRESSION_CHECK
-from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.junit_cases import Case
+from raftfleet.judge.checks import Severity
+from raftfleet.judge.report.feature_report import FeatureReport
+from raftfleet.judge.report.junit_cases import Case
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from raftfleet.checks import DrillJudgement
+    from raftfleet.judge.checks import DrillJudgement
 
 __all__ = ["HistoryReport"]
 

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from raftfleet.session.feature_run import FeatureRun
-from raftfleet.threads import ThreadPool
+from raftfleet.util.threads import ThreadPool
 from raftfleet.workload.participants import Participant
 
 if TYPE_CHECKING:
@@ -39,8 +39,8 @@ class _Marker(Participant):
 
     @contextmanager
     def observing(self, undo: Callable[[], object]) -> Iterator[str]:
-        from raftfleet.history import history_path  # noqa: PLC0415 - only for drills
-        from raftfleet.history.stored_runs import mark_unfinished  # noqa: PLC0415
+        from raftfleet.judge.history import history_path  # noqa: PLC0415 - only for drills
+        from raftfleet.judge.history.stored_runs import mark_unfinished  # noqa: PLC0415
 
         del undo
         with ThreadPool(1, "history") as pool:

@@ -19,8 +19,8 @@ from raftfleet.cluster.api.helper_session import HelperSession
 from raftfleet.cluster.api.routes import is_loopback
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.events import ChangeApplied
-from raftfleet.record import Record
 from raftfleet.systems.protocol import AccessError
+from raftfleet.util.record import Record
 from raftfleet.workload.participants import Participant
 
 from .events import ApiClientsStarted

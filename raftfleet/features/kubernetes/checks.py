@@ -10,17 +10,17 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.limits import meets
-from raftfleet.checks.finding import Check, Examines, Finding, Severity
 from raftfleet.journal.values import reaction_of
+from raftfleet.judge.analysis.limits import meets
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 
 from .result import ApiServers
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
     from raftfleet.journal.values import Interval
+    from raftfleet.judge.analysis.drill import DrillFacts
 
     from .result import AppliedChanges
 

@@ -5,23 +5,23 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Final, Self
 
-from raftfleet.analysis.client_hosts import hosts_down
-from raftfleet.analysis.client_outages import Attempt, PeriodicClient
-from raftfleet.analysis.feature_results import FeatureResult
-from raftfleet.analysis.limits import Measurement
-from raftfleet.analysis.spans import longest_of, within
-from raftfleet.analysis.write_paths import unobserved_periods
-from raftfleet.claims import Evidence, Unknown
+from raftfleet.domain.claims import Evidence, Unknown
 from raftfleet.journal import events as ev
-from raftfleet.record import Record
+from raftfleet.judge.analysis.client_hosts import hosts_down
+from raftfleet.judge.analysis.client_outages import Attempt, PeriodicClient
+from raftfleet.judge.analysis.feature_results import FeatureResult
+from raftfleet.judge.analysis.limits import Measurement
+from raftfleet.judge.analysis.spans import longest_of, within
+from raftfleet.judge.analysis.write_paths import unobserved_periods
+from raftfleet.util.record import Record
 
 from .events import ApiClientsStarted
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.analysis.drill import DrillFacts
     from raftfleet.journal.values import Interval
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["PERIOD", "ApiServers", "AppliedChanges"]
 

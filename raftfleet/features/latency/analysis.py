@@ -15,15 +15,15 @@ from itertools import accumulate, filterfalse
 from operator import attrgetter, sub
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from raftfleet.analysis.spans import total, within
-from raftfleet.record import Record
+from raftfleet.judge.analysis.spans import total, within
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
 
-    from raftfleet.analysis.fault_periods import FaultPeriod
-    from raftfleet.analysis.window import Window
-    from raftfleet.analysis.write_paths import Sample, WritePath
+    from raftfleet.judge.analysis.fault_periods import FaultPeriod
+    from raftfleet.judge.analysis.window import Window
+    from raftfleet.judge.analysis.write_paths import Sample, WritePath
 
 __all__ = [
     "P99_NEEDS",

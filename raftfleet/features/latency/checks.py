@@ -12,10 +12,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.limits import meets
-from raftfleet.analysis.write_paths import MESSAGES, path_name
-from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
-from raftfleet.checks.missing_evidence import HINT_GAP
+from raftfleet.judge.analysis.limits import meets
+from raftfleet.judge.analysis.write_paths import MESSAGES, path_name
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.missing_evidence import HINT_GAP
 
 from .analysis import P99_NEEDS
 from .result import lacks_writes, measurements_of
@@ -23,7 +23,7 @@ from .result import lacks_writes, measurements_of
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["LATENCY"]
 

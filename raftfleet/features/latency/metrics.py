@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.metrics.definition import FeatureMetrics, Kind, Metric, Sample
+from raftfleet.judge.metrics.definition import FeatureMetrics, Kind, Metric, Sample
 
 from .analysis import Recovery
 from .result import WriteLatency
@@ -12,8 +12,8 @@ from .result import WriteLatency
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.checks import DrillJudgement
-    from raftfleet.metrics.definition import Labels
+    from raftfleet.judge.checks import DrillJudgement
+    from raftfleet.judge.metrics.definition import Labels
 
     from .analysis import PathLatency
 

@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple, Self
 
-from raftfleet.analysis.feature_results import FeatureResult
-from raftfleet.analysis.limits import Measurement
-from raftfleet.analysis.spans import longest_of
-from raftfleet.analysis.write_paths import partition_by_overlap
-from raftfleet.claims import Evidence
+from raftfleet.domain.claims import Evidence
 from raftfleet.journal.values import Interval
+from raftfleet.judge.analysis.feature_results import FeatureResult
+from raftfleet.judge.analysis.limits import Measurement
+from raftfleet.judge.analysis.spans import longest_of
+from raftfleet.judge.analysis.write_paths import partition_by_overlap
 
 from .analysis import Latencies, PathLatency, path_latency, split_by_phase
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.analysis.spans import TimeSpan
-    from raftfleet.analysis.write_paths import WritePath
+    from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.spans import TimeSpan
+    from raftfleet.judge.analysis.write_paths import WritePath
 
 __all__ = ["WriteLatency", "lacks_writes", "measurements_of"]
 

@@ -8,15 +8,15 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from raftfleet.metrics.definition import FeatureMetrics, Kind, Metric, Sample
+from raftfleet.judge.metrics.definition import FeatureMetrics, Kind, Metric, Sample
 
 from .result import Messaging
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.checks import DrillJudgement
-    from raftfleet.metrics.definition import Labels
+    from raftfleet.judge.checks import DrillJudgement
+    from raftfleet.judge.metrics.definition import Labels
 
 __all__ = ["METRICS"]
 

@@ -8,7 +8,7 @@ from raftfleet.workload.participants import Producer
 
 if TYPE_CHECKING:
     from raftfleet.drills.declaration import Declaration
-    from raftfleet.plan.dry_run_cluster import DryRunCluster
+    from raftfleet.drills.plan.dry_run_cluster import DryRunCluster
 
     from .settings import Selection, Workload
 

@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING, Self
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.feature_results import Loss, Substitute, WorkloadResult
-from raftfleet.analysis.limits import Measurement, loss_measurements
-from raftfleet.analysis.scope import MessagingScope, Scope
-from raftfleet.analysis.spans import longest_of
-from raftfleet.claims import Evidence, Unknown
+from raftfleet.domain.claims import Evidence, Unknown
+from raftfleet.judge.analysis.feature_results import Loss, Substitute, WorkloadResult
+from raftfleet.judge.analysis.limits import Measurement, loss_measurements
+from raftfleet.judge.analysis.scope import MessagingScope, Scope
+from raftfleet.judge.analysis.spans import longest_of
 
 from .analysis.history import History
 from .analysis.stalls import as_outages
@@ -20,9 +20,9 @@ from .events import DeliverySampled, MessageSent, MessagingDescribed, MessagingO
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.analysis.write_paths import WritePath
     from raftfleet.journal.values import Interval
+    from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.write_paths import WritePath
 
 __all__ = ["Messaging"]
 

@@ -10,10 +10,10 @@ from raftfleet.cluster.api.client_address import CLIENT_ADDRESS, CLIENT_VIA, cli
 from raftfleet.cluster.api.routes import is_loopback
 from raftfleet.cluster.api.settings import api_settings_of
 from raftfleet.errors import ExitCode, UnreachableError, UsageError
-from raftfleet.messages import say
 from raftfleet.project.cluster_variables import cluster_variable, has_standard_client
 from raftfleet.session.feature_run import FeatureRun
 from raftfleet.systems.drivers import MissingLibraryError
+from raftfleet.util.messages import say
 
 from .access import check_access
 from .participant import DrillMessaging
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import Control
     from raftfleet.drills.declaration import Declaration
-    from raftfleet.plan.dry_run_cluster import DryRunCluster
+    from raftfleet.drills.plan.dry_run_cluster import DryRunCluster
     from raftfleet.systems.protocol import Node
     from raftfleet.workload.participants import Participant
 

@@ -12,11 +12,11 @@ from raftfleet.errors import UsageError, nearest_hint
 from raftfleet.inventory.booleans import as_boolean
 from raftfleet.inventory.marked import mark_of, plain
 from raftfleet.inventory.settings_reader import SettingsReader
-from raftfleet.reasons import Cause, Reason
 from raftfleet.systems.client import Target
 from raftfleet.systems.drivers import MissingLibraryError, built_in_drivers, load_messaging_client
 from raftfleet.systems.messaging import Guarantees, Listener
 from raftfleet.systems.setting_errors import mark_at
+from raftfleet.util.reasons import Cause, Reason
 from raftfleet.workload.connection import describe_error
 from raftfleet.workload.connection_hints import ENDPOINT_SETTINGS, is_rejection
 from raftfleet.workload.credentials import conceal_passwords, secret_setting_error

@@ -9,7 +9,7 @@ from raftfleet.cluster import select
 from raftfleet.errors import TaskError, UsageError
 from raftfleet.modules.raft.base import RaftModule
 from raftfleet.playbook.module import Argument, Result
-from raftfleet.reasons import joined
+from raftfleet.util.reasons import joined
 
 from .participant import DrillMessaging
 from .plan import PlannedMessaging

@@ -11,17 +11,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.limits import meets
-from raftfleet.checks.finding import Check, Examines, Finding, Severity
-from raftfleet.checks.incomplete_runs import why_not_started
-from raftfleet.checks.missing_evidence import HINT_GAP
+from raftfleet.judge.analysis.limits import meets
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
+from raftfleet.judge.checks.incomplete_runs import why_not_started
+from raftfleet.judge.checks.missing_evidence import HINT_GAP
 
 from .result import Probes
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
     from .result import Comparison, ProbeResult
 

@@ -12,9 +12,9 @@ from msgspec.structs import replace
 from raftfleet.errors import SourceError, UsageError
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.settings_reader import SettingsReader
-from raftfleet.record import Record
-from raftfleet.redaction import HIDDEN
-from raftfleet.unavailable import Unavailable
+from raftfleet.util.record import Record
+from raftfleet.util.redaction import HIDDEN
+from raftfleet.util.unavailable import Unavailable
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

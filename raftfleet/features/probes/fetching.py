@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import requests
 
-from raftfleet.redaction import HIDDEN, redact
+from raftfleet.util.redaction import HIDDEN, redact
 
 if TYPE_CHECKING:
     from collections.abc import Callable

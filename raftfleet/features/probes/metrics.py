@@ -5,15 +5,15 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.journal.values import Interval
-from raftfleet.metrics.definition import FeatureMetrics, Kind, Metric, Sample
+from raftfleet.judge.metrics.definition import FeatureMetrics, Kind, Metric, Sample
 
 from .result import Probes
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.checks import DrillJudgement
-    from raftfleet.metrics.definition import Labels
+    from raftfleet.judge.checks import DrillJudgement
+    from raftfleet.judge.metrics.definition import Labels
 
 __all__ = ["METRICS"]
 

@@ -7,9 +7,9 @@ import threading
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, Protocol, Self
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import ExitCode, InterruptedRun, RaftfleetError
-from raftfleet.reasons import Cause, Reason
+from raftfleet.util.clock import Deadline
+from raftfleet.util.reasons import Cause, Reason
 
 from .attempts import Health, attempt, no_response
 from .baseline import Baseline
@@ -18,9 +18,9 @@ from .events import ProbeEnded, ProbeStarted, ProbeTripped
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
     from raftfleet.transport import Transport
+    from raftfleet.util.clock import Clock
 
     from .settings import Probe
 

@@ -5,20 +5,20 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING, Annotated, TypedDict
 
-from raftfleet.checks import Verdict
 from raftfleet.journal.values import Interval
-from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.json_values import (
+from raftfleet.judge.checks import Verdict
+from raftfleet.judge.report.feature_report import FeatureReport
+from raftfleet.judge.report.json_values import (
     From,
     OptionalText,
     Seconds,
     to_json,
 )
-from raftfleet.report.junit_cases import NOT_PASSED, Case
-from raftfleet.report.marks import Lane, Mark
-from raftfleet.report.page.write_runs import Attempt, outcome_bars
-from raftfleet.report.rows import ResultRow
-from raftfleet.report.text import duration_range
+from raftfleet.judge.report.junit_cases import NOT_PASSED, Case
+from raftfleet.judge.report.marks import Lane, Mark
+from raftfleet.judge.report.page.write_runs import Attempt, outcome_bars
+from raftfleet.judge.report.rows import ResultRow
+from raftfleet.judge.report.text import duration_range
 
 from .events import ProbeEnded, ProbeStarted, ProbeTripped
 from .result import Probes
@@ -26,10 +26,10 @@ from .result import Probes
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.checks import DrillJudgement, Judgement
     from raftfleet.journal import Journal
-    from raftfleet.report.rows import Rows
-    from raftfleet.report.verdict_summary import DrillSummary
+    from raftfleet.judge.checks import DrillJudgement, Judgement
+    from raftfleet.judge.report.rows import Rows
+    from raftfleet.judge.report.verdict_summary import DrillSummary
 
     from .result import ProbeResult
 

@@ -7,20 +7,20 @@ from functools import partial
 from itertools import dropwhile, groupby, pairwise
 from typing import TYPE_CHECKING, Self
 
-from raftfleet.analysis.client_outages import Attempt, PeriodicClient
-from raftfleet.analysis.feature_results import FeatureResult
-from raftfleet.analysis.limits import Measurement, meets
-from raftfleet.analysis.spans import longest_of
-from raftfleet.claims import Evidence
+from raftfleet.domain.claims import Evidence
 from raftfleet.journal.values import Interval
-from raftfleet.record import Record
+from raftfleet.judge.analysis.client_outages import Attempt, PeriodicClient
+from raftfleet.judge.analysis.feature_results import FeatureResult
+from raftfleet.judge.analysis.limits import Measurement, meets
+from raftfleet.judge.analysis.spans import longest_of
+from raftfleet.util.record import Record
 
 from .events import ProbeEnded, ProbeStarted, ProbeTripped
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["Comparison", "ProbeResult", "Probes"]
 

@@ -9,7 +9,7 @@ from urllib.parse import urlsplit
 
 from raftfleet.errors import ExitCode, UsageError
 from raftfleet.journal import events as ev
-from raftfleet.report.text import one_line
+from raftfleet.judge.report.text import one_line
 from raftfleet.session.feature_run import FeatureRun
 
 from .participant import DrillProbes
@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import Control
     from raftfleet.drills.declaration import Declaration
+    from raftfleet.drills.plan.dry_run_cluster import DryRunCluster
     from raftfleet.inventory import Host
-    from raftfleet.plan.dry_run_cluster import DryRunCluster
     from raftfleet.session.feature_run import RunContext
     from raftfleet.transport import Transport
     from raftfleet.workload.participants import Participant

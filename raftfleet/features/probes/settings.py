@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from raftfleet.record import Record
-from raftfleet.redaction import redact, register_secrets
+from raftfleet.util.record import Record
+from raftfleet.util.redaction import redact, register_secrets
 
 from .entries import CONNECTION_KEYS, Entry, Request, invalid_setting
 from .events import EQUAL, NOT_DECREASING

@@ -6,18 +6,18 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
-from raftfleet.checks.statuses import STATUSES
-from raftfleet.claims import Unknown
+from raftfleet.domain.claims import Unknown
 from raftfleet.journal import events as ev
-from raftfleet.reasons import Cause
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.statuses import STATUSES
+from raftfleet.util.reasons import Cause
 
 from .result import Procedures
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["ENDS_HEALTHY", "PROCEDURE_SUCCEEDS", "SAFETY_MARGIN"]
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.claims import unknowns
-from raftfleet.metrics.definition import FeatureMetrics, Kind, Metric, Sample
+from raftfleet.domain.claims import unknowns
+from raftfleet.judge.metrics.definition import FeatureMetrics, Kind, Metric, Sample
 
 from .checks import SAFETY_MARGIN
 from .result import Procedures
@@ -13,8 +13,8 @@ from .result import Procedures
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.checks import DrillJudgement
-    from raftfleet.metrics.definition import Labels
+    from raftfleet.judge.checks import DrillJudgement
+    from raftfleet.judge.metrics.definition import Labels
 
 __all__ = ["METRICS"]
 

@@ -6,19 +6,19 @@ import math
 import shlex
 from typing import TYPE_CHECKING, Annotated, Final, TypedDict
 
-from raftfleet.checks import Verdict
 from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.journal.values import Interval
-from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.json_values import (
+from raftfleet.judge.checks import Verdict
+from raftfleet.judge.report.feature_report import FeatureReport
+from raftfleet.judge.report.json_values import (
     From,
     Seconds,
     to_json,
 )
-from raftfleet.report.marks import Lane, Mark, in_rows
-from raftfleet.report.rows import ResultRow
-from raftfleet.report.text import one_line
-from raftfleet.suggestions import program
+from raftfleet.judge.report.marks import Lane, Mark, in_rows
+from raftfleet.judge.report.rows import ResultRow
+from raftfleet.judge.report.text import one_line
+from raftfleet.util.suggestions import program
 
 from .checks import SAFETY_MARGIN
 from .result import Procedures
@@ -26,10 +26,10 @@ from .result import Procedures
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from raftfleet.checks import DrillJudgement, Judgement
     from raftfleet.journal import Journal
-    from raftfleet.report.rows import Rows
-    from raftfleet.report.verdict_summary import DrillSummary
+    from raftfleet.judge.checks import DrillJudgement, Judgement
+    from raftfleet.judge.report.rows import Rows
+    from raftfleet.judge.report.verdict_summary import DrillSummary
 
     from .analysis.changes import Change
     from .result import ObservedProcedure
@@ -176,7 +176,7 @@ class ProcedureReport(FeatureReport):
 
     def section(self, judgement: Judgement, moment: Callable[[float, float], str]) -> str:
         """Return a table of the procedure's output and changes, in chronological order."""
-        from raftfleet.report.page.render import render_section  # noqa: PLC0415 - only for a page
+        from raftfleet.judge.report.page.render import render_section  # noqa: PLC0415 - only for a page
 
         for procedure in judgement.features[Procedures].observed:
             entries = [(each.t, True, f"{each.node} {each.text}") for each in procedure.changes]

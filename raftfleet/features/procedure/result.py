@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Self
 
-from raftfleet.analysis.feature_results import FeatureResult
 from raftfleet.journal import events as ev
-from raftfleet.record import Record
+from raftfleet.judge.analysis.feature_results import FeatureResult
+from raftfleet.util.record import Record
 
 from .analysis.changes import Change, changes_of
 from .analysis.margin import Margin, margin_of
 
 if TYPE_CHECKING:
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["ObservedProcedure", "Procedures"]
 

@@ -10,18 +10,18 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.limits import meets
-from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
-from raftfleet.checks.missing_evidence import HINT_RERUN
+from raftfleet.judge.analysis.limits import meets
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.missing_evidence import HINT_RERUN
 
 from .result import Recovery
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
     from raftfleet.journal.events import ReturnAwaited
     from raftfleet.journal.values import NodeReturn
+    from raftfleet.judge.analysis.drill import DrillFacts
 
     from .result import Incident
 

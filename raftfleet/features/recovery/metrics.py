@@ -5,16 +5,16 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.spans import longest_of
-from raftfleet.metrics.definition import FeatureMetrics, Kind, Metric, Sample
+from raftfleet.judge.analysis.spans import longest_of
+from raftfleet.judge.metrics.definition import FeatureMetrics, Kind, Metric, Sample
 
 from .result import Recovery
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.checks import DrillJudgement
-    from raftfleet.metrics.definition import Labels
+    from raftfleet.judge.checks import DrillJudgement
+    from raftfleet.judge.metrics.definition import Labels
 
 __all__ = ["METRICS"]
 

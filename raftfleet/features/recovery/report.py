@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Annotated, TypedDict
 
-from raftfleet.analysis.spans import longest_of
-from raftfleet.checks import Verdict
-from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.json_values import From, Seconds, to_json
-from raftfleet.report.rows import ResultRow
-from raftfleet.report.text import duration_range, one_line
+from raftfleet.judge.analysis.spans import longest_of
+from raftfleet.judge.checks import Verdict
+from raftfleet.judge.report.feature_report import FeatureReport
+from raftfleet.judge.report.json_values import From, Seconds, to_json
+from raftfleet.judge.report.rows import ResultRow
+from raftfleet.judge.report.text import duration_range, one_line
 
 from .checks import RETURNS_UNASSISTED
 from .result import Recovery
@@ -17,9 +17,9 @@ from .result import Recovery
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.checks import DrillJudgement
-    from raftfleet.report.rows import Rows
-    from raftfleet.report.verdict_summary import DrillSummary
+    from raftfleet.judge.checks import DrillJudgement
+    from raftfleet.judge.report.rows import Rows
+    from raftfleet.judge.report.verdict_summary import DrillSummary
 
     from .result import Incident
 

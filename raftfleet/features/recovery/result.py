@@ -5,20 +5,20 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Self
 
-from raftfleet.analysis.feature_results import FeatureResult
-from raftfleet.analysis.limits import Measurement
-from raftfleet.analysis.rejoins import ready_at
-from raftfleet.analysis.spans import longest_of
-from raftfleet.claims import Evidence
+from raftfleet.domain.claims import Evidence
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval, NodeReturn
-from raftfleet.record import Record
+from raftfleet.judge.analysis.feature_results import FeatureResult
+from raftfleet.judge.analysis.limits import Measurement
+from raftfleet.judge.analysis.rejoins import ready_at
+from raftfleet.judge.analysis.spans import longest_of
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.analysis.processes import NodeProcess
+    from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.processes import NodeProcess
 
 __all__ = ["Incident", "Recovery"]
 

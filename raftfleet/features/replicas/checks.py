@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.replica_comparison import divergences
-from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
-from raftfleet.claims import Holds
+from raftfleet.domain.claims import Holds
+from raftfleet.judge.analysis.replica_comparison import divergences
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
 
 from .events import ReplicasSampled
 from .result import ReplicaAgreement
@@ -18,7 +18,7 @@ from .result import ReplicaAgreement
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["REPLICAS_AGREE"]
 

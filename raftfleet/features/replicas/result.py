@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Self
 
-from raftfleet.analysis.feature_results import FeatureResult
-from raftfleet.analysis.replica_comparison import compare_replicas
-from raftfleet.claims import Claim, Violated
+from raftfleet.domain.claims import Claim, Violated
+from raftfleet.judge.analysis.feature_results import FeatureResult
+from raftfleet.judge.analysis.replica_comparison import compare_replicas
 
 from .events import ReplicasSampled
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["ReplicaAgreement"]
 

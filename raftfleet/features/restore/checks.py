@@ -11,17 +11,17 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.limits import meets
-from raftfleet.checks.data_loss_limit import LOST_WRITES
-from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic, count_of
 from raftfleet.journal.dynamic_groups import some_of
+from raftfleet.judge.analysis.limits import meets
+from raftfleet.judge.checks.data_loss_limit import LOST_WRITES
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic, count_of
 
 from .result import Restores
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
     from .result import Restore, RestoredData
 

@@ -5,18 +5,18 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Self
 
-from raftfleet.analysis.feature_results import FeatureResult
-from raftfleet.analysis.limits import Measurement, loss_measurements
-from raftfleet.claims import Evidence
+from raftfleet.domain.claims import Evidence
 from raftfleet.journal import events as ev
 from raftfleet.journal.events.procedures import INCIDENT_MARK
 from raftfleet.journal.values import Interval
-from raftfleet.record import Record
+from raftfleet.judge.analysis.feature_results import FeatureResult
+from raftfleet.judge.analysis.limits import Measurement, loss_measurements
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["Restore", "RestoredData", "Restores"]
 

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.data_changes import HEALTH, Effect
-from raftfleet.checks.accepted import suggested_entry
-from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
-from raftfleet.checks.selection import enforced_checks
+from raftfleet.judge.analysis.data_changes import HEALTH, Effect
+from raftfleet.judge.checks.accepted import suggested_entry
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.selection import enforced_checks
 
 from .comparison import new_findings
 from .result import WHOLE_STATE, StateChanges, first_and_last, in_one_line
@@ -19,7 +19,7 @@ from .triggered import triggered_findings
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["CLUSTER_RESTORED", "NO_NEW_FINDINGS", "USER_DATA_SURVIVES"]
 

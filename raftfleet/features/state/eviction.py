@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal.events import StoreRead
 from raftfleet.journal.history_events import EvictionsRead
-from raftfleet.threads import ThreadPool
+from raftfleet.util.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from raftfleet.drills.plan.dry_run_cluster import is_predictable
 from raftfleet.journal import events as ev
 from raftfleet.journal.deletions import DeletionEvidence, LoggedDeletion
 from raftfleet.journal.feature_events import ObjectsCreated
-from raftfleet.plan.dry_run_cluster import is_predictable
 
 from .comparison import apparent_losses
 

@@ -8,9 +8,6 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.data_activity import activity_in
-from raftfleet.analysis.data_changes import Effect
-from raftfleet.analysis.replica_comparison import divergences
 from raftfleet.errors import TaskError
 from raftfleet.faults import injected
 from raftfleet.features.replicas.checks import REPLICAS_AGREE
@@ -18,9 +15,12 @@ from raftfleet.features.replicas.events import ReplicasSampled
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.history_events import Moment, StateRecorded
+from raftfleet.judge.analysis.data_activity import activity_in
+from raftfleet.judge.analysis.data_changes import Effect
+from raftfleet.judge.analysis.replica_comparison import divergences
 from raftfleet.project.unused_settings import warn_once
-from raftfleet.reasons import Cause, Reason
-from raftfleet.threads import ThreadPool
+from raftfleet.util.reasons import Cause, Reason
+from raftfleet.util.threads import ThreadPool
 from raftfleet.workload.participants import Participant
 
 from .comparison import DAMAGE, changes_between, new_findings
@@ -33,10 +33,10 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator
     from concurrent.futures import Future
 
-    from raftfleet.analysis.data_changes import DataChange
     from raftfleet.cluster import Control
     from raftfleet.drills.declaration import Declaration
     from raftfleet.journal.user_data import DataState
+    from raftfleet.judge.analysis.data_changes import DataChange
     from raftfleet.workload.traffic import Traffic
 
     from .reader import StateReader

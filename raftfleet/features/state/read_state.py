@@ -7,19 +7,19 @@ import zlib
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.settings_state import HIDDEN
 from raftfleet.cluster.concurrently import on_each
 from raftfleet.cluster.hosts.host_shell import plain
-from raftfleet.redaction import mask_concealed, without_secrets
-from raftfleet.secret_syntax import is_secret_name
+from raftfleet.judge.analysis.settings_state import HIDDEN
+from raftfleet.util.redaction import mask_concealed, without_secrets
+from raftfleet.util.secret_syntax import is_secret_name
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.settings_state import State
     from raftfleet.cluster import Cluster
     from raftfleet.cluster.hosts.host_shell import Reply
     from raftfleet.drills.declaration import Declaration
+    from raftfleet.judge.analysis.settings_state import State
 
 __all__ = ["host_sections", "read_state", "recordable"]
 

@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, TypedDict
 
-from raftfleet.analysis.data_changes import Effect
-from raftfleet.checks import Verdict
-from raftfleet.claims import Holds
-from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.rows import ResultRow
-from raftfleet.report.text import one_line, shortened
+from raftfleet.domain.claims import Holds
+from raftfleet.judge.analysis.data_changes import Effect
+from raftfleet.judge.checks import Verdict
+from raftfleet.judge.report.feature_report import FeatureReport
+from raftfleet.judge.report.rows import ResultRow
+from raftfleet.judge.report.text import one_line, shortened
 
 from .result import StateChanges, in_one_line
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
-    from raftfleet.checks import DrillJudgement, Judgement
-    from raftfleet.report.rows import Rows
-    from raftfleet.report.verdict_summary import DrillSummary
+    from raftfleet.judge.checks import DrillJudgement, Judgement
+    from raftfleet.judge.report.rows import Rows
+    from raftfleet.judge.report.verdict_summary import DrillSummary
 
 __all__ = ["StateReport"]
 
@@ -103,7 +103,7 @@ class StateReport(FeatureReport):
 
     def section(self, judgement: Judgement, moment: Callable[[float, float], str]) -> str:
         """Return a table of the differences."""
-        from raftfleet.report.page.render import render_section  # noqa: PLC0415 - only for a page
+        from raftfleet.judge.report.page.render import render_section  # noqa: PLC0415 - only for a page
 
         del moment
         result = judgement.features[StateChanges]

@@ -6,12 +6,12 @@ from typing import TYPE_CHECKING, Final, Self
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.data_changes import DataChange, Effect
-from raftfleet.analysis.feature_results import FeatureResult
-from raftfleet.analysis.settings_state import causes
-from raftfleet.claims import Claim, Unknown
+from raftfleet.domain.claims import Claim, Unknown
 from raftfleet.journal.history_events import Moment, StateRecorded
 from raftfleet.journal.user_data import DataState
+from raftfleet.judge.analysis.data_changes import DataChange, Effect
+from raftfleet.judge.analysis.feature_results import FeatureResult
+from raftfleet.judge.analysis.settings_state import causes
 
 from .comparison import DAMAGE, changes_between, compare_states, new_findings
 from .events import RolesAudited
@@ -19,7 +19,7 @@ from .events import RolesAudited
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["WHOLE_STATE", "StateChanges", "first_and_last", "in_one_line"]
 

@@ -17,7 +17,7 @@ from .settings import read_settings
 if TYPE_CHECKING:
     from raftfleet.cluster import Control
     from raftfleet.drills.declaration import Declaration
-    from raftfleet.plan.dry_run_cluster import DryRunCluster
+    from raftfleet.drills.plan.dry_run_cluster import DryRunCluster
 
 __all__ = ["StateRun"]
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.drills.time_limits import limit
 from raftfleet.project.cluster_variables import cluster_names, cluster_switch, cluster_variable
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from raftfleet.project.fleet import Fleet

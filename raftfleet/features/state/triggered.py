@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.checks.finding import Finding, Severity
 from raftfleet.journal.audit import Trigger
 from raftfleet.journal.history_events import RisksFound
 from raftfleet.journal.values import Role
+from raftfleet.judge.checks.finding import Finding, Severity
 
 from .result import first_and_last
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
     from raftfleet.journal.audit import AuditFinding
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["triggered_findings"]
 

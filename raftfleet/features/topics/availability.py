@@ -7,17 +7,17 @@ from collections import defaultdict
 from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple
 
-from raftfleet.analysis.spans import joined, without
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import SETTLES
 from raftfleet.journal.values import Role
+from raftfleet.judge.analysis.spans import joined, without
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from raftfleet.analysis.absences import Absence
-    from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.analysis.spans import TimeSpan
+    from raftfleet.judge.analysis.absences import Absence
+    from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.spans import TimeSpan
 
 __all__ = ["Periods", "downtimes", "leaderships", "more_than", "reassigned"]
 

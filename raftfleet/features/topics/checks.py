@@ -10,19 +10,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.limits import meets
-from raftfleet.analysis.outages import SHORTEST_SEEN
-from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
-from raftfleet.checks.missing_evidence import HINT_GAP
-from raftfleet.checks.progress import outage_budget
 from raftfleet.journal.dynamic_groups import some_of
+from raftfleet.judge.analysis.limits import meets
+from raftfleet.judge.analysis.outages import SHORTEST_SEEN
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.missing_evidence import HINT_GAP
+from raftfleet.judge.checks.progress import outage_budget
 
 from .result import TOO_FEW_REPLICAS, Topics, merged
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
     from .result import TopicOutage
 

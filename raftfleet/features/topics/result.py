@@ -9,18 +9,18 @@ from typing import TYPE_CHECKING, Final, Self
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.client_outages import excluded_in
-from raftfleet.analysis.feature_results import FeatureResult
-from raftfleet.analysis.limits import Measurement
-from raftfleet.analysis.outage_meter import OutageMeter, Pause
-from raftfleet.analysis.outages import SHORTEST_SEEN, outage_cause
-from raftfleet.analysis.roles import DATA_LEADER
-from raftfleet.analysis.spans import joined, longest_of, within, without
-from raftfleet.claims import Evidence, Unknown
+from raftfleet.domain.claims import Evidence, Unknown
 from raftfleet.journal.cluster_state import SETTLES
 from raftfleet.journal.dynamic_groups import needed_to_write, newest_status, some_of
 from raftfleet.journal.values import Interval, majority
-from raftfleet.record import Record
+from raftfleet.judge.analysis.client_outages import excluded_in
+from raftfleet.judge.analysis.feature_results import FeatureResult
+from raftfleet.judge.analysis.limits import Measurement
+from raftfleet.judge.analysis.outage_meter import OutageMeter, Pause
+from raftfleet.judge.analysis.outages import SHORTEST_SEEN, outage_cause
+from raftfleet.judge.analysis.roles import DATA_LEADER
+from raftfleet.judge.analysis.spans import joined, longest_of, within, without
+from raftfleet.util.record import Record
 
 from .availability import Periods, downtimes, leaderships, more_than, reassigned
 from .events import DataLeaderSelected, TopicsListed, TopicsMoved
@@ -29,8 +29,8 @@ from .names import is_of_application, is_of_drill
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.analysis.spans import TimeSpan
+    from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.spans import TimeSpan
 
 __all__ = ["TOO_FEW_REPLICAS", "TopicOutage", "Topics", "merged"]
 

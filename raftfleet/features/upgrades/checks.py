@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.checks.finding import Check, Counter, Examines, Finding, Severity, Topic
 from raftfleet.journal.cluster_state import ProcessState
+from raftfleet.judge.checks.finding import Check, Counter, Examines, Finding, Severity, Topic
 
 from .result import Upgrades
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
     from .result import Upgrade
 

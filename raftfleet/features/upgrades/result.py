@@ -6,19 +6,19 @@ import math
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final, Self
 
-from raftfleet.analysis.feature_results import FeatureResult
-from raftfleet.claims import Unknown
+from raftfleet.domain.claims import Unknown
 from raftfleet.journal import events as ev
-from raftfleet.reasons import LAST_LINES
-from raftfleet.record import Record
+from raftfleet.judge.analysis.feature_results import FeatureResult
+from raftfleet.util.reasons import LAST_LINES
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.analysis.outages import Outage
-    from raftfleet.analysis.processes import NodeProcess
-    from raftfleet.analysis.window import Window
+    from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.outages import Outage
+    from raftfleet.judge.analysis.processes import NodeProcess
+    from raftfleet.judge.analysis.window import Window
 
 __all__ = ["Upgrade", "Upgrades"]
 

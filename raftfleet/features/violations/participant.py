@@ -13,17 +13,17 @@ import time
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.checks.certain import certain_violations
 from raftfleet.errors import ExitCode, InterruptedRun
 from raftfleet.journal import events as ev
-from raftfleet.reasons import Cause, Reason
+from raftfleet.judge.checks.certain import certain_violations
+from raftfleet.util.reasons import Cause, Reason
 from raftfleet.workload.participants import Participant
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from raftfleet.checks import Finding
     from raftfleet.cluster.cluster import Cluster
+    from raftfleet.judge.checks import Finding
     from raftfleet.session.ctrl_c import SignalHandler
 
 __all__ = ["FailedFast", "ViolationWatcher"]

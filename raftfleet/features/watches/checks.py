@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.journal import events as ev
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
 
 from .events import WatchClosed, WatchOpened
 from .result import Watches, check_watches
@@ -19,7 +19,7 @@ from .result import Watches, check_watches
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["WATCHES_COMPLETE", "why_not_checked"]
 

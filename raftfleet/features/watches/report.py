@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Annotated, TypedDict
 
-from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.json_values import From, to_json
-from raftfleet.report.rows import ResultRow
+from raftfleet.judge.report.feature_report import FeatureReport
+from raftfleet.judge.report.json_values import From, to_json
+from raftfleet.judge.report.rows import ResultRow
 
 from . import result
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.checks import DrillJudgement
-    from raftfleet.report.rows import Rows
-    from raftfleet.report.verdict_summary import DrillSummary
+    from raftfleet.judge.checks import DrillJudgement
+    from raftfleet.judge.report.rows import Rows
+    from raftfleet.judge.report.verdict_summary import DrillSummary
 
     from .result import WatchSummary
 

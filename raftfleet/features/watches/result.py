@@ -7,17 +7,17 @@ from typing import TYPE_CHECKING, NamedTuple, Self
 
 from msgspec import field
 
-from raftfleet.analysis.feature_results import FeatureResult
 from raftfleet.journal import events as ev
-from raftfleet.record import Record
+from raftfleet.judge.analysis.feature_results import FeatureResult
+from raftfleet.util.record import Record
 
 from .events import WatchClosed, WatchOpened, WatchReceived
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.analysis.window import Window
+    from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.window import Window
 
 __all__ = ["WatchDefect", "WatchResult", "WatchSummary", "Watches", "check_watches"]
 

@@ -28,10 +28,10 @@ from .events import Delivery, WatchClosed, WatchOpened, WatchReceived
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
     from raftfleet.systems.protocol import Access, System
     from raftfleet.systems.watches import Change, Subscription
+    from raftfleet.util.clock import Clock
 
 __all__ = ["Watchers"]
 

@@ -11,7 +11,7 @@ from raftfleet.modules.ansible.http.request import DOWNLOAD_HINT
 from raftfleet.modules.base import TaskModule, arguments
 from raftfleet.modules.on_host import OnHost
 from raftfleet.playbook.module import Argument, Result, Status
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .http.client import HttpClient
 from .http.request import NoResponseError, bare_url, content_of

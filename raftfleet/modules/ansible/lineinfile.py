@@ -9,7 +9,7 @@ from raftfleet.errors import TaskError
 from raftfleet.modules.base import ATTRIBUTES, ATTRIBUTES_NOT_SUPPORTED, TaskModule, arguments
 from raftfleet.modules.on_host import OnHost, word
 from raftfleet.playbook.module import Argument, Result, Status
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .files.backup_and_validate import SAFEGUARDS
 from .files.edit_text import Edited, compiled, deliver_edited, missing, read_text

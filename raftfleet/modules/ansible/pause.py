@@ -6,11 +6,11 @@ import datetime as dt
 import threading
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import InterruptedRun, TaskError
 from raftfleet.modules.base import TaskModule, arguments
 from raftfleet.modules.prompt import PromptOptions, ask, has_terminal
 from raftfleet.playbook.module import Argument, Result
+from raftfleet.util.clock import Deadline
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

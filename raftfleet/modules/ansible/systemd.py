@@ -12,7 +12,7 @@ from raftfleet.errors import TaskError
 from raftfleet.modules.base import TaskModule, arguments
 from raftfleet.modules.on_host import OnHost, failure_reason
 from raftfleet.playbook.module import Argument, Result, Status
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

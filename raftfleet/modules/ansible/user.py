@@ -13,7 +13,7 @@ from raftfleet.errors import TaskError
 from raftfleet.modules.base import TaskModule, arguments
 from raftfleet.modules.on_host import OnHost
 from raftfleet.playbook.module import Argument, Result, Status
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .group import BY_NAME
 

@@ -8,12 +8,12 @@ import re
 from shlex import quote
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import InterruptedRun, TaskError
 from raftfleet.modules.base import TaskModule, arguments
 from raftfleet.modules.on_host import OnHost, failure_hint, failure_reason, word
 from raftfleet.playbook.module import Argument, Result, Status
-from raftfleet.record import Record
+from raftfleet.util.clock import Deadline
+from raftfleet.util.record import Record
 
 from .pause import pause_for
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import HostKeyError, InterruptedRun, TaskError, UnreachableError
 from raftfleet.modules.base import TaskModule, arguments
 from raftfleet.modules.on_host import OnHost, failure_reason
 from raftfleet.playbook.module import Argument, Result, Status
+from raftfleet.util.clock import Deadline
 
 from .pause import pause_for
 

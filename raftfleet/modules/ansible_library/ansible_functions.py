@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import TaskError
 from raftfleet.playbook.engine.outcome import plain_data
-from raftfleet.redaction import conceal, secrets_in
+from raftfleet.util.redaction import conceal, secrets_in
 
 from .installed_ansible import INSTALL, ansible_playbook, missing_collection, redirected
 from .run_ansible import end, last_line, run_environment, write_json

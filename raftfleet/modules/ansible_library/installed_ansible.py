@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 import yaml
 
-from raftfleet.disk_cache import DiskCache
 from raftfleet.transport import LocalOptions, add_defaults, options_from_variables, ssh_words
+from raftfleet.util.disk_cache import DiskCache
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence

@@ -18,13 +18,13 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import InterruptedRun, TaskError
 from raftfleet.inventory.vault import VaultPassword
 from raftfleet.inventory.vault_format import encrypt
 from raftfleet.playbook.module import Result, Status
-from raftfleet.redaction import concealed
 from raftfleet.transport.protocol import Command
+from raftfleet.util.clock import Deadline
+from raftfleet.util.redaction import concealed
 
 from .installed_ansible import INSTALL, ansible_playbook
 from .task_variables import link_files, task_variables

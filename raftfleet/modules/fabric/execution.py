@@ -20,9 +20,9 @@ if TYPE_CHECKING:
 
     from invoke.tasks import Call
 
-    from raftfleet.clock import Deadline
     from raftfleet.playbook.module import ModuleContext
     from raftfleet.transport import LocalOptions, SshOptions
+    from raftfleet.util.clock import Deadline
 
 __all__ = ["Execution"]
 

@@ -16,8 +16,8 @@ from invoke.tasks import Call
 
 from raftfleet.errors import RaftfleetError, TaskError, nearest_hint
 from raftfleet.inventory.booleans import as_boolean
-from raftfleet.record import Record
 from raftfleet.transport.fabric_connection import fabric_config
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping

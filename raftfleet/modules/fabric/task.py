@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any
 from invoke.exceptions import AuthFailure, Exit, Failure, UnexpectedExit
 from invoke.runners import Result as CommandResult
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import InterruptedRun, RaftfleetError, TaskError, UnreachableError
 from raftfleet.modules.base import TaskModule, arguments
 from raftfleet.playbook.module import Argument, Result, Status
 from raftfleet.transport import LocalOptions
+from raftfleet.util.clock import Deadline
 
 from .execution import Execution
 from .fabfile import describe_exception, find_fabfile, load_fabfile, location, with_dependencies

@@ -10,7 +10,7 @@ from raftfleet.cluster.supervisors import external_supervisor
 from raftfleet.errors import TaskError
 from raftfleet.modules.base import TaskModule
 from raftfleet.playbook.module import Result, Status
-from raftfleet.reasons import Cause, prefixed
+from raftfleet.util.reasons import Cause, prefixed
 from raftfleet.workload.participants import Producer
 
 if TYPE_CHECKING:

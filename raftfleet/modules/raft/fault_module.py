@@ -11,7 +11,7 @@ from raftfleet.cluster import select, why_undetectable
 from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.journal.conditions import CONDITIONS
 from raftfleet.playbook.module import Argument, Result, Status
-from raftfleet.reasons import Cause, prefixed
+from raftfleet.util.reasons import Cause, prefixed
 
 from .base import RaftModule
 

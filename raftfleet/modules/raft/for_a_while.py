@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.errors import PrerequisiteError
 from raftfleet.faults import inject
 from raftfleet.playbook.module import Argument, Result, Status
-from raftfleet.reasons import Cause, FaultSkipped, Reason
+from raftfleet.util.reasons import Cause, FaultSkipped, Reason
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -9,7 +9,7 @@ from raftfleet.errors import PrerequisiteError, TaskError
 from raftfleet.faults import injected, undo
 from raftfleet.faults.across_clusters import AcrossClusters
 from raftfleet.playbook.module import Result, Status
-from raftfleet.reasons import Cause, FaultSkipped, Reason
+from raftfleet.util.reasons import Cause, FaultSkipped, Reason
 
 from .fault_module import FaultModule
 

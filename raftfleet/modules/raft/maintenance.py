@@ -10,7 +10,7 @@ from raftfleet.cluster.membership.operations import why_unsupported
 from raftfleet.errors import TaskError
 from raftfleet.faults import injected
 from raftfleet.playbook.module import Argument
-from raftfleet.reasons import Cause, Reason
+from raftfleet.util.reasons import Cause, Reason
 
 from .base import RaftModule
 

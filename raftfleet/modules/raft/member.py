@@ -10,7 +10,7 @@ from raftfleet.errors import TaskError
 from raftfleet.faults import RemoveMember, inject
 from raftfleet.journal.values import MemberState
 from raftfleet.playbook.module import Argument, Result, Status
-from raftfleet.reasons import prefixed
+from raftfleet.util.reasons import prefixed
 
 from .base import RaftModule
 

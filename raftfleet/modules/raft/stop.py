@@ -9,7 +9,7 @@ from raftfleet.errors import PrerequisiteError, UnreachableError
 from raftfleet.faults import Stop, inject
 from raftfleet.faults.stop_quorum import stop_together, voters_to_stop_together
 from raftfleet.playbook.module import Argument, Result, Status
-from raftfleet.reasons import FaultSkipped
+from raftfleet.util.reasons import FaultSkipped
 
 from .fault_module import fault_arguments
 from .host_wide import HostWideModule

@@ -9,7 +9,7 @@ from raftfleet.cluster import select
 from raftfleet.cluster.membership.operations import why_unsupported
 from raftfleet.errors import TaskError
 from raftfleet.playbook.module import Argument, Result
-from raftfleet.reasons import Cause
+from raftfleet.util.reasons import Cause
 
 from .base import RaftModule
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .facts import FactCache
 from .interrupt import raise_if_interrupted
@@ -23,13 +23,13 @@ from .variables import Variables
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from raftfleet.clock import Clock
     from raftfleet.errors import ExitCode
     from raftfleet.inventory import Inventory
     from raftfleet.journal.events import Event
     from raftfleet.playbook.extension import PlayExtension
     from raftfleet.playbook.recap import Recap
     from raftfleet.playbook.syntax.playbook import Playbook
+    from raftfleet.util.clock import Clock
 
     from .interrupt import Stop
     from .play_vars import Ask

@@ -17,7 +17,7 @@ from raftfleet.playbook.syntax.arguments import finish_arguments
 from raftfleet.playbook.syntax.model import Settings
 from raftfleet.playbook.syntax.paths import Location
 from raftfleet.playbook.templating import first_false
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from . import connection
 from .handlers import add_role_handlers

@@ -5,11 +5,11 @@ from __future__ import annotations
 import threading
 from typing import TYPE_CHECKING, Final, Protocol
 
-from raftfleet.clock import Deadline
 from raftfleet.errors import InterruptedRun
+from raftfleet.util.clock import Deadline
 
 if TYPE_CHECKING:
-    from raftfleet.clock import Clock
+    from raftfleet.util.clock import Clock
 
 __all__ = ["Stop", "pause", "raise_if_interrupted"]
 

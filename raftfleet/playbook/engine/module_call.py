@@ -20,8 +20,8 @@ from raftfleet.playbook.module import ModuleContext, Result, Status
 from raftfleet.playbook.syntax.action import NOT_IN_BACKGROUND, WAIT_INSTEAD, TemplatedAction
 from raftfleet.playbook.syntax.arguments import finish_arguments
 from raftfleet.playbook.templating import OMIT, Omit, first_false, holds
-from raftfleet.record import Record
-from raftfleet.redaction import register_secrets
+from raftfleet.util.record import Record
+from raftfleet.util.redaction import register_secrets
 
 from . import connection
 from .interrupt import pause, raise_if_interrupted

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec import field
 
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .task_selection import Selection
 

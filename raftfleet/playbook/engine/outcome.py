@@ -12,7 +12,7 @@ from msgspec import field
 from raftfleet.inventory.yaml_loader import MarkedDict, plain
 from raftfleet.playbook.module import Result, Status
 from raftfleet.playbook.templating import is_text_template
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -10,9 +10,9 @@ from msgspec.structs import replace
 from raftfleet.errors import RaftfleetError, SourceError
 from raftfleet.inventory.patterns import split
 from raftfleet.inventory.yaml_loader import MarkedDict
-from raftfleet.messages import warn
 from raftfleet.playbook.extension import PlayInfo
 from raftfleet.playbook.syntax.model import Settings, Task
+from raftfleet.util.messages import warn
 
 from .handlers import add_handlers, add_role_handlers
 from .inheritance import Inherited

@@ -14,7 +14,7 @@ from raftfleet.playbook.syntax.argument_kinds import to_flag
 from raftfleet.playbook.syntax.plays import ONLY_LINEAR, ORDERS, STRATEGIES
 from raftfleet.playbook.syntax.reader import find_mark
 from raftfleet.playbook.templating import Omit
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .play_vars import read_vars_files
 from .variables import Lazy, magic_of_host

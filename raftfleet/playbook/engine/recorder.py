@@ -14,7 +14,7 @@ from raftfleet.journal.events import (
     TaskStarted,
 )
 from raftfleet.playbook.recap import Recap
-from raftfleet.redaction import mask_concealed
+from raftfleet.util.redaction import mask_concealed
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

@@ -9,19 +9,19 @@ from typing import TYPE_CHECKING, Any, Protocol
 from msgspec import field
 
 from raftfleet.errors import ExitCode
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .search_path import SearchPath
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from raftfleet.clock import Clock
     from raftfleet.inventory import Host
     from raftfleet.playbook.syntax.loader import Loader
     from raftfleet.playbook.syntax.model import Task
     from raftfleet.playbook.templating import Scope
     from raftfleet.transport.protocol import Transport
+    from raftfleet.util.clock import Clock
 
     from .inheritance import Inherited
     from .interrupt import Stop

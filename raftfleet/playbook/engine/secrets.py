@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import RaftfleetError
-from raftfleet.redaction import HIDDEN, mask_by_syntax, secrets_in
+from raftfleet.util.redaction import HIDDEN, mask_by_syntax, secrets_in
 
 if TYPE_CHECKING:
     from collections.abc import Collection

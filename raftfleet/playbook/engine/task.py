@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from raftfleet.errors import RaftfleetError
 from raftfleet.playbook.module import Status
-from raftfleet.redaction import register_secrets
+from raftfleet.util.redaction import register_secrets
 
 from . import connection
 from .handlers import notify

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from raftfleet.errors import HostKeyError, InterruptedRun, RaftfleetError, UnreachableError
 from raftfleet.playbook.module import Status
 from raftfleet.playbook.templating import TemplatingError
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from . import connection
 from .interrupt import pause, raise_if_interrupted

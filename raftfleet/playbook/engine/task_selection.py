@@ -11,7 +11,7 @@ from raftfleet.errors import SourceError, UsageError, nearest
 from raftfleet.inventory import mark_of
 from raftfleet.playbook.syntax.model import Block, RoleUse, Task
 from raftfleet.playbook.templating import Omit, is_text_template
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence

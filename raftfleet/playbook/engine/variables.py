@@ -30,7 +30,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.inventory.hash_behaviour import merged, replaced
 from raftfleet.playbook.templating import OMIT, Scope, trust_as_template
-from raftfleet.redaction import register_secrets
+from raftfleet.util.redaction import register_secrets
 
 from .facts import FactCache
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 from raftfleet.errors import SourceError
 from raftfleet.inventory.yaml_loader import MarkedDict, load_variables_file
 from raftfleet.playbook.templating.values import has_template
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .available_modules import missing_requirement
 from .check_templates import check_value

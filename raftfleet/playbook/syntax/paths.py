@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from raftfleet.errors import Mark, SourceError, nearest
 from raftfleet.inventory.yaml_loader import MarkedStr, read_text
 from raftfleet.playbook.templating.values import is_text_template
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from raftfleet.errors import SourceError
 from raftfleet.inventory.yaml_loader import MarkedList
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .check_includes import ModuleUse, check_includes, check_vars_files
 from .common_keywords import read_settings

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from raftfleet.errors import SourceError, nearest_hint
 from raftfleet.inventory.yaml_loader import MarkedDict, MarkedList, plain
 from raftfleet.playbook.templating.values import is_text_template
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .check_templates import check_keywords
 from .keywords import META, ROLE, why_not_supported

@@ -10,7 +10,7 @@ from raftfleet.errors import SourceError
 from raftfleet.inventory.yaml_loader import MarkedDict, MarkedList
 from raftfleet.playbook.chain import chain
 from raftfleet.playbook.templating import TemplatingError
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .action import ActionReader
 from .actions import DYNAMIC, STATIC, check_meta

@@ -13,10 +13,10 @@ import jinja2
 from jinja2 import Environment, TemplateSyntaxError, meta, nodes
 from jinja2.lexer import Lexer
 
-from raftfleet.disk_cache import DiskCache
 from raftfleet.errors import nearest_hint
 from raftfleet.inventory.positions import mark_at_offset
 from raftfleet.playbook.spelling import nearest_spelling
+from raftfleet.util.disk_cache import DiskCache
 
 from .environment import with_full_names, with_literal_backslashes
 from .errors import TemplatingError

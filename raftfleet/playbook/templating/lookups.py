@@ -25,7 +25,7 @@ from raftfleet.inventory import Group, Host, Inventory
 from raftfleet.inventory.vault import VAULT
 from raftfleet.inventory.yaml_loader import read_text
 from raftfleet.playbook.key_value import words_of
-from raftfleet.redaction import conceal
+from raftfleet.util.redaction import conceal
 
 from .errors import TemplatingError
 from .filters.lists import FILTERS as COLLECTIONS

@@ -9,8 +9,8 @@ from raftfleet.errors import SourceError, UsageError
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.vault import VAULT
 from raftfleet.inventory.yaml_loader import MarkedDict, MarkedList
-from raftfleet.redaction import register_secrets
-from raftfleet.unavailable import Unavailable
+from raftfleet.util.redaction import register_secrets
+from raftfleet.util.unavailable import Unavailable
 
 from .errors import EncryptedValueError, TemplatingError
 from .values import TemplateVariables, has_template, is_text_template

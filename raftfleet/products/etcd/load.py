@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from raftfleet.record import Record
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown
 from raftfleet.systems.queries import HttpQuery
+from raftfleet.util.record import Record
 
 from .login import cached_token
 from .settings import settings_of

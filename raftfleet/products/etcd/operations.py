@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import AuthenticationError
 from raftfleet.systems.maintenance import MaintenanceImpact
 from raftfleet.systems.protocol import AccessError, Ack, MaintenanceOperation, Refused, Switchover
+from raftfleet.util.clock import Deadline, SystemClock
 
 from .digest import read_file_size, read_revision, read_size
 from .gateway import GatewayError, call

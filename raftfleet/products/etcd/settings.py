@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import nearest_hint
 from raftfleet.journal.values import Port
-from raftfleet.record import Record
 from raftfleet.systems.setting_errors import mark_at, setting_error
+from raftfleet.util.record import Record
 
 from .variables import PREFIX, Variables, read_variables
 

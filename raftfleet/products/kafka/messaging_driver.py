@@ -15,10 +15,10 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 from confluent_kafka.admin import AdminClient
 from confluent_kafka.cimpl import NewTopic
 
-from raftfleet.redaction import conceal, is_secret_name
 from raftfleet.systems.drivers.settings import TRUST_OPTIONS, Settings, invalid, silence
 from raftfleet.systems.messaging import Confirmed, Guarantees, Message, MessagingClient
 from raftfleet.systems.protocol import AccessError, Refused, Unknown, UnsentError
+from raftfleet.util.redaction import conceal, is_secret_name
 
 from .proxy import BrokerProxy
 

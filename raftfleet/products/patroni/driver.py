@@ -16,10 +16,10 @@ from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from psycopg.sql import SQL, Identifier
 
 from raftfleet.errors import nearest_hint
-from raftfleet.redaction import conceal
 from raftfleet.systems.drivers.library import LibraryClient
 from raftfleet.systems.drivers.settings import container_name, describe, invalid, silence
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown
+from raftfleet.util.redaction import conceal
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

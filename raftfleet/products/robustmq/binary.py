@@ -12,10 +12,10 @@ import tarfile
 from pathlib import Path, PurePosixPath
 from typing import IO, TYPE_CHECKING
 
-from raftfleet.disk_cache import cache_directory
 from raftfleet.errors import UsageError
 from raftfleet.systems.program import existing_file, file_digest, program_artifact
 from raftfleet.systems.protocol import Artifact
+from raftfleet.util.disk_cache import cache_directory
 
 if TYPE_CHECKING:
     from .variables import Variables

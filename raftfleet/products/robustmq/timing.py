@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import nearest_hint
 from raftfleet.journal.values import Timing, VoteOrder
-from raftfleet.record import Record
 from raftfleet.systems.protocol import ExitTimes
 from raftfleet.systems.setting_errors import mark_at, setting_error
+from raftfleet.util.record import Record
 
 from .binary import SIMULATOR
 from .variables import PREFIX, read_variables

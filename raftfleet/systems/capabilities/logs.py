@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Protocol
 
-from raftfleet.redaction import mask_log
+from raftfleet.util.redaction import mask_log
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

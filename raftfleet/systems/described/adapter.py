@@ -14,12 +14,12 @@ from raftfleet.inventory import mark_of
 from raftfleet.inventory.marked import plain
 from raftfleet.journal.values import Interval, MayLose, Votes
 from raftfleet.playbook.templating import Scope, TemplatingError
-from raftfleet.redaction import register_secrets
 from raftfleet.systems.protocol import UNUSED_KEY, AccessError, Ack, SeenStatus, System
 from raftfleet.systems.queries import Response
 from raftfleet.systems.reported_settings import ReportedSettings
 from raftfleet.systems.setting_errors import setting_error
 from raftfleet.systems.unread_config import UNREAD_CONFIG
+from raftfleet.util.redaction import register_secrets
 
 from .after_start import DescribedAfterStart
 from .client import NodeClient, UnexpectedResponseError, response_variables

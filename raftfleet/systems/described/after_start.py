@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.inventory import mark_of
 from raftfleet.playbook.engine.secrets import secret_values
 from raftfleet.playbook.templating import Scope
-from raftfleet.redaction import HIDDEN, register_secrets
 from raftfleet.systems.protocol import AccessError
 from raftfleet.systems.setting_errors import setting_error
+from raftfleet.util.redaction import HIDDEN, register_secrets
 
 from .client import Expressions, UnexpectedResponseError
 from .settings import settings_of

@@ -12,9 +12,9 @@ from raftfleet.inventory import mark_of
 from raftfleet.inventory.marked import MarkedStr
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.playbook.templating.values import is_text_template
-from raftfleet.redaction import mask_concealed
 from raftfleet.systems.protocol import AccessError
 from raftfleet.systems.queries import MARK, HttpQuery, ProgramQuery, TcpQuery
+from raftfleet.util.redaction import mask_concealed
 
 from .quotes import QUOTES
 from .responses import ResponseVariables

@@ -13,7 +13,6 @@ from raftfleet.errors import UsageError
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.marked import plain
 from raftfleet.playbook.templating import Scope
-from raftfleet.redaction import mask_concealed
 from raftfleet.systems.client import Client, Target
 from raftfleet.systems.drivers import load_client
 from raftfleet.systems.drivers.library import in_background
@@ -21,6 +20,7 @@ from raftfleet.systems.drivers.settings import describe
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown, UnsentError
 from raftfleet.systems.setting_errors import setting_error
 from raftfleet.transport.via import Via
+from raftfleet.util.redaction import mask_concealed
 
 from .settings import settings_of
 from .writes import UNPREPARED

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final, Self, TypeVar, cast
 
 from msgspec.structs import replace
 
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from raftfleet.errors import Mark

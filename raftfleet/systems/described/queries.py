@@ -8,7 +8,7 @@ from msgspec import field
 
 from raftfleet.errors import SourceError
 from raftfleet.playbook.templating.check_syntax import names_in
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .keys import (
     Context,

@@ -9,11 +9,11 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.analysis.failovers import CAUSES
-from raftfleet.checks import ALIASES, CHECKS
 from raftfleet.errors import SourceError
 from raftfleet.inventory import load_yaml, mark_of
 from raftfleet.journal.tuning import Figure, Proposal, Setting, Symptom
+from raftfleet.judge.analysis.failovers import CAUSES
+from raftfleet.judge.checks import ALIASES, CHECKS
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.products import product_file
 

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any, Final
 from raftfleet.errors import SourceError
 from raftfleet.inventory import mark_of
 from raftfleet.journal.values import Role
-from raftfleet.record import Record
 from raftfleet.systems.protocol import UNUSED_KEY, AccessError, Ack, Refused
 from raftfleet.systems.queries import HttpQuery
 from raftfleet.systems.reported_settings import unreadable_in
+from raftfleet.util.record import Record
 
 from .client import NodeClient, UnexpectedResponseError
 from .sections.writes import ClientSection, WritesSection

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 from urllib.parse import parse_qsl, unquote
 
 from raftfleet.errors import UsageError, nearest_hint
-from raftfleet.redaction import conceal, is_secret_name
+from raftfleet.util.redaction import conceal, is_secret_name
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping

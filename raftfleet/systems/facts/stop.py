@@ -8,7 +8,7 @@ import re
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 from raftfleet.journal.dynamic_groups import some_of
-from raftfleet.portability import LinuxSignal
+from raftfleet.util.portability import LinuxSignal
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

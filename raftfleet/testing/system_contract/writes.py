@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import SystemClock
 from raftfleet.systems.protocol import AccessError, Refused
+from raftfleet.util.clock import SystemClock
 from raftfleet.workload.client import WriteClient, write_timeout
 
 from .base import TIMEOUT, ContractBase, breach, part, require_live_nodes, statuses, wait_until_ok

@@ -21,7 +21,7 @@ import time
 import traceback
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from raftfleet.portability import lower_priority
+from raftfleet.util.portability import lower_priority
 
 from .generator import MAX_IN_FLIGHT, Generator
 

@@ -20,7 +20,6 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import HostClock
 from raftfleet.cluster.api import helper_session
 from raftfleet.cluster.api.host_queries import HostQueries
 from raftfleet.cluster.api.routes import DirectRoute
@@ -30,6 +29,7 @@ from raftfleet.systems.queries import MARK, HttpQuery, ProgramQuery, TcpQuery
 from raftfleet.testing.running_cluster import free_ports
 from raftfleet.testing.system import toy_node
 from raftfleet.transport import LocalOptions, make_transport
+from raftfleet.util.clock import HostClock
 from tests.cluster.bench import TIMEOUT, until
 from tests.transport.sshd import Sshd, missing
 

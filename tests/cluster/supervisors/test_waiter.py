@@ -109,7 +109,7 @@ import sys
 from pathlib import Path
 sys.path.insert(0, {repository!r})
 from tests.cluster.bench import Bench
-from raftfleet.clock import SystemClock
+from raftfleet.util.clock import SystemClock
 from raftfleet.journal import Recorder
 life = Bench(Path({folder!r}), Recorder(None, SystemClock())).process("exec sleep 60")
 life.start()

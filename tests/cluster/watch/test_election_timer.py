@@ -11,18 +11,18 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import SystemClock
 from raftfleet.cluster.api.settings import access_to
 from raftfleet.cluster.watch import election_timer
 from raftfleet.cluster.watch.election_timer import ElectionTimer
 from raftfleet.journal import Recorder
 from raftfleet.journal.timing_events import ElectionTimed, HostClocksCompared
 from raftfleet.journal.values import GroupStatus, Interval, Port, Role
-from raftfleet.portability import boottime
 from raftfleet.systems.protocol import SeenStatus
 from raftfleet.systems.queries import HttpQuery
 from raftfleet.testing.system import toy_node
 from raftfleet.transport import LocalOptions, make_transport
+from raftfleet.util.clock import SystemClock
+from raftfleet.util.portability import boottime
 from tests.cluster.bench import until
 
 if TYPE_CHECKING:

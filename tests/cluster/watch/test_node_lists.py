@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import SystemClock
 from raftfleet.cluster.api.connections import NodeAccess
 from raftfleet.cluster.watch.node_lists import NodeListWatcher
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import PeersRead, ReadMissed
 from raftfleet.systems.protocol import AccessError
 from raftfleet.testing.system import toy_node
+from raftfleet.util.clock import SystemClock
 from tests.cluster.bench import events_of
 
 if TYPE_CHECKING:

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.clock import FakeClock
 from raftfleet.cluster.api.connections import NodeAccess
 from raftfleet.cluster.watch.poller import Poller, Tally, with_node_names
 from raftfleet.errors import AuthenticationError
@@ -26,6 +25,7 @@ from raftfleet.journal.values import GroupStatus, Incarnation, Interval
 from raftfleet.systems.protocol import AccessError, SeenStatus
 from raftfleet.testing.story_system import story_cluster
 from raftfleet.testing.system import FakeSystem, toy_node, toy_status
+from raftfleet.util.clock import FakeClock
 from tests.cluster.bench import E, events_of
 
 if TYPE_CHECKING:

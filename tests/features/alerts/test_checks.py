@@ -8,14 +8,14 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
-from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.features.alerts.events import AlertRuleRead
 from raftfleet.features.alerts.report import AlertsReport
-from raftfleet.metrics import run_metrics
-from raftfleet.report.junit import junit_xml
-from raftfleet.report.summary_json import judgement_json
-from raftfleet.report.verdict_lines import result_rows
-from raftfleet.report.verdict_summary import summarize_verdict
+from raftfleet.judge.checks import Severity, Verdict, judge
+from raftfleet.judge.metrics import run_metrics
+from raftfleet.judge.report.junit import junit_xml
+from raftfleet.judge.report.summary_json import judgement_json
+from raftfleet.judge.report.verdict_lines import result_rows
+from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story
 from tests.features.alerts.story import with_alert
 

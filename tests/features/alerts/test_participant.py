@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.clock import SystemClock
 from raftfleet.drills.live_steps import LiveSteps
 from raftfleet.drills.run import run_drill
 from raftfleet.errors import InterruptedRun
@@ -20,7 +19,8 @@ from raftfleet.features.alerts.settings import read_alerts
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import DrillEnded, FaultConfirmed, FaultIntent, FaultUndone
 from raftfleet.journal.values import Interval
-from raftfleet.reasons import Cause
+from raftfleet.util.clock import SystemClock
+from raftfleet.util.reasons import Cause
 from raftfleet.workload.participants import Participants
 from tests.drills.test_run import DRILL, Scene
 

@@ -10,13 +10,13 @@ from unittest.mock import MagicMock
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.clock import FakeClock
+from raftfleet.drills.plan.hazards import PlannedHazard
 from raftfleet.errors import TaskError
 from raftfleet.features.audit import run
 from raftfleet.journal.audit import AcceptedFinding, Hazard
 from raftfleet.journal.history_events import FaultsPermitted
-from raftfleet.plan.hazards import PlannedHazard
 from raftfleet.systems import system_names
+from raftfleet.util.clock import FakeClock
 from tests.audit.helpers import cluster_facts, rules_of
 
 

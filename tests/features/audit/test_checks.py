@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.checks import Finding, Severity, judge
 from raftfleet.features.audit.events import DefectSuspected
 from raftfleet.features.state.events import RolesAudited
 from raftfleet.journal.audit import AuditFinding, Evidence
+from raftfleet.judge.checks import Finding, Severity, judge
 from raftfleet.testing.journal import Story
 
 if TYPE_CHECKING:

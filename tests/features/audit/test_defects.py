@@ -10,8 +10,8 @@ import pytest
 
 from raftfleet.audit import load_rules
 from raftfleet.audit.defects import Trigger, load_defects
-from raftfleet.checks.all_checks import CHECKS
 from raftfleet.errors import SourceError
+from raftfleet.judge.checks.all_checks import CHECKS
 from raftfleet.products import products_with
 from raftfleet.systems import system_named
 from tests.audit.helpers import check_rule

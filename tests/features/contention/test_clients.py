@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import SystemClock
 from raftfleet.cluster.api.connections import NodeAccess
 from raftfleet.features.contention.clients import Clients
 from raftfleet.journal import Recorder
 from raftfleet.journal import events as ev
 from raftfleet.systems.protocol import Ack, CasMismatch, Unknown
 from raftfleet.testing.system import FakeSystem, toy_node
+from raftfleet.util.clock import SystemClock
 from raftfleet.workload.client import WriteClient
 from raftfleet.workload.shared_key import SharedKey
 from tests.cluster.bench import events_of

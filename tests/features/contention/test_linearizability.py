@@ -15,7 +15,7 @@ from raftfleet.features.contention.analysis import (
     UndecidedError,
     first_unexplained,
 )
-from tests.checks.histories import histories, history, porcupine
+from tests.judge.checks.histories import histories, history, porcupine
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -9,28 +9,28 @@ from xml.etree import ElementTree as ET
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.analysis.feature_results import FeatureResults
-from raftfleet.checks import Severity, judge
-from raftfleet.checks.series import SeriesRun
+from raftfleet.commands.validate.record import Attempt
+from raftfleet.commands.validate.result import attempt_result
 from raftfleet.features.endpoints import events as ev
 from raftfleet.features.endpoints.metrics import METRICS
 from raftfleet.features.endpoints.result import Endpoints
 from raftfleet.journal.events import ClusterDescribed
 from raftfleet.journal.values import MayLose
-from raftfleet.report.junit import junit_xml
-from raftfleet.report.summary_json import judgement_json
-from raftfleet.report.terminal import Terminal
-from raftfleet.report.verdict_lines import result_rows
-from raftfleet.report.verdict_screen import show_verdict_screen
-from raftfleet.report.verdict_summary import summarize_verdict
+from raftfleet.judge.analysis.feature_results import FeatureResults
+from raftfleet.judge.checks import Severity, judge
+from raftfleet.judge.checks.series import SeriesRun
+from raftfleet.judge.report.junit import junit_xml
+from raftfleet.judge.report.summary_json import judgement_json
+from raftfleet.judge.report.terminal import Terminal
+from raftfleet.judge.report.verdict_lines import result_rows
+from raftfleet.judge.report.verdict_screen import show_verdict_screen
+from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story, with_changes
-from raftfleet.validate.record import Attempt
-from raftfleet.validate.result import attempt_result
 from tests.features.endpoints.story import BOTH, ERROR, EndpointStory
 
 if TYPE_CHECKING:
     from raftfleet.journal import Journal
-    from tests.checks.conftest import Ask
+    from tests.judge.checks.conftest import Ask
 
 
 def started(**limits: float) -> EndpointStory:

@@ -6,16 +6,16 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet import redaction
-from raftfleet.checks.series import PercentileLimit
+from raftfleet.drills.plan.dry_run import dry_run
 from raftfleet.errors import UsageError
 from raftfleet.features.endpoints.run import EndpointsRun
 from raftfleet.features.endpoints.standard_client import StandardClient
-from raftfleet.plan.dry_run import dry_run
+from raftfleet.judge.checks.series import PercentileLimit
 from raftfleet.project.shipped_drills import Step
 from raftfleet.project.unused_settings import warn_once
 from raftfleet.session import RunOptions, Session
 from raftfleet.shipped import shipped
+from raftfleet.util import redaction
 
 if TYPE_CHECKING:
     from pathlib import Path

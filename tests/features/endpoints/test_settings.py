@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet import redaction
 from raftfleet.errors import UsageError
 from raftfleet.features.endpoints.settings import parse_endpoints
 from raftfleet.inventory import load_inventory
 from raftfleet.systems import system_named
+from raftfleet.util import redaction
 from raftfleet.workload.credentials import conceal_passwords, without_login
 
 if TYPE_CHECKING:

@@ -13,19 +13,19 @@ import pytest
 import yaml
 from msgspec import structs
 
-from raftfleet import redaction
-from raftfleet.checks import Severity, judge
-from raftfleet.clock import SystemClock
 from raftfleet.errors import UsageError
 from raftfleet.features.endpoints import events as ev
 from raftfleet.features.endpoints.workload.standard_traffic import StandardTraffic
 from raftfleet.journal import Journal, Recorder, read_journal
 from raftfleet.journal.events import DrillStarted
+from raftfleet.judge.checks import Severity, judge
+from raftfleet.judge.report import junit_xml
 from raftfleet.project.audit_settings import application_hosts
-from raftfleet.report import junit_xml
 from raftfleet.session import RunOptions, Session
 from raftfleet.systems.client import StandardSettings
 from raftfleet.testing.journal import Story
+from raftfleet.util import redaction
+from raftfleet.util.clock import SystemClock
 from raftfleet.workload import Refused, Unknown
 from tests.compatibility.surface import RUN
 from tests.features.endpoints.story import BOTH, ERROR, EndpointStory

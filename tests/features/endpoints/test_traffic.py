@@ -11,8 +11,6 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet import redaction
-from raftfleet.clock import SystemClock
 from raftfleet.features.endpoints import events as ev
 from raftfleet.features.endpoints.analysis import works_since
 from raftfleet.features.endpoints.settings import Endpoint
@@ -22,6 +20,8 @@ from raftfleet.features.endpoints.workload.residue import find_endpoint_residue
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import DrillStarted
 from raftfleet.systems.drivers import load_client
+from raftfleet.util import redaction
+from raftfleet.util.clock import SystemClock
 from raftfleet.workload import Ack, Client, Refused, Target, Unknown
 from raftfleet.workload.connection import Connector
 

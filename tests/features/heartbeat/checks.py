@@ -2,7 +2,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from raftfleet.checks.finding import Check, Examines, Finding, Severity
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 
 from .events import Beat
 from .result import Heartbeats

@@ -1,6 +1,6 @@
 from __future__ import annotations
 
-from raftfleet.metrics.definition import FeatureMetrics, Kind, Metric, Sample
+from raftfleet.judge.metrics.definition import FeatureMetrics, Kind, Metric, Sample
 
 from .result import Heartbeats
 

@@ -2,12 +2,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from raftfleet.checks import Verdict
 from raftfleet.journal.values import Interval
-from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.junit_cases import Case
-from raftfleet.report.marks import Lane, Mark
-from raftfleet.report.rows import ResultRow
+from raftfleet.judge.checks import Verdict
+from raftfleet.judge.report.feature_report import FeatureReport
+from raftfleet.judge.report.junit_cases import Case
+from raftfleet.judge.report.marks import Lane, Mark
+from raftfleet.judge.report.rows import ResultRow
 
 from .result import Heartbeats
 

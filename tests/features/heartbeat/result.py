@@ -2,7 +2,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from raftfleet.analysis.feature_results import FeatureResult
+from raftfleet.judge.analysis.feature_results import FeatureResult
 
 from .events import Beat
 

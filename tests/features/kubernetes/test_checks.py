@@ -6,13 +6,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.checks import Severity, judge
 from raftfleet.journal.events import ChangeApplied
+from raftfleet.judge.checks import Severity, judge
 from raftfleet.testing.journal import Story
 
 if TYPE_CHECKING:
     from raftfleet.journal import Journal
-    from tests.checks.conftest import Ask
+    from tests.judge.checks.conftest import Ask
 
 CLIENTS = "10.0.0.100:6443"
 

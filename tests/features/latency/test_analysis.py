@@ -9,21 +9,21 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.checks import Severity, judge
+from raftfleet.commands.validate.record import Attempt
+from raftfleet.commands.validate.result import attempt_result
 from raftfleet.features.latency.analysis import Recovery
 from raftfleet.features.latency.metrics import METRICS
 from raftfleet.journal import events as ev
 from raftfleet.journal.reader import parse_journal
-from raftfleet.report.summary_json import judgement_json
-from raftfleet.report.verdict_lines import result_rows
-from raftfleet.report.verdict_summary import summarize_verdict
-from raftfleet.validate.record import Attempt
-from raftfleet.validate.result import attempt_result
-from tests.analysis.latency_stories import Workload
+from raftfleet.judge.checks import Severity, judge
+from raftfleet.judge.report.summary_json import judgement_json
+from raftfleet.judge.report.verdict_lines import result_rows
+from raftfleet.judge.report.verdict_summary import summarize_verdict
+from tests.judge.analysis.latency_stories import Workload
 
 if TYPE_CHECKING:
-    from raftfleet.checks import Finding
     from raftfleet.features.latency.analysis import FaultLatency
+    from raftfleet.judge.checks import Finding
 
 
 def measured(workload: Workload) -> FaultLatency:

@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.checks import Verdict, judge
 from raftfleet.features.messaging.events import DeliverySampled, ReplicasAwaited
 from raftfleet.journal.values import VoteOrder
+from raftfleet.judge.checks import Verdict, judge
 from raftfleet.systems.log_rules import load_log_rules
 from raftfleet.testing.journal import Story
 from raftfleet.testing.story_system import TIMING, story_cluster

@@ -9,13 +9,13 @@ from typing import Any
 
 import pytest
 
-from raftfleet.clock import SystemClock
 from raftfleet.drills.declaration import Declaration
 from raftfleet.features.messaging import events as ev
 from raftfleet.features.messaging.participant import DrillMessaging
 from raftfleet.features.messaging.settings import Selection
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import WritesSkipped
+from raftfleet.util.clock import SystemClock
 
 from .fake_broker import Broker, RoutingClient
 from .test_traffic import workload_of

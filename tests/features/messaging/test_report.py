@@ -9,26 +9,26 @@ from xml.etree import ElementTree as ET
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.analysis.scope import MessagingScope, Scope
-from raftfleet.checks import Verdict, judge
-from raftfleet.checks.series import SeriesRun
+from raftfleet.commands.validate.record import Attempt
+from raftfleet.commands.validate.result import attempt_result
 from raftfleet.features.messaging import events as ev
 from raftfleet.features.messaging.metrics import METRICS
 from raftfleet.features.messaging.report.lanes import messaging_lanes
 from raftfleet.journal.values import VoteOrder
-from raftfleet.report.junit import junit_xml
-from raftfleet.report.page import run_page
-from raftfleet.report.scope_text import scope_text
-from raftfleet.report.summary_json import judgement_json
-from raftfleet.report.terminal import Terminal
-from raftfleet.report.text import wrapped
-from raftfleet.report.verdict_lines import headline, result_rows, table_cells
-from raftfleet.report.verdict_screen import show_verdict_screen
-from raftfleet.report.verdict_summary import summarize_verdict
+from raftfleet.judge.analysis.scope import MessagingScope, Scope
+from raftfleet.judge.checks import Verdict, judge
+from raftfleet.judge.checks.series import SeriesRun
+from raftfleet.judge.report.junit import junit_xml
+from raftfleet.judge.report.page import run_page
+from raftfleet.judge.report.scope_text import scope_text
+from raftfleet.judge.report.summary_json import judgement_json
+from raftfleet.judge.report.terminal import Terminal
+from raftfleet.judge.report.text import wrapped
+from raftfleet.judge.report.verdict_lines import headline, result_rows, table_cells
+from raftfleet.judge.report.verdict_screen import show_verdict_screen
+from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story
 from raftfleet.testing.story_system import TIMING, story_cluster
-from raftfleet.validate.record import Attempt
-from raftfleet.validate.result import attempt_result
 from tests.features.messaging.story import ACKS_1, MessagingStory, drill
 
 if TYPE_CHECKING:

@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import yaml
 
-from raftfleet import redaction
+from raftfleet.drills.plan.dry_run import dry_run
 from raftfleet.errors import UsageError
 from raftfleet.features.messaging.run import MessagingRun
-from raftfleet.plan.dry_run import dry_run
 from raftfleet.project.shipped_drills import Step
 from raftfleet.session import RunOptions, Session
 from raftfleet.shipped import shipped
+from raftfleet.util import redaction
 from tests.systems.described.examples import STORE
 
 if TYPE_CHECKING:

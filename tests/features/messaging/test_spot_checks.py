@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.clock import SystemClock
 from raftfleet.features.messaging import events as ev
 from raftfleet.features.messaging.workload.residue import find_messaging_residue, remove_partitions
 from raftfleet.features.messaging.workload.sample import sample_delivery
 from raftfleet.features.messaging.workload.workers import Context
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import DrillStarted
+from raftfleet.util.clock import SystemClock
 
 from .fake_broker import Broker, FakeClient
 from .test_traffic import PATIENT, live, running, workload_of  # noqa: F401 - a fixture

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.clock import SystemClock
 from raftfleet.features.messaging import events as ev
 from raftfleet.features.messaging.settings import Address, Workload
 from raftfleet.features.messaging.workload import traffic
@@ -19,6 +18,7 @@ from raftfleet.features.messaging.workload.residue import find_messaging_residue
 from raftfleet.features.messaging.workload.workers import Context
 from raftfleet.journal import ClusterState, Recorder
 from raftfleet.journal.events import ClusterGeneration, DrillStarted
+from raftfleet.util.clock import SystemClock
 from raftfleet.workload import Confirmed, Target
 
 from .fake_broker import Broker, FakeClient, FanOutClient, RoutingClient, first

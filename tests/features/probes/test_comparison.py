@@ -6,13 +6,13 @@ from itertools import count
 
 import pytest
 
-from raftfleet.checks import judge
 from raftfleet.features.probes.baseline import Baseline
 from raftfleet.features.probes.events import ProbeEnded, ProbeStarted
 from raftfleet.features.probes.monitor import Monitor
 from raftfleet.features.probes.report import probe_verdict
 from raftfleet.features.probes.settings import Probe
-from raftfleet.report.summary_json import judgement_json
+from raftfleet.judge.checks import judge
+from raftfleet.judge.report.summary_json import judgement_json
 from raftfleet.testing.journal import Story
 from tests.features.probes.test_attempts import once
 from tests.features.probes.test_checks import row

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.clock import SystemClock
 from raftfleet.drills.live_steps import LiveSteps
 from raftfleet.drills.run import run_drill
 from raftfleet.errors import InterruptedRun
@@ -21,8 +20,9 @@ from raftfleet.features.probes.participant import DrillProbes
 from raftfleet.features.probes.settings import Probe
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import DrillEnded, Event
-from raftfleet.reasons import Cause
 from raftfleet.session.ctrl_c import SignalHandler
+from raftfleet.util.clock import SystemClock
+from raftfleet.util.reasons import Cause
 from raftfleet.workload.participants import Participants
 from tests.drills.test_run import DRILL, Scene
 

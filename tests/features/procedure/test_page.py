@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from raftfleet.checks import judge
 from raftfleet.journal import read_journal
 from raftfleet.journal.events.procedures import ProcedureOutput
-from raftfleet.report.page.run_page import run_page
-from raftfleet.report.page.timeline import timeline
+from raftfleet.judge.checks import judge
+from raftfleet.judge.report.page.run_page import run_page
+from raftfleet.judge.report.page.timeline import timeline
 
 OBSERVATION = Path(__file__).parents[2] / "compatibility/observation"
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftfleet.observe.recovery import ExpectedMembers, HealthyPeriod
+from raftfleet.commands.observe.recovery import ExpectedMembers, HealthyPeriod
 
 from .observed_story import ObservedStory
 

@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.checks import Severity, Verdict
 from raftfleet.features.restore.metrics import METRICS
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
+from raftfleet.judge.checks import Severity, Verdict
 
 from .observed_story import ObservedStory, Outcome
 

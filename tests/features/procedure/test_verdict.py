@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from raftfleet.checks import Severity, Verdict
 from raftfleet.features.procedure.metrics import METRICS
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Role
+from raftfleet.judge.checks import Severity, Verdict
 
 from .observed_story import IN_PLACE, ObservedStory, Outcome
 

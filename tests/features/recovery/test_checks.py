@@ -6,13 +6,13 @@ from typing import Any
 
 import pytest
 
-from raftfleet.checks import Severity, judge
 from raftfleet.features.recovery.metrics import METRICS
 from raftfleet.features.recovery.result import Recovery
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Incarnation, Interval, NodeReturn
-from raftfleet.report.verdict_lines import result_rows
-from raftfleet.report.verdict_summary import summarize_verdict
+from raftfleet.judge.checks import Severity, judge
+from raftfleet.judge.report.verdict_lines import result_rows
+from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story
 
 

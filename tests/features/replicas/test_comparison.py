@@ -7,12 +7,12 @@ import random
 import msgspec
 import pytest
 
-from raftfleet.analysis.replica_comparison import compare_replicas, divergences
 from raftfleet.audit.replica_sampling import sample_replicas
-from raftfleet.claims import Holds, Unknown, Violated
-from raftfleet.clock import FakeClock
+from raftfleet.domain.claims import Holds, Unknown, Violated
 from raftfleet.journal.replicas import ReplicaReadings
+from raftfleet.judge.analysis.replica_comparison import compare_replicas, divergences
 from raftfleet.systems.facts.unknown import UnknownFactError
+from raftfleet.util.clock import FakeClock
 from tests.audit.replicas import entry, readings_of
 
 

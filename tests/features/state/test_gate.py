@@ -7,7 +7,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.drills.declaration import Declaration
 from raftfleet.errors import TaskError
 from raftfleet.features.state import participant
@@ -18,11 +17,12 @@ from raftfleet.journal.audit import AuditFinding
 from raftfleet.journal.events import ClusterGeneration
 from raftfleet.journal.history_events import StateRecorded
 from raftfleet.journal.user_data import DataObject, DataState
-from raftfleet.report.verdict_lines import result_rows, table_cells
-from raftfleet.report.verdict_summary import summarize_verdict
+from raftfleet.judge.checks import Severity, Verdict, judge
+from raftfleet.judge.report.verdict_lines import result_rows, table_cells
+from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story
-from tests.analysis.test_data_changes import DENIED, NODES, state, table
 from tests.audit.replicas import entry, readings_of
+from tests.judge.analysis.test_data_changes import DENIED, NODES, state, table
 
 HEALTHY = state(table())
 UNHEALTHY = state(table(), n1=("the table could not be loaded", []))

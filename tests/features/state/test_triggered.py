@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from raftfleet.checks import Finding, Severity, judge
 from raftfleet.journal.audit import AuditFinding, Evidence, Trigger
 from raftfleet.journal.history_events import RisksFound
 from raftfleet.journal.values import Role
-from raftfleet.report.verdict_screen import _look_at
+from raftfleet.judge.checks import Finding, Severity, judge
+from raftfleet.judge.report.verdict_screen import _look_at
 from raftfleet.testing.journal import Story
 
 

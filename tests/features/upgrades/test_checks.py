@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.checks import Severity, judge
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Incarnation
+from raftfleet.judge.checks import Severity, judge
 from raftfleet.testing.journal import Story
 
 if TYPE_CHECKING:
-    from tests.checks.conftest import Ask
+    from tests.judge.checks.conftest import Ask
 
 
 def told(**declared: object) -> Story:

@@ -7,15 +7,15 @@ from types import SimpleNamespace
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.checks import Verdict, judge
 from raftfleet.cli import run
 from raftfleet.errors import InterruptedRun
 from raftfleet.features.violations.participant import FailedFast, ViolationWatcher
 from raftfleet.journal import events as ev
-from raftfleet.reasons import Cause
+from raftfleet.judge.checks import Verdict, judge
 from raftfleet.session.ctrl_c import SignalHandler
 from raftfleet.testing.journal import Story, with_changes
-from tests.checks.test_build_check import as_build_check
+from raftfleet.util.reasons import Cause
+from tests.judge.checks.test_build_check import as_build_check
 
 
 class Drill:

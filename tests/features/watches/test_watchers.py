@@ -11,8 +11,6 @@ from typing import TYPE_CHECKING, cast
 
 import pytest
 
-from raftfleet.checks import Severity, judge
-from raftfleet.clock import FakeClock
 from raftfleet.cluster.api.connections import NodeAccess
 from raftfleet.cluster.api.host_queries import HostQueries
 from raftfleet.cluster.api.routes import DirectRoute
@@ -21,20 +19,22 @@ from raftfleet.features.watches.events import WatchClosed, WatchOpened
 from raftfleet.journal import cluster_state
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Port
+from raftfleet.judge.checks import Severity, judge
 from raftfleet.products.etcd.watches import Watches
 from raftfleet.testing import journal as stories
 from raftfleet.testing.system import FakeSystem, toy_node
 from raftfleet.transport import LocalOptions, make_transport
+from raftfleet.util.clock import FakeClock
 from raftfleet.workload.load.padding import PaddedSystem
-from tests.checks.conftest import ask
 from tests.cluster.bench import until
+from tests.judge.checks.conftest import ask
 
 from .fake_etcd_watch import Event, Member, Store
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from raftfleet.checks import Finding
+    from raftfleet.judge.checks import Finding
 
 NAME, PREFIX = "watches-complete", "raftfleet-test-1-"
 

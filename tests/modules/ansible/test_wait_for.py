@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.clock import FakeClock
 from raftfleet.errors import InterruptedRun, UnreachableError
 from raftfleet.playbook.module import Result, Status
 from raftfleet.transport.protocol import Exited
+from raftfleet.util.clock import FakeClock
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -11,8 +11,8 @@ from raftfleet.errors import SourceError, TaskError
 from raftfleet.modules.raft import raft_modules
 from raftfleet.modules.raft.fault_module import WAITING, FaultModule
 from raftfleet.playbook.module import Status
-from raftfleet.reasons import Cause, causes_of
 from raftfleet.session.playbooks import check_syntax
+from raftfleet.util.reasons import Cause, causes_of
 from tests.modules.raft.test_raft import Scene, run
 
 if TYPE_CHECKING:

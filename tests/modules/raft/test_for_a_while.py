@@ -11,7 +11,7 @@ from raftfleet.cluster import RaftView
 from raftfleet.errors import InterruptedRun, PrerequisiteError
 from raftfleet.modules.raft.for_a_while import inject_temporarily
 from raftfleet.playbook.module import Status
-from raftfleet.reasons import Cause, causes_of
+from raftfleet.util.reasons import Cause, causes_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
+from raftfleet.judge.report import LiveConsole, Terminal
 from raftfleet.modules.ansible import ansible_modules
 from raftfleet.modules.raft import raft_modules
-from raftfleet.report import LiveConsole, Terminal
 from raftfleet.shipped import shipped
 from tests.modules.raft.test_raft import Scene
 from tests.playbook.conftest import Stage

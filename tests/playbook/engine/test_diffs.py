@@ -13,7 +13,7 @@ from raftfleet.playbook.engine.secrets import (
     secret_values,
 )
 from raftfleet.playbook.templating import Scope, trust_as_template
-from raftfleet.redaction import HIDDEN, is_secret_name
+from raftfleet.util.redaction import HIDDEN, is_secret_name
 from tests.playbook.conftest import FakeModule
 
 if TYPE_CHECKING:

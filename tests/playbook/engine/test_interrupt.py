@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.clock import SystemClock
 from raftfleet.errors import InterruptedRun
 from raftfleet.playbook import Argument, Result
 from raftfleet.playbook.engine.thread_pool import Pool
+from raftfleet.util.clock import SystemClock
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

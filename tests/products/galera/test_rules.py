@@ -12,10 +12,10 @@ from raftfleet.products.galera.facts.options import compared, next_settings
 from raftfleet.products.galera.facts.replication import node_state, seeds
 from raftfleet.products.galera.facts.runtime_changes import differing_variables, other_changes
 from raftfleet.systems.facts.unknown import UnknownFactError
-from tests.analysis.test_data_changes import damage, state
 from tests.audit import functions
 from tests.audit.given_facts import GivenNode
 from tests.audit.helpers import check_rule
+from tests.judge.analysis.test_data_changes import damage, state
 from tests.products.start_faults import values
 
 QUORUM = {"pc.ignore_sb": False, "pc.ignore_quorum": False, "pc.recovery": True}

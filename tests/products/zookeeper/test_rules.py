@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.analysis.data_changes import Circumstances, Effect, compare_data
 from raftfleet.audit import evaluate
 from raftfleet.audit.user_data import merged
+from raftfleet.judge.analysis.data_changes import Circumstances, Effect, compare_data
 from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.audit import functions
 from tests.audit.given_facts import GivenNode, finding_on

@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.clock import FakeClock
 from raftfleet.products.etcd.driver import EtcdClient
 from raftfleet.products.vault.driver import VaultClient
 from raftfleet.systems import AccessError, Ack, Refused, Unknown
 from raftfleet.systems.client import Target
 from raftfleet.systems.drivers.settings import Settings
+from raftfleet.util.clock import FakeClock
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

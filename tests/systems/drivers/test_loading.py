@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from raftfleet.errors import UsageError
-from raftfleet.redaction import mask_concealed
 from raftfleet.systems import system_named
 from raftfleet.systems.client import Target
 from raftfleet.systems.drivers import client_class, load_client
 from raftfleet.systems.drivers.settings import Settings
+from raftfleet.util.redaction import mask_concealed
 
 MINE = """
 from raftfleet.systems.client import Client

@@ -12,7 +12,6 @@ import math
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.features.contention.analysis import (
     Kind,
     Operation,
@@ -20,13 +19,14 @@ from raftfleet.features.contention.analysis import (
     first_unexplained,
 )
 from raftfleet.journal import events as ev
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.analysis.allowed_losses import AllowedLosses
-    from raftfleet.analysis.drill import DrillFacts
     from raftfleet.features.contention.analysis import Unexplained
+    from raftfleet.judge.analysis.allowed_losses import AllowedLosses
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["READS_AND_WRITES_IN_ORDER"]
 

@@ -11,14 +11,14 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.journal import events as ev
-from raftfleet.record import Record
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["LOCKS_HOLD"]
 

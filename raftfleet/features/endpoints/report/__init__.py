@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.checks import Verdict
 from raftfleet.features.endpoints.analysis import lags_behind
 from raftfleet.features.endpoints.events import EndpointDescribed
 from raftfleet.features.endpoints.result import Endpoints
-from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.json_values import Seconds, json_interval, json_number
-from raftfleet.report.junit_cases import NOT_PASSED, Case
-from raftfleet.report.rows import ResultRow, is_much_longer, with_limit
-from raftfleet.report.text import duration_range
+from raftfleet.judge.checks import Verdict
+from raftfleet.judge.report.feature_report import FeatureReport
+from raftfleet.judge.report.json_values import Seconds, json_interval, json_number
+from raftfleet.judge.report.junit_cases import NOT_PASSED, Case
+from raftfleet.judge.report.rows import ResultRow, is_much_longer, with_limit
+from raftfleet.judge.report.text import duration_range
 
 from .lanes import EndpointLanes
 from .summary_json import EndpointKeys, endpoint_json
@@ -21,12 +21,12 @@ from .text import endpoint_text, standard_outage
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.checks import DrillJudgement, Judgement
     from raftfleet.features.endpoints.analysis import EndpointResult
     from raftfleet.journal import Journal
-    from raftfleet.report.marks import Lane
-    from raftfleet.report.rows import Rows
-    from raftfleet.report.verdict_summary import DrillSummary
+    from raftfleet.judge.checks import DrillJudgement, Judgement
+    from raftfleet.judge.report.marks import Lane
+    from raftfleet.judge.report.rows import Rows
+    from raftfleet.judge.report.verdict_summary import DrillSummary
 
 __all__ = [
     "EndpointsReport",

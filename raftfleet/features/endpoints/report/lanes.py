@@ -9,16 +9,16 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.features.endpoints.events import EndpointRead, EndpointWrite, EndpointWritesSkipped
 from raftfleet.features.endpoints.result import Endpoints
 from raftfleet.journal.values import Interval
-from raftfleet.report.marks import Lane, Mark
-from raftfleet.report.page.write_runs import Attempt, WriteRuns, outcome_bars
-from raftfleet.report.text import duration_range
+from raftfleet.judge.report.marks import Lane, Mark
+from raftfleet.judge.report.page.write_runs import Attempt, WriteRuns, outcome_bars
+from raftfleet.judge.report.text import duration_range
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.checks import Judgement
     from raftfleet.features.endpoints.analysis import EndpointOutage
     from raftfleet.journal.events import Event
+    from raftfleet.judge.checks import Judgement
 
 __all__ = ["EndpointLanes"]
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Annotated, NotRequired, TypedDict
 
-from raftfleet.checks import Verdict
-from raftfleet.report.json_values import From, OptionalText, Seconds, to_json
+from raftfleet.judge.checks import Verdict
+from raftfleet.judge.report.json_values import From, OptionalText, Seconds, to_json
 
 if TYPE_CHECKING:
-    from raftfleet.checks import DrillJudgement
     from raftfleet.features.endpoints.analysis import EndpointResult
+    from raftfleet.judge.checks import DrillJudgement
 
 __all__ = ["EndpointKeys", "endpoint_json"]
 

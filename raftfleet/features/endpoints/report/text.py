@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.limits import meets
 from raftfleet.features.endpoints.checks import CONNECTION_WORDS
-from raftfleet.report.rows import limit_phrase
-from raftfleet.report.text import duration_range, one_line
+from raftfleet.judge.analysis.limits import meets
+from raftfleet.judge.report.rows import limit_phrase
+from raftfleet.judge.report.text import duration_range, one_line
 
 if TYPE_CHECKING:
     from raftfleet.features.endpoints.analysis import EndpointResult

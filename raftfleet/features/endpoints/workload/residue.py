@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from raftfleet.features.endpoints import events as ev
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 from raftfleet.workload.connection import Connector
 from raftfleet.workload.unremoved import unremoved
 

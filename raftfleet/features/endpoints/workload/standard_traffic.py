@@ -6,8 +6,8 @@ from contextlib import closing
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.clock import Deadline
 from raftfleet.features.endpoints import events as ev
+from raftfleet.util.clock import Deadline
 from raftfleet.workload.connection import ClientError
 from raftfleet.workload.connection_hints import ENDPOINT_SETTINGS, connection_hint
 

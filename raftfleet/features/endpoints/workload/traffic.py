@@ -7,9 +7,9 @@ from contextlib import closing
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.clock import Deadline
 from raftfleet.features.endpoints import events as ev
 from raftfleet.features.endpoints.analysis import IN_A_ROW, works_since
+from raftfleet.util.clock import Deadline
 from raftfleet.workload.connection import ClientError, Connector
 from raftfleet.workload.connection_hints import ENDPOINT_SETTINGS, connection_hint, is_rejection
 
@@ -19,10 +19,10 @@ from .writer import CONNECTIONS, EndpointWriter
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from raftfleet.clock import Clock
     from raftfleet.features.endpoints.settings import Endpoint
     from raftfleet.journal import Recorder
     from raftfleet.systems.client import Target
+    from raftfleet.util.clock import Clock
 
 __all__ = ["EndpointTraffic", "remove_keys"]
 

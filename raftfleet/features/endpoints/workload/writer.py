@@ -15,10 +15,10 @@ from .connection import Connection
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
     from raftfleet.systems.client import Target
     from raftfleet.systems.protocol import WriteOutcome
+    from raftfleet.util.clock import Clock
     from raftfleet.workload.connection import Connector
     from raftfleet.workload.writer import Missed, Write
 

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.write_paths import path_name
-from raftfleet.checks import Verdict
 from raftfleet.features.latency.analysis import Recovery
 from raftfleet.features.latency.result import WriteLatency
 from raftfleet.journal import Journal
-from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.json_values import Seconds, json_interval, json_number
-from raftfleet.report.junit_cases import NOT_PASSED, Case
-from raftfleet.report.marks import Charts, Lane
-from raftfleet.report.rows import ResultRow, with_limit
-from raftfleet.report.text import duration_range
+from raftfleet.judge.analysis.write_paths import path_name
+from raftfleet.judge.checks import Verdict
+from raftfleet.judge.report.feature_report import FeatureReport
+from raftfleet.judge.report.json_values import Seconds, json_interval, json_number
+from raftfleet.judge.report.junit_cases import NOT_PASSED, Case
+from raftfleet.judge.report.marks import Charts, Lane
+from raftfleet.judge.report.rows import ResultRow, with_limit
+from raftfleet.judge.report.text import duration_range
 
 from . import text
 from .curves import curves, shaded_faults
@@ -23,9 +23,9 @@ from .summary_json import LatencyKeys, latency_json
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from raftfleet.checks import DrillJudgement, Judgement
-    from raftfleet.report.rows import Rows
-    from raftfleet.report.verdict_summary import DrillSummary
+    from raftfleet.judge.checks import DrillJudgement, Judgement
+    from raftfleet.judge.report.rows import Rows
+    from raftfleet.judge.report.verdict_summary import DrillSummary
 
 __all__ = [
     "NOT_PASSED",
@@ -78,7 +78,7 @@ class LatencyReport(FeatureReport):
 
     def section(self, judgement: Judgement, moment: Callable[[float, float], str]) -> str:
         """Return the section with the table of latencies."""
-        from raftfleet.report.page.render import render_section  # noqa: PLC0415 - it imports Jinja
+        from raftfleet.judge.report.page.render import render_section  # noqa: PLC0415 - it imports Jinja
 
         rows = [
             (drill.drill, path_name(path), path.faults[number])

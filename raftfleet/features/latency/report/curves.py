@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.write_paths import path_name
 from raftfleet.features.latency.result import WriteLatency
-from raftfleet.report.marks import Curve, Point
+from raftfleet.judge.analysis.write_paths import path_name
+from raftfleet.judge.report.marks import Curve, Point
 
 if TYPE_CHECKING:
-    from raftfleet.checks import Judgement
+    from raftfleet.judge.checks import Judgement
 
 __all__ = ["curves", "shaded_faults"]
 

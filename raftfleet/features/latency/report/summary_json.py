@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Annotated, TypedDict
 
 from raftfleet.features.latency.analysis import Recovery
-from raftfleet.report.json_values import From, OptionalText, Seconds, to_json
+from raftfleet.judge.report.json_values import From, OptionalText, Seconds, to_json
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

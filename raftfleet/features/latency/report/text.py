@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.write_paths import MESSAGES, path_name
-from raftfleet.checks.finding import count_of
 from raftfleet.features.latency.analysis import Recovery
-from raftfleet.report.text import aligned, one_line
+from raftfleet.judge.analysis.write_paths import MESSAGES, path_name
+from raftfleet.judge.checks.finding import count_of
+from raftfleet.judge.report.text import aligned, one_line
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

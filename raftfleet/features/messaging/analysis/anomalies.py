@@ -10,7 +10,7 @@ from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 from raftfleet.features.messaging import events as ev
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .history import id_of
 

@@ -8,18 +8,18 @@ from functools import cached_property
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
-from raftfleet.analysis.spans import joined, longer, within
 from raftfleet.features.messaging import events as ev
 from raftfleet.journal.events import ClusterGeneration, CoverageSampled
+from raftfleet.judge.analysis.spans import joined, longer, within
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from raftfleet.analysis.allowed_losses import AllowedLosses
-    from raftfleet.analysis.observation_gaps import ObservationGaps
-    from raftfleet.analysis.spans import TimeSpan
-    from raftfleet.analysis.window import Window
     from raftfleet.journal.events import Event
+    from raftfleet.judge.analysis.allowed_losses import AllowedLosses
+    from raftfleet.judge.analysis.observation_gaps import ObservationGaps
+    from raftfleet.judge.analysis.spans import TimeSpan
+    from raftfleet.judge.analysis.window import Window
 
 __all__ = ["History", "MessageId", "id_of"]
 

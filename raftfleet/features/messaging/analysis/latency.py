@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
-from raftfleet.analysis.spans import joined
-from raftfleet.analysis.write_paths import (
+from raftfleet.features.latency.analysis import P99_NEEDS, Latencies
+from raftfleet.features.messaging import events as ev
+from raftfleet.journal.values import Interval
+from raftfleet.judge.analysis.spans import joined
+from raftfleet.judge.analysis.write_paths import (
     MESSAGES,
     Sample,
     WritePath,
     partition_by_overlap,
     skipped_samples,
 )
-from raftfleet.features.latency.analysis import P99_NEEDS, Latencies
-from raftfleet.features.messaging import events as ev
-from raftfleet.journal.values import Interval
 
 from .history import id_of
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.fault_periods import fault_periods
 from raftfleet.features.messaging import events as ev
-from raftfleet.record import Record
+from raftfleet.judge.analysis.fault_periods import fault_periods
+from raftfleet.util.record import Record
 
 from .history import id_of
 

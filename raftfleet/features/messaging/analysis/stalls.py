@@ -13,19 +13,19 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.outage_meter import OutageMeter, Pause, Successes, Unavailability
-from raftfleet.analysis.outages import Outage, outage_cause
-from raftfleet.analysis.spans import joined, longer, total, within, without
 from raftfleet.journal.values import Interval
-from raftfleet.record import Record
+from raftfleet.judge.analysis.outage_meter import OutageMeter, Pause, Successes, Unavailability
+from raftfleet.judge.analysis.outages import Outage, outage_cause
+from raftfleet.judge.analysis.spans import joined, longer, total, within, without
+from raftfleet.util.record import Record
 
 from .history import id_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
 
-    from raftfleet.analysis.spans import TimeSpan
     from raftfleet.features.messaging import events as ev
+    from raftfleet.judge.analysis.spans import TimeSpan
 
     from .history import History
 

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.spans import longest_of, total, within
 from raftfleet.features.messaging import events as ev
 from raftfleet.journal.values import Interval
-from raftfleet.record import Record
+from raftfleet.judge.analysis.spans import longest_of, total, within
+from raftfleet.util.record import Record
 
 from .anomalies import Anomalies, Offsets, find_anomalies
 from .latency import Deliveries
@@ -21,7 +21,7 @@ from .stalls import SIDES, measure_stalls
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
-    from raftfleet.analysis.write_paths import WritePath
+    from raftfleet.judge.analysis.write_paths import WritePath
 
     from .history import History
     from .latency import EndToEnd

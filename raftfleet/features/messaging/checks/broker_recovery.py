@@ -9,20 +9,20 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.percentiles import percentile
-from raftfleet.analysis.spans import overlapping, within
-from raftfleet.checks.finding import Check, Examines, Finding, Severity, Topic
-from raftfleet.checks.logs_clean import about_lines
-from raftfleet.checks.missing_evidence import HINT_GAP
 from raftfleet.features.messaging.events import DeliverySampled, ReplicasAwaited
 from raftfleet.journal.values import Interval
+from raftfleet.judge.analysis.percentiles import percentile
+from raftfleet.judge.analysis.spans import overlapping, within
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.logs_clean import about_lines
+from raftfleet.judge.checks.missing_evidence import HINT_GAP
 
 from .findings import HINT_BROKEN_BEFORE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["DELIVERY_SAMPLE", "REPLICAS_IN_SYNC", "p99_of"]
 

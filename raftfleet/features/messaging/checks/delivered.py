@@ -14,20 +14,20 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.checks.data_loss_limit import exceeded_loss_limit
-from raftfleet.checks.finding import Check, Severity, Topic, count_of
 from raftfleet.features.messaging.events import MessageSent, RetentionLimited
 from raftfleet.features.messaging.result import Messaging
+from raftfleet.judge.checks.data_loss_limit import exceeded_loss_limit
+from raftfleet.judge.checks.finding import Check, Severity, Topic, count_of
 
 from .findings import DELIVERED_MESSAGES, messaging_finding
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.checks.finding import Finding
     from raftfleet.features.messaging.analysis.losses import Missing
     from raftfleet.features.messaging.analysis.workloads import MessagingResult
+    from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.checks.finding import Finding
 
 __all__ = ["MESSAGES_DELIVERED"]
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.checks.finding import Examines, Finding
 from raftfleet.features.messaging.result import Messaging
+from raftfleet.judge.checks.finding import Examines, Finding
 
 if TYPE_CHECKING:
-    from raftfleet.checks.finding import Severity
     from raftfleet.features.messaging.analysis.workloads import MessagingResult
+    from raftfleet.judge.checks.finding import Severity
 
 __all__ = ["DELIVERED_MESSAGES", "HINT_BROKEN_BEFORE", "INTEGRITY_CHECKS", "messaging_finding"]
 

@@ -9,21 +9,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.limits import meets
-from raftfleet.checks.finding import Check, Finding, Severity, Topic
-from raftfleet.checks.missing_evidence import HINT_GAP
 from raftfleet.features.messaging.analysis.workloads import label_of
 from raftfleet.features.messaging.events import MessagingOmitted, MessagingRemoved
 from raftfleet.features.messaging.result import Messaging
+from raftfleet.judge.analysis.limits import meets
+from raftfleet.judge.checks.finding import Check, Finding, Severity, Topic
+from raftfleet.judge.checks.missing_evidence import HINT_GAP
 
 from .findings import DELIVERED_MESSAGES, HINT_BROKEN_BEFORE, messaging_finding
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.analysis.drill import DrillFacts
     from raftfleet.features.messaging.analysis.stalls import Stall
     from raftfleet.features.messaging.analysis.workloads import MessagingResult
+    from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["MESSAGE_FLOW", "stall_subject"]
 

@@ -8,18 +8,18 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.checks.finding import Check, Severity, Topic, count_of
 from raftfleet.features.messaging.result import Messaging
+from raftfleet.judge.checks.finding import Check, Severity, Topic, count_of
 
 from .findings import DELIVERED_MESSAGES, messaging_finding
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.checks.finding import Finding
     from raftfleet.features.messaging.analysis.anomalies import Anomaly
     from raftfleet.features.messaging.analysis.workloads import MessagingResult
+    from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.checks.finding import Finding
 
 __all__ = ["MESSAGE_OFFSETS", "MESSAGE_ORDER", "NO_DUPLICATE_MESSAGES", "NO_PHANTOM_MESSAGES"]
 

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.spans import longest_of
-from raftfleet.checks import Verdict
 from raftfleet.features.messaging.checks.broker_recovery import DELIVERY_SAMPLE
 from raftfleet.features.messaging.checks.findings import INTEGRITY_CHECKS
 from raftfleet.features.messaging.result import Messaging
-from raftfleet.report.feature_report import FeatureReport
-from raftfleet.report.json_values import Seconds, json_interval, json_number
-from raftfleet.report.junit_cases import NOT_PASSED, Case
-from raftfleet.report.rows import ResultRow, with_limit
-from raftfleet.report.text import duration_range
+from raftfleet.judge.analysis.spans import longest_of
+from raftfleet.judge.checks import Verdict
+from raftfleet.judge.report.feature_report import FeatureReport
+from raftfleet.judge.report.json_values import Seconds, json_interval, json_number
+from raftfleet.judge.report.junit_cases import NOT_PASSED, Case
+from raftfleet.judge.report.rows import ResultRow, with_limit
+from raftfleet.judge.report.text import duration_range
 
 from . import text
 from .lanes import messaging_lanes
@@ -22,11 +22,11 @@ from .summary_json import MessagingKeys, messaging_json
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from raftfleet.checks import DrillJudgement, Judgement
     from raftfleet.journal import Journal
-    from raftfleet.report.marks import Lane
-    from raftfleet.report.rows import Rows
-    from raftfleet.report.verdict_summary import DrillSummary
+    from raftfleet.judge.checks import DrillJudgement, Judgement
+    from raftfleet.judge.report.marks import Lane
+    from raftfleet.judge.report.rows import Rows
+    from raftfleet.judge.report.verdict_summary import DrillSummary
 
 __all__ = ["MessagingReport", "Seconds", "json_interval", "json_number"]
 
@@ -100,7 +100,7 @@ class MessagingReport(FeatureReport):
 
     def section(self, judgement: Judgement, moment: Callable[[float, float], str]) -> str:
         """Return the section with a table of partitions for each workload."""
-        from raftfleet.report.page.render import render_section  # noqa: PLC0415 - it imports Jinja
+        from raftfleet.judge.report.page.render import render_section  # noqa: PLC0415 - it imports Jinja
 
         del moment
         drills = [(drill.drill, drill.features[Messaging].workloads) for drill in judgement.drills]

@@ -9,18 +9,18 @@ import math
 from collections import defaultdict
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.checks.finding import count_of
 from raftfleet.features.messaging.checks.flow import stall_subject
 from raftfleet.features.messaging.result import Messaging
 from raftfleet.journal.values import Interval
-from raftfleet.report.marks import Lane, Mark, in_rows
-from raftfleet.report.text import duration_range
+from raftfleet.judge.checks.finding import count_of
+from raftfleet.judge.report.marks import Lane, Mark, in_rows
+from raftfleet.judge.report.text import duration_range
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from raftfleet.checks import Judgement
     from raftfleet.features.messaging.analysis.stalls import Stall
+    from raftfleet.judge.checks import Judgement
 
 __all__ = ["messaging_lanes"]
 

@@ -7,14 +7,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.limits import meets
-from raftfleet.analysis.spans import longest_of
-from raftfleet.checks import Verdict
 from raftfleet.features.latency.report.text import milliseconds
 from raftfleet.features.messaging.analysis.stalls import SHORTEST_STALL, SIDES
 from raftfleet.features.messaging.checks.broker_recovery import p99_of
-from raftfleet.report.rows import limit_phrase
-from raftfleet.report.text import aligned, duration_range, one_line
+from raftfleet.judge.analysis.limits import meets
+from raftfleet.judge.analysis.spans import longest_of
+from raftfleet.judge.checks import Verdict
+from raftfleet.judge.report.rows import limit_phrase
+from raftfleet.judge.report.text import aligned, duration_range, one_line
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence

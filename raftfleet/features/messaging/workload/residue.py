@@ -7,8 +7,8 @@ from contextlib import closing
 from itertools import cycle
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.clock import Deadline
 from raftfleet.features.messaging import events as ev
+from raftfleet.util.clock import Deadline
 from raftfleet.workload.connection import ClientError
 from raftfleet.workload.unremoved import unremoved
 

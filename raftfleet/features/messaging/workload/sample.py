@@ -5,9 +5,9 @@ from __future__ import annotations
 from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.clock import Deadline
 from raftfleet.features.messaging import events as ev
 from raftfleet.systems.messaging import Confirmed
+from raftfleet.util.clock import Deadline
 from raftfleet.workload.connection import ClientError
 
 from .residue import remove_partitions

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec import structs
 
-from raftfleet.clock import Deadline
 from raftfleet.features.messaging import events as ev
+from raftfleet.util.clock import Deadline
 from raftfleet.workload.connection import ClientError
 from raftfleet.workload.connection_hints import is_rejection
 
@@ -23,9 +23,9 @@ from .workers import Burst, Consumer, Context, Producer, stop_all
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from raftfleet.clock import Clock
     from raftfleet.features.messaging.settings import Workload
     from raftfleet.journal import Recorder
+    from raftfleet.util.clock import Clock
 
     from .workers import Worker
 

@@ -23,10 +23,10 @@ from .ledger import MessageId
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from raftfleet.clock import Clock, Deadline
     from raftfleet.features.messaging.settings import Workload
     from raftfleet.journal import Recorder
     from raftfleet.systems.messaging import Message
+    from raftfleet.util.clock import Clock, Deadline
 
     from .ledger import Ledger
 

@@ -6,19 +6,19 @@ import math
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.observed_absences import HOST_LOSS
 from raftfleet.journal import events as ev
 from raftfleet.journal.membership import has_explicit_members, listed_members, never_started
 from raftfleet.journal.values import Interval, MemberState
-from raftfleet.record import Record
+from raftfleet.judge.analysis.observed_absences import HOST_LOSS
+from raftfleet.util.record import Record
 
 from .lag import certain_absences, lagging_periods
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.analysis.observed_absences import ObservedAbsence
+    from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.observed_absences import ObservedAbsence
 
     Listing = tuple[Interval, Mapping[str, MemberState]]
 

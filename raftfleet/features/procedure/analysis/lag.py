@@ -5,17 +5,17 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.outages import SHORTEST_SEEN
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import behind, group_disagreements, watermarks
+from raftfleet.judge.analysis.outages import SHORTEST_SEEN
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.analysis.observed_absences import ObservedAbsence
-    from raftfleet.analysis.spans import TimeSpan
     from raftfleet.journal.cluster_state import ClusterState
+    from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.observed_absences import ObservedAbsence
+    from raftfleet.judge.analysis.spans import TimeSpan
 
 __all__ = ["certain_absences", "lagging_periods", "poll_tolerance"]
 

@@ -6,13 +6,13 @@ from bisect import bisect_left, bisect_right
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.observed_absences import UNAVAILABILITY
-from raftfleet.analysis.spans import joined, total
 from raftfleet.journal import events as ev
 from raftfleet.journal.dynamic_groups import is_fragile, needed_to_write, some_of
 from raftfleet.journal.membership import has_explicit_members, never_started
 from raftfleet.journal.values import MemberState
-from raftfleet.record import Record
+from raftfleet.judge.analysis.observed_absences import UNAVAILABILITY
+from raftfleet.judge.analysis.spans import joined, total
+from raftfleet.util.record import Record
 
 from .changes import memberships
 from .lag import certain_absences, lagging_periods, poll_tolerance
@@ -20,9 +20,9 @@ from .lag import certain_absences, lagging_periods, poll_tolerance
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.analysis.spans import TimeSpan
-    from raftfleet.analysis.window import Step
+    from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.spans import TimeSpan
+    from raftfleet.judge.analysis.window import Step
 
 __all__ = ["Margin", "Overlap", "margin_of"]
 

@@ -10,7 +10,7 @@ import zipfile
 from typing import IO, TYPE_CHECKING
 
 from raftfleet.errors import TaskError
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

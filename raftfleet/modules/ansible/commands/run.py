@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any, Final
 from raftfleet.errors import TaskError
 from raftfleet.modules.on_host import word
 from raftfleet.playbook.module import Argument, Result, Status
-from raftfleet.portability import LinuxSignal
-from raftfleet.record import Record
 from raftfleet.transport.protocol import Exited, Signalled
+from raftfleet.util.portability import LinuxSignal
+from raftfleet.util.record import Record
 
 from . import background
 

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from raftfleet.errors import TaskError
 from raftfleet.modules.on_host import word
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .remote_file import stat_path
 

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any, Final
 from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.modules.on_host import failure_reason, word
 from raftfleet.playbook.module import Argument
-from raftfleet.record import Record
 from raftfleet.transport.protocol import Exited
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping

@@ -11,7 +11,7 @@ from raftfleet.errors import TaskError, UsageError
 from raftfleet.inventory.vault import VAULT
 from raftfleet.inventory.vault_format import HEADER_BYTES, is_encrypted
 from raftfleet.modules.on_host import word
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from raftfleet.modules.on_host import OnHost

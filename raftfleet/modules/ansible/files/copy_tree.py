@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 from raftfleet.errors import TaskError
 from raftfleet.modules.on_host import OnHost, word
 from raftfleet.playbook.module import Result, Status
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from . import attributes
 from .attributes import Attributes, apply_attributes

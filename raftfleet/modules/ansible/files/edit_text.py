@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import TaskError
 from raftfleet.playbook.module import Result, Status
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .attributes import Attributes
 from .backup_and_validate import BackupAndValidate

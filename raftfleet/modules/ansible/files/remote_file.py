@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import TaskError
 from raftfleet.modules.on_host import failure_hint, failure_reason, word
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from raftfleet.modules.on_host import OnHost

@@ -20,7 +20,7 @@ from msgspec import field
 
 from raftfleet.errors import TaskError
 from raftfleet.modules.on_host import failure_hint, failure_reason, word
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from . import attributes
 from .edit_text import compiled

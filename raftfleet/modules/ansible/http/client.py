@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from raftfleet.errors import TaskError
 from raftfleet.playbook.module import Argument
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 from .connection import Proxies, tls_of
 from .request import HttpResponse, NoResponseError, Request, bare_url, send_request

@@ -17,9 +17,9 @@ import zlib
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import CertificateError, ForwardingError, TaskError
-from raftfleet.record import Record
 from raftfleet.transport.deadline_socket import DeadlineSocket
 from raftfleet.transport.tls import TlsTunnel
+from raftfleet.util.record import Record
 
 from .connection import authorization, pass_through
 

@@ -8,7 +8,7 @@ from ipaddress import IPv4Address, IPv6Address
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from raftfleet.playbook.templating.values import kind_of
-from raftfleet.record import Record
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Callable

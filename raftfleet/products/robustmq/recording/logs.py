@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
 from raftfleet.products.robustmq.logs import MARKERS, parse_log, redact
-from raftfleet.record import Record
 from raftfleet.systems.log_rules import load_log_rules
 from raftfleet.systems.log_tally import Line, tally
+from raftfleet.util.record import Record
 
 from .source import EPOCH
 

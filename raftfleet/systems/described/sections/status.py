@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal.values import Chooser
-from raftfleet.record import Record
 from raftfleet.systems.described.keys import (
     ANSWER,
     Context,
@@ -25,6 +24,7 @@ from raftfleet.systems.described.queries import (
     preliminary_queries,
     query,
 )
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

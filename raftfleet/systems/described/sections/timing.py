@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from raftfleet.portability import LinuxSignal
 from raftfleet.systems.described.keys import (
     Keys,
     Seconds,
@@ -14,6 +13,7 @@ from raftfleet.systems.described.keys import (
     switch,
     word,
 )
+from raftfleet.util.portability import LinuxSignal
 
 __all__ = ["FailoverSection", "StartSection", "StopSection"]
 

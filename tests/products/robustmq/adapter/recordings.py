@@ -9,11 +9,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from raftfleet.checks import judge
-from raftfleet.clock import FakeClock
 from raftfleet.journal import Recorder
-from raftfleet.report.summary_json import judgement_json
+from raftfleet.judge.checks import judge
+from raftfleet.judge.report.summary_json import judgement_json
 from raftfleet.systems import read_recording
+from raftfleet.util.clock import FakeClock
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from raftfleet import redaction
 from raftfleet.features.messaging.settings import Route, Selection, select_workloads
 from raftfleet.products.robustmq.adapter import RobustMQ
+from raftfleet.util import redaction
 
 if TYPE_CHECKING:
     import pytest

@@ -1,0 +1,240 @@
+"""Discovers a running cluster: its nodes, their configuration and how they are started."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from raftfleet.cluster import access_to, is_externally_managed
+from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
+from raftfleet.systems.protocol import AccessError
+from raftfleet.util.record import Record
+
+from .grouping import divide_into_clusters
+from .node import found_node, query_node
+from .proxies.endpoints import Proposal
+from .search import in_parallel, search, unreachable
+from .split import join_split_clusters, read_seeds
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping, Sequence
+
+    from raftfleet.cluster import RunningNode
+    from raftfleet.cluster.api.connections import NodeAccess
+    from raftfleet.inventory import Host
+    from raftfleet.session.session import Session
+    from raftfleet.systems import System
+    from raftfleet.transport import Transport
+
+    from .node import FoundNode
+    from .search import Search
+
+__all__ = ["FoundCluster", "check_one_cluster", "find_cluster", "find_clusters"]
+
+
+class FoundCluster(Record, frozen=True):
+    """The result of searching a set of hosts for a running cluster.
+
+    ``without`` names the hosts on which no node runs. ``silent`` holds the connection error of each
+    unreachable host, and ``searched`` has the connection to each other host. ``proposal`` holds the
+    client endpoints that proxies on those hosts provide. ``is_split`` is true if the nodes are
+    configured as one cluster, but run as several.
+    """
+
+    system: System
+    nodes: tuple[FoundNode, ...]
+    without: tuple[str, ...]
+    silent: tuple[UnreachableError, ...] = ()
+    searched: Mapping[str, Transport] = {}
+    proposal: Proposal = Proposal()
+    is_split: bool = False
+
+    def accesses(self) -> dict[str, tuple[NodeAccess, Transport]]:
+        """Return (API connection, connection for shell commands) for each node, by node name."""
+        return {
+            member.name: (
+                access_to(member.node, self.system.ports(member.node), member.transport),
+                member.transport,
+            )
+            for member in self.nodes
+        }
+
+
+def find_cluster(
+    session: Session, hosts: Sequence[Host], group: str, *, named: str = ""
+) -> FoundCluster:
+    """Discover the cluster that runs on ``hosts``, without changing anything.
+
+    ``group`` is the inventory group name to use for the cluster. ``named`` is a suffix for the node
+    names, which keeps them unique if two clusters share a host. Templates in the hosts' variables
+    must already be evaluated.
+
+    Raises `TaskError` unless the hosts run exactly one cluster. Raises `UnreachableError` if a host
+    is unreachable and the other hosts do not run all members of the cluster.
+    """
+    found = search(session, hosts)
+    cluster = _nodes_of(found, _only_system(found.systems.values()), group, named)
+    check_one_cluster(cluster)
+    return cluster
+
+
+def find_clusters(
+    session: Session, hosts: Sequence[Host], group: str, *, partial: bool = False
+) -> tuple[list[FoundCluster], list[str]]:
+    """Discover all clusters that run on ``hosts``, including those that serve as a DCS.
+
+    Returns the clusters, and a message for each cluster whose discovery failed. If such failures
+    leave no cluster to drill, the first error is raised instead. If the hosts set `raft_system`,
+    only clusters of that product are returned. With ``partial``, a cluster is returned even if some
+    of its members were not found, or if it is split.
+    """
+    found = search(session, hosts)
+    systems = list({system.name: system for system in found.systems.values()}.values())
+    if any(host.variables.get("raft_system") for host in hosts):
+        systems = [_only_system(systems)]
+    coordinators = {name for system in systems for name in system.choosers}
+    clusters: list[FoundCluster] = []
+    errors: list[tuple[str, RaftfleetError]] = []
+    for system in sorted(systems, key=lambda system: system.name):
+        try:
+            every = _nodes_of(found, system, group)
+        except RaftfleetError as error:
+            errors.append((system.name, error))
+            continue
+        parts = configured = divide_into_clusters(system, every.nodes)
+        if len(parts) > 1:
+            seeds = read_seeds(session, system, group, every.nodes)
+            configured = join_split_clusters(system, parts, seeds)
+        for nodes in configured:
+            cluster = replace(every, nodes=tuple(nodes), is_split=nodes not in parts)
+            try:
+                if not partial:
+                    check_one_cluster(cluster)
+                elif not cluster.is_split:
+                    _check_same_voters(cluster)
+                clusters.append(cluster)
+            except RaftfleetError as error:
+                errors.append((system.name, error))
+    # A DCS is searched for again at the addresses that its users report, which can be other hosts.
+    errors = [(name, error) for name, error in errors if name not in coordinators]
+    if errors and all(cluster.system.name in coordinators for cluster in clusters):
+        raise errors[0][1]
+    return clusters, [f"{name} is left out of the inventory: {error}" for name, error in errors]
+
+
+def _nodes_of(found: Search, system: System, group: str, named: str = "") -> FoundCluster:
+    """Read the configuration of every discovered node that runs the product ``system``.
+
+    The nodes are returned as one `FoundCluster`, even if they belong to several clusters.
+    """
+    selected = [
+        (host, f"{name}{named}", process)
+        for host in found.running
+        for name, process in _named(host, found.processes_of(system, host))
+    ]
+    results = in_parallel(
+        selected, lambda item: found_node(system, group, *item, found.transports[item[0].name])
+    )
+    nodes = _with_resolved_voters(system, tuple(map(_raise_if_unreachable, results)))
+    without = tuple(host.name for host, nodes_there in found.running.items() if not nodes_there)
+    searched = {host.name: found.transports[host.name] for host in found.running}
+    return FoundCluster(system, nodes, without, found.silent, searched)
+
+
+def _with_resolved_voters(system: System, nodes: Sequence[FoundNode]) -> tuple[FoundNode, ...]:
+    """Query again each node that listed a voter which is not among the discovered nodes.
+
+    Nodes are discovered in parallel, so a node can name a peer's address before raftfleet knows
+    which node has that address.
+    """
+    known = {member.node.identity.id for member in nodes}
+
+    def resolved(member: FoundNode) -> FoundNode:
+        if member.voters - known:
+            with suppress(AccessError, RaftfleetError):
+                return query_node(system, member)
+        return member
+
+    return tuple(map(resolved, nodes))
+
+
+def _named(host: Host, processes: Sequence[RunningNode]) -> list[tuple[str, RunningNode]]:
+    """Choose an inventory name for each node process on a host.
+
+    If the host runs one node, the node gets the host's name. If it runs several, each is named
+    HOST-NODE. If the inventory already specifies how to start a node on this host, the host is
+    assumed to run only one.
+    """
+    if deployed := [process for process in processes if process.is_deployed_as(host)]:
+        return [(host.name, deployed[0])]
+    if len(processes) == 1 or (processes and is_externally_managed(host.variables)):
+        return [(host.name, processes[0])]
+    return [(f"{host.name}-{process.name}", process) for process in processes]
+
+
+def _raise_if_unreachable(result: FoundNode | UnreachableError) -> FoundNode:
+    if isinstance(result, UnreachableError):
+        raise result
+    return result
+
+
+def _only_system(running: Collection[System]) -> System:
+    """Return the adapter of the one product to test, given all products found on the hosts.
+
+    A product that only elects another product's leader, such as Redis Sentinel, is ignored. Raises
+    `TaskError` if more than one product is left to choose from.
+    """
+    systems = {system.name: system for system in running}
+    beside = {name for system in systems.values() for name in system.choosers}
+    systems = {name: system for name, system in systems.items() if name not in beside} or systems
+    if len(systems) > 1:
+        first, *_ = names = sorted(systems)
+        raise TaskError(
+            f"several systems run on these hosts: {' and '.join(names)}",
+            hint=f"choose the product to test, for example with -e raft_system={first}",
+        )
+    return next(iter(systems.values()))
+
+
+def _check_same_voters(cluster: FoundCluster) -> None:
+    nodes = cluster.nodes
+    clusters: dict[frozenset[str], list[str]] = {}
+    for member in nodes:
+        if member.voters:
+            clusters.setdefault(member.voters, []).append(member.name)
+    if len(clusters) > 1 or len({member.node.identity.id for member in nodes}) < len(nodes):
+        views = "; ".join(
+            f"{', '.join(names)} report the voters {', '.join(sorted(voters))}"
+            for voters, names in clusters.items()
+        )
+        raise TaskError(
+            f"these nodes are not one cluster: {views}",
+            hint="pass only the hosts of one cluster, or select its systemd unit with -e raft_service=NAME",
+        )
+
+
+def check_one_cluster(cluster: FoundCluster) -> None:
+    """Raise an error unless all nodes report the same voters and every voter was discovered."""
+    if cluster.is_split:
+        raise TaskError(
+            f"{', '.join(member.name for member in cluster.nodes)} are configured as one cluster, but run as several",
+            hint="run `raftfleet audit` with the same hosts for the fix. If they are meant to be separate, pass only the hosts of one cluster",
+        )
+    _check_same_voters(cluster)
+    known = {member.node.identity.id for member in cluster.nodes}
+    voters = frozenset().union(*(member.voters for member in cluster.nodes))
+    missing = sorted(voters - known)
+    if cluster.silent and (missing or not voters):
+        raise unreachable(cluster.silent)
+    if missing:
+        hint = "pass their hosts too, because a drill needs access to every member"
+        if not voters & known:
+            hint = f"`raft_node_id` in the inventory ({', '.join(sorted(known))}) must match the member names"
+        elif cluster.without:
+            hint = f"no node runs on {', '.join(cluster.without)}: start the missing node, and run `raftfleet init` again"
+        raise TaskError(
+            f"the cluster has members that run on none of these hosts: {', '.join(missing)}",
+            hint=hint,
+        )

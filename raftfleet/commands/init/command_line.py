@@ -1,0 +1,150 @@
+"""Applies the hosts, variables and login of the command line to a discovery."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import os
+from contextlib import contextmanager
+from pathlib import Path
+from tempfile import NamedTemporaryFile
+from typing import TYPE_CHECKING, Any
+
+from msgspec.structs import replace
+
+from raftfleet.commands.ping import hosts_of
+from raftfleet.errors import UsageError
+from raftfleet.inventory.vault import is_from_vault
+from raftfleet.project.clusters import DEFAULT_GROUP, cluster_named
+from raftfleet.transport import add_defaults, destination
+from raftfleet.util.redaction import is_secret_name
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from raftfleet.inventory import Host, Inventory
+    from raftfleet.project.options import RunOptions
+    from raftfleet.session.session import Session
+
+    from .cluster import FoundCluster
+    from .environment import NamedCluster
+    from .node import FoundNode
+
+__all__ = [
+    "free_group",
+    "hosts_to_search",
+    "inventories_for",
+    "select_clusters",
+    "temporary_inventory",
+    "with_command_line",
+    "with_login",
+]
+
+
+@contextmanager
+def inventories_for(
+    options: RunOptions, names: Sequence[str], output: Path
+) -> Iterator[Sequence[Path]]:
+    """Yield the inventory paths given with `-i`, or else the path of a temporary inventory.
+
+    The temporary inventory lists ``names``, which are SSH destinations such as user@host.
+    """
+    if options.inventories:
+        yield options.inventories
+        return
+    hosts = {}
+    for name in names:
+        user, address, port = destination(name, "")
+        login = {"ansible_user": user, "ansible_port": port and int(port)}
+        hosts[address] = {key: value for key, value in login.items() if value}
+    with temporary_inventory(json.dumps({"all": {"hosts": hosts}}), ".json", output) as path:
+        yield [path]
+
+
+@contextmanager
+def temporary_inventory(text: str, suffix: str, output: Path) -> Iterator[Path]:
+    """Yield a temporary inventory file next to ``output``, so that the same `group_vars` apply."""
+    folder = output.parent if os.access(output.parent, os.W_OK) else None
+    with NamedTemporaryFile(
+        "w", encoding="utf-8", prefix=".raftfleet-init-", suffix=suffix, dir=folder
+    ) as file:
+        file.write(text)
+        file.flush()
+        yield Path(file.name)
+
+
+def hosts_to_search(session: Session, patterns: Sequence[str], cluster: str | None) -> list[Host]:
+    """Return the inventory hosts on which to look for nodes, with their variables' templates rendered.
+
+    If the inventory already defines several clusters, ``cluster`` or ``patterns`` has to select
+    one.
+    """
+    fleet = session.fleet
+    if cluster and fleet.clusters:
+        fleet = fleet.of_group(cluster_named(fleet.clusters, cluster).group)
+        selected: Sequence[Host] = list(fleet.hosts.values())
+    elif len(fleet.clusters) > 1 and not (patterns or fleet.hosts):
+        raise fleet.no_cluster()
+    else:
+        selected = hosts_of(session, ",".join(patterns) or "all")
+    return [dataclasses.replace(host, variables=fleet.variables(host)) for host in selected]
+
+
+def free_group(inventory: Inventory, options: RunOptions) -> str:
+    """Return an inventory group name for the cluster that is not taken, such as raft or raft2."""
+    wanted = str(options.extra_vars.get("raft_group") or DEFAULT_GROUP)
+    names = (wanted, *(f"{wanted}{number}" for number in range(2, 100)))
+    return next(name for name in names if name not in inventory.groups)
+
+
+def select_clusters(clusters: Sequence[NamedCluster], name: str | None) -> Sequence[NamedCluster]:
+    """Return the cluster that `--cluster` names together with its DCS, or else all clusters."""
+    chosen = [entry for entry in clusters if name in {None, entry.name, *entry.used_by}]
+    if not chosen:
+        raise UsageError(
+            f"no cluster named {name!r} was found on the hosts",
+            hint=f"pass one of the clusters that were found to `--cluster`: {', '.join(entry.name for entry in clusters)}",
+        )
+    return chosen
+
+
+def with_login(
+    entry: NamedCluster, options: RunOptions, given: Mapping[str, Any], session: Session
+) -> NamedCluster:
+    """Add the SSH settings and the `-e` variables from the command line to a cluster's nodes."""
+    return replace(
+        entry,
+        cluster=with_command_line(options.extra_vars, given, entry.cluster, session.inventory),
+    )
+
+
+def with_command_line(
+    extra: Mapping[str, Any],
+    given: Mapping[str, Any],
+    cluster: FoundCluster,
+    inventory: Inventory,
+) -> FoundCluster:
+    """Return the cluster with command-line variables added to each node's inventory entry.
+
+    ``extra`` holds the `-e` variables. Secrets among them are not added. ``given`` holds SSH
+    settings, which never override a setting that the host already has.
+    """
+    public = {
+        name: _absolute_if_file(name, value)
+        for name, value in extra.items()
+        if name != "raft_group" and not is_secret_name(name) and not is_from_vault(value)
+    }
+
+    def added(member: FoundNode) -> FoundNode:
+        host = inventory.hosts.get(member.host.name)
+        known = host.variables if host else member.added
+        more = {key: value for key, value in add_defaults(known, given).items() if key not in known}
+        return replace(member, added={**more, **member.added, **public})
+
+    return replace(cluster, nodes=tuple(map(added, cluster.nodes)))
+
+
+def _absolute_if_file(name: str, value: Any) -> Any:
+    """Make the path in a `*_file` variable absolute, so that it works from any directory."""
+    is_path = name.endswith("_file") and isinstance(value, str) and Path(value).is_file()
+    return str(Path(value).absolute()) if is_path else value

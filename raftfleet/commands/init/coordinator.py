@@ -1,0 +1,218 @@
+"""Discovers a cluster's coordinator: the external service that elects its leader.
+
+Examples are Patroni's DCS (its distributed configuration store) and Redis Sentinels.
+"""
+
+from __future__ import annotations
+
+import shlex
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from raftfleet.cluster.api.routes import is_loopback
+from raftfleet.cluster.inspection.node_network import is_ip_address
+from raftfleet.errors import RaftfleetError
+from raftfleet.inventory import Host
+from raftfleet.journal.values import Chooser
+from raftfleet.systems import system_names
+from raftfleet.systems.protocol import AccessError
+from raftfleet.transport import CONNECTION_VARIABLES
+from raftfleet.transport.protocol import Command
+from raftfleet.util.record import Record
+
+from .cluster import find_cluster
+from .node import port_overrides, query_node, with_variables
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from raftfleet.session.session import Session
+
+    from .cluster import FoundCluster
+    from .node import FoundNode
+
+__all__ = [
+    "STORE",
+    "FoundCoordinator",
+    "chosen_on",
+    "find_coordinator",
+    "variable_prefix",
+    "with_sentinel_variables",
+]
+
+STORE: Final = "store"
+"""The default name of the coordinator's inventory group."""
+_TIMEOUT: Final = 5.0
+
+
+class FoundCoordinator(Record, frozen=True):
+    """The result of searching for the service that elects the leader, such as Redis Sentinel.
+
+    ``cluster`` holds the nodes of that service. If they could not be discovered, ``advice`` is a
+    one-line explanation for the user.
+    """
+
+    cluster: FoundCluster | None = None
+    advice: str = ""
+
+
+def find_coordinator(session: Session, cluster: FoundCluster) -> FoundCoordinator:
+    """Discover the external service that elects a cluster's leader, such as Redis Sentinel.
+
+    The result is empty if the nodes elect their own leader, or if the inventory already lists that
+    service in a group named `store`.
+    """
+    group = cluster.nodes[0].host.variables.get("store_group", STORE)
+    if not cluster.system.choosers or group in session.inventory.groups:
+        return FoundCoordinator()
+    chosen_by = cluster.system.votes(cluster.nodes[0].node).chosen_by
+    what = "DCS" if chosen_by is Chooser.STORE else "coordinator"
+    system, addresses = chosen_on(cluster)
+    if not addresses:
+        return FoundCoordinator(
+            advice=f"no node reported the address of its {what}. To inject faults into it too, "
+            f"add its hosts as the inventory group `{STORE}` and set their raft_system"
+        )
+    where = f"{system} on {', '.join(addresses)}"
+    if system not in system_names(session.fleet.system_folders):
+        return FoundCoordinator(
+            advice=f"the leader is chosen by {where}: drills can partition nodes from it, but cannot stop it"
+        )
+    places = dict.fromkeys(place for address in addresses for place in _places(cluster, address))
+    hosts = [_host(session, cluster, place, system) for place in places]
+    taken = {member.host.name for member in cluster.nodes}
+    suffix = f"-{system}" if taken & {host.name for host in hosts} else ""
+    try:
+        coordinator = find_cluster(session, hosts, STORE, named=suffix)
+        return FoundCoordinator(_with_connections(session, coordinator, cluster.nodes[0].host))
+    except RaftfleetError as error:
+        why = error.message.partition("\n")[0]
+        return FoundCoordinator(
+            advice=f"add {where} as the inventory group `{STORE}` with raft_system: {system} to inject faults into it too. Its discovery failed: {why}"
+        )
+
+
+def chosen_on(cluster: FoundCluster) -> tuple[str, tuple[str, ...]]:
+    """Ask the nodes which external service elects their leader, and return its name and addresses.
+
+    Returns ``("", ())`` if no node reports such a service.
+    """
+    for access, _ in cluster.accesses().values():
+        reported: Mapping[str, Sequence[str]] = {}
+        with suppress(AccessError, RaftfleetError):
+            reported = cluster.system.chosen_on(access, timeout=_TIMEOUT)
+        for system, addresses in reported.items():
+            return system, tuple(sorted(addresses))
+    return "", ()
+
+
+def _places(cluster: FoundCluster, address: str) -> list[str]:
+    """Translate the address at which nodes reach their DCS or Sentinel into hosts to search for it.
+
+    A loopback address gives the hosts of all nodes. An address that belongs to one node's host
+    gives that host's inventory name. Any other address is returned unchanged. Names are resolved on
+    a node's host, because the controller might not be able to resolve them.
+    """
+    if is_loopback(address):
+        return [member.host.name for member in cluster.nodes]
+    resolved = {address}
+    if not is_ip_address(address):
+        command = Command(f"getent ahosts -- {shlex.quote(address)}")
+        with suppress(RaftfleetError):
+            resolved.update(cluster.nodes[0].transport.run(command, timeout=_TIMEOUT).out.split())
+    names = {
+        member.host.name
+        for member in cluster.nodes
+        if resolved.intersection(str(member.node.variables.get("raft_addresses", "")).split())
+    }
+    return [*names] if len(names) == 1 else [address]
+
+
+def _host(session: Session, cluster: FoundCluster, address: str, system: str) -> Host:
+    """Return the inventory host with this address, or create a host if there is none.
+
+    A new host gets the SSH settings of the cluster's first node.
+    """
+    for host in session.inventory.hosts.values():
+        known = session.fleet.variables(host)
+        if address in {host.name, known.get("ansible_host")}:
+            break
+    else:
+        host = Host(address)
+        known = {**session.fleet.variables(cluster.nodes[0].host), "ansible_host": address}
+    # The remaining variables describe a different node on the same host.
+    kept = ("ansible_", variable_prefix(system))
+    reached = {key: value for key, value in known.items() if key.startswith(kept)}
+    reached.setdefault("ansible_host", host.name)  # the coordinator's node gets another name
+    return Host(host.name, {**reached, "raft_system": system}, own_variables=host.own_variables)
+
+
+def _with_connections(session: Session, store: FoundCluster, like: Host) -> FoundCluster:
+    """Add connection variables to the nodes of ``store``, a discovered DCS or set of Sentinels.
+
+    Every node gets `raft_system`. A host that is not in the inventory yet also gets the SSH
+    settings of the host ``like``.
+    """
+    configured = session.inventory.hosts[like.name].variables
+    how = {
+        name: like.variables[name]
+        for name in CONNECTION_VARIABLES
+        if name in configured and name != "ansible_host"
+    }
+
+    def complete(member: FoundNode) -> FoundNode:
+        new = {} if member.host.name in session.inventory.hosts else how
+        return replace(member, added={"raft_system": store.system.name, **new, **member.added})
+
+    return replace(store, nodes=tuple(map(complete, store.nodes)))
+
+
+def variable_prefix(system: str) -> str:
+    """Return the prefix of a product's inventory variables, such as `redis_sentinel_`."""
+    return f"{system.replace('-', '_')}_"
+
+
+def with_sentinel_variables(cluster: FoundCluster, store: FoundCluster | None) -> FoundCluster:
+    """Return a Redis cluster with the inventory variables that are needed to query its Sentinels.
+
+    ``store`` holds the Sentinels, or is None if their processes were not discovered. Their
+    addresses are added only if some node has no Sentinel on its own host. A cluster of a product
+    without Sentinels is returned unchanged.
+    """
+    system = cluster.system
+    if not system.watchers_in:
+        return cluster
+    prefix = tuple(map(variable_prefix, [store.system.name] if store else system.choosers))
+
+    def queried(member: FoundNode) -> FoundNode:
+        with suppress(AccessError, RaftfleetError):  # the Sentinels report the failover timing
+            return query_node(system, member)
+        return member
+
+    def named(member: FoundNode) -> FoundNode:
+        # The name under which the Sentinels monitor this node is part of all later queries.
+        names = {name: value for name, value in member.setup.items() if name.startswith(prefix)}
+        return queried(with_variables(member, names)) if names else member
+
+    if store is None:
+        return replace(cluster, nodes=tuple(map(named, cluster.nodes)))
+    watchers = {member.node.identity.address: member for member in store.nodes}
+    colocated = all(member.node.identity.address in watchers for member in cluster.nodes)
+
+    def connected(member: FoundNode) -> FoundNode:
+        watcher = watchers.get(member.node.identity.address, store.nodes[0]).node.variables
+        settings = {name: value for name, value in watcher.items() if name.startswith(prefix)}
+        known = port_overrides(system, member.node, settings)
+        schemes = [
+            variables.get("api_scheme", {}) for variables in (member.node.variables, watcher)
+        ]
+        if schemes[1] and isinstance(schemes[0], dict) and isinstance(schemes[1], dict):
+            known["api_scheme"] = {**schemes[0], **schemes[1]}
+        if not colocated:
+            known[system.watchers_in] = [*watchers]
+        new = {name: value for name, value in known.items() if name not in member.host.variables}
+        return named(queried(with_variables(member, new)))
+
+    return replace(cluster, nodes=tuple(map(connected, cluster.nodes)))

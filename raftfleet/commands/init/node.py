@@ -1,0 +1,248 @@
+"""Reads the configuration of one running node from its host and from its API."""
+
+from __future__ import annotations
+
+import dataclasses
+from contextlib import suppress
+from itertools import chain
+from typing import TYPE_CHECKING, Any, Final
+
+from msgspec.structs import replace
+
+from raftfleet.cluster import (
+    EXTERNAL_SUPERVISORS,
+    UNREAD_CONFIG,
+    ExternalCommands,
+    access_to,
+    find_setup,
+    is_externally_managed,
+    make_nodes,
+    supervisor_of,
+    unsupervised_commands,
+    uses_tls,
+)
+from raftfleet.cluster.hosts.host_shell import HostShell
+from raftfleet.cluster.inspection.node_network import read_network
+from raftfleet.errors import RaftfleetError, TaskError, UsageError
+from raftfleet.journal.values import Role
+from raftfleet.systems.protocol import AccessError
+from raftfleet.transport.sudo import ROOT_IF_PERMITTED
+from raftfleet.util.record import Record
+from raftfleet.util.redaction import secrets_in
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from raftfleet.cluster import RunningNode
+    from raftfleet.inventory import Host
+    from raftfleet.systems import Node, System
+    from raftfleet.transport import Transport
+
+__all__ = ["FoundNode", "found_node", "port_overrides", "query_node", "with_variables"]
+
+_STATUS_TIMEOUT: Final = 5.0
+_NOT_WRITTEN: Final = ("api_ca", "raft_addresses", UNREAD_CONFIG)
+
+
+class FoundNode(Record, frozen=True):
+    """A cluster node that `raftfleet init` discovered on ``host``.
+
+    Attributes:
+        added: The variables to write to the new inventory.
+        setup: The node's settings as read from the host. The inventory does not need to set them.
+        runs: A description of how the node is started, such as the name of its systemd unit.
+        voters: The ids of the voters that the node reports. Empty if it did not respond.
+        version: The product version, or empty if the node does not report it.
+        unsure: Whether default settings are assumed because the node could not be queried.
+        leads: The Raft groups of which the node is leader.
+        history: The ID of the node's replication history, if the product has one.
+        cluster_id: The ID of the node's cluster, if the product reports one.
+    """
+
+    name: str
+    host: Host
+    added: Mapping[str, Any]
+    setup: Mapping[str, Any]
+    node: Node
+    transport: Transport
+    runs: str
+    voters: frozenset[str] = frozenset()
+    version: str = ""
+    unsure: bool = False
+    leads: tuple[str, ...] = ()
+    history: str = ""
+    cluster_id: str = ""
+
+
+def found_node(
+    system: System, group: str, host: Host, name: str, running: RunningNode, transport: Transport
+) -> FoundNode:
+    """Read a node's configuration from its host, and query the node for the cluster's membership."""
+    configured = is_externally_managed(host.variables)
+    if running.is_deployed_as(host):
+        running = replace(running, variables={})  # the inventory already describes the node
+    elif not (configured or running.variables):
+        running = replace(running, variables=_commands_for(name, running, transport))
+    discovered = {
+        key: value
+        for key, value in running.variables.items()
+        if not (configured and key in EXTERNAL_SUPERVISORS)
+    }
+    added: dict[str, Any] = {"raft_system": system.name, **discovered}
+    renamed = {} if name == host.name else {"ansible_host": host.name}
+    variables = {**renamed, **added, **host.variables}
+    setup = find_setup(system, group, name, variables, transport)
+    if ExternalCommands.variable in discovered:
+        # Without a unit or container, the settings cannot be read while the node is stopped.
+        added |= {
+            key: value
+            for key, value in setup.items()
+            if key not in _NOT_WRITTEN
+            and key not in variables
+            and not any(secrets_in({key: value}, secret=False))
+        }
+        variables = {**added, **variables}
+    (node,) = make_nodes(system, {name: setup})
+    member = FoundNode(
+        name,
+        host,
+        {key: value for key, value in added.items() if key not in host.variables},
+        {key: value for key, value in setup.items() if key not in variables},
+        node,
+        transport,
+        str(supervisor_of(system, node, group)),
+    )
+    api = next((port for port in system.ports(node) if not port.beside), None)
+    for route in chain([{}], _other_routes(system, group, member)):
+        routed = with_variables(member, route)
+        with suppress(AccessError, RaftfleetError):
+            return query_node(system, routed)
+        if api and "api_scheme" not in setup and uses_tls(system, routed.node, api, transport):
+            routed = with_variables(routed, {"api_scheme": {api.name: "https"}})
+            with suppress(AccessError, RaftfleetError):
+                return query_node(system, routed)
+            return _with_settings(system, routed)  # the test of the inventory explains the error
+    return _with_settings(system, member)
+
+
+def with_variables(member: FoundNode, variables: Mapping[str, Any]) -> FoundNode:
+    """Return a copy of a discovered node that has these variables in its inventory entry."""
+    node = dataclasses.replace(member.node, variables={**member.node.variables, **variables})
+    setup = {name: value for name, value in member.setup.items() if name not in variables}
+    return replace(member, node=node, setup=setup, added={**member.added, **variables})
+
+
+def port_overrides(system: System, node: Node, variables: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the entries of ``variables`` that would change a port number if set on the node."""
+    ports, moved = system.ports(node), {}
+    for name, value in variables.items():
+        with suppress(UsageError):  # the product does not have this variable
+            if (
+                system.ports(dataclasses.replace(node, variables={**node.variables, name: value}))
+                != ports
+            ):
+                moved[name] = value
+    return moved
+
+
+def _other_routes(system: System, group: str, member: FoundNode) -> Iterator[dict[str, Any]]:
+    """Yield the `api_*` variables of other ways to reach a node that does not respond directly.
+
+    The node's name may resolve only in ssh_config, a firewall may block its port, or it may listen
+    only on another address than its SSH address. Its ports can listen on different addresses.
+    """
+    node = member.node
+    advertised = node.variables.get("raft_peer_address")
+    if (
+        advertised
+        and member.setup.get("api_via") == "direct"
+        and "raft_address" not in node.variables
+    ):
+        yield {"raft_address": str(advertised)}  # where a container's ports are published
+    settled = "api_via" in node.variables and member.setup.get("api_via") != "direct"
+    through = {} if settled else {"api_via": "ssh"}
+    if through:
+        yield through
+    if "api_address" in node.variables:
+        return
+    shell = HostShell(node, group, member.transport, supervisor=supervisor_of(system, node, group))
+    first, *others = ports = system.ports(node)
+    try:
+        network = read_network(shell, [port.number for port in ports])
+    except RaftfleetError:
+        return
+    routes = [{**through, "api_address": at} for at in network.bound_to(first.number) if at]
+    yield from routes
+    tunnels = {port.name: at for port in others for at in network.bound_to(port.number) if at}
+    if tunnels and "api_tunnels" not in node.variables:
+        yield from ({**route, "api_tunnels": tunnels} for route in routes or [through])
+
+
+def query_node(system: System, member: FoundNode) -> FoundNode:
+    """Query a node for its voters, version and settings, and return ``member`` with them added."""
+    access = access_to(member.node, system.ports(member.node), member.transport)
+    try:
+        statuses = system.status(access, timeout=_STATUS_TIMEOUT)
+        version = system.version(access, timeout=_STATUS_TIMEOUT)
+        cluster_id = ""
+        with suppress(AccessError):  # needed only if the hosts run several clusters of the product
+            cluster_id = system.cluster_id(access, timeout=_STATUS_TIMEOUT)
+    finally:
+        access.close()
+    # The replicas of a partition or queue are not the members of the cluster.
+    fixed = system.groups if system.dynamic_groups else statuses
+    views = [view for group, view in statuses.items() if group in fixed]
+    return replace(
+        _with_settings(system, member),
+        voters=frozenset(voter for view in views for part in view.voters or () for voter in part),
+        version=version,
+        leads=tuple(group for group, view in statuses.items() if view.role is Role.LEADER),
+        history=next((view.history for view in views if view.history), ""),
+        cluster_id=cluster_id,
+    )
+
+
+def _commands_for(name: str, running: RunningNode, transport: Transport) -> dict[str, Any]:
+    """Derive start and stop commands for a node that no supervisor, such as systemd, manages.
+
+    They are returned as the inventory variable `raft_commands`. Raises `TaskError` if they cannot
+    be derived from the node's process.
+    """
+    place = running.place
+    if running.pid:
+        for become in (None, ROOT_IF_PERMITTED):  # only root can inspect another user's process
+            try:
+                commands = unsupervised_commands(transport, running.pid, become)
+            except TaskError as error:
+                place = f"{running.place}, and {error.message}"
+            else:
+                sudo = {"ansible_become": True} if become else {}
+                return {ExternalCommands.variable: commands, **sudo}
+    raise TaskError(
+        f"{name}: {running.program} runs {place}. `raftfleet init` therefore cannot write the commands that stop and start it",
+        hint=f"specify the commands yourself and try again: -e '{{{ExternalCommands.variable}: {{start: COMMAND, "
+        "stop: COMMAND, pid: COMMAND}}'",
+    )
+
+
+def _with_settings(system: System, member: FoundNode) -> FoundNode:
+    """Query a running node for its settings, and return a copy of ``member`` that includes them.
+
+    Variables that the node already has are not overwritten. If the query fails, the copy has
+    ``unsure`` set. Settings have their own query, which can succeed even if the node refuses status
+    requests.
+    """
+    node = member.node
+    access = access_to(node, system.ports(node), member.transport)
+    try:
+        reported = system.own_settings(access, timeout=_STATUS_TIMEOUT)
+    except (AccessError, RaftfleetError):
+        return replace(member, unsure=True)
+    finally:
+        access.close()
+    missing = {name: value for name, value in reported.items() if name not in node.variables}
+    # Drills need the ports before they can query a node, so these go into the inventory.
+    ports = port_overrides(system, node, missing)
+    node = dataclasses.replace(node, variables={**node.variables, **missing})
+    known = replace(member, node=node, setup={**member.setup, **missing}, unsure=False)
+    return with_variables(known, ports)

@@ -1,0 +1,121 @@
+"""The daemon's own metrics: HTTP requests, host reachability, schedules and reloads."""
+
+from __future__ import annotations
+
+import threading
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from raftfleet.judge.metrics import MetricValues, Sample
+
+from .pages import PAGES
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from raftfleet.util.clock import Clock
+
+    from .suspension import Suspension
+    from .watch import ClusterMonitor
+    from .web_server import WebServer
+
+__all__ = ["SKIPS", "SelfMetrics"]
+
+_CODES = ("200", "400", "401", "404", "500", "503")
+
+RESULTS = ("pass", "fail", "inconclusive", "interrupted", "error")
+SKIPS = ("unsteady", "locked", "unreachable", "late", "overlap", "probe")
+
+
+class SelfMetrics:
+    """The metrics of `raftfleet serve` itself, such as HTTP requests and skipped drills.
+
+    ``due`` is a function that returns the next due time of each schedule. All counters start at 0,
+    so that Prometheus sees the first skipped drill or failed request as an increase. The class is
+    thread-safe.
+    """
+
+    def __init__(self, clock: Clock, due: Callable[[], dict[str, float]]) -> None:
+        self._began = clock.wall()
+        self._due = due
+        self._lock = threading.Lock()
+        self._responses = Counter(
+            {(page, code): 0 for page in (*PAGES, "other") for code in _CODES}
+        )
+        self._runs: Counter[tuple[str, str]] = Counter()
+        self._skips: Counter[tuple[str, str]] = Counter()
+        self._reload_succeeded = True
+        self._last_reload = self._began
+        self.active: str | None = None
+        self.state_readable = True
+        self.http: WebServer | None = None
+        self.watch: ClusterMonitor | None = None
+        self.suspension: Suspension | None = None
+
+    def answered(self, page: str, status: int) -> None:
+        """Count an HTTP request by endpoint and status code."""
+        with self._lock:
+            self._responses[page, str(status)] += 1
+
+    def ran(self, schedule: str, result: str) -> None:
+        """Count a completed run of a schedule by result."""
+        with self._lock:
+            self._runs[schedule, result] += 1
+
+    def skipped(self, schedule: str, reason: str) -> None:
+        """Count a skipped run of a schedule by reason."""
+        with self._lock:
+            self._skips[schedule, reason] += 1
+
+    def reloaded(self, wall: float | None) -> None:
+        """Record the result of a configuration reload in the metrics.
+
+        ``wall`` is the Unix time of a successful reload. Pass None if the reload failed.
+        """
+        with self._lock:
+            self._reload_succeeded = wall is not None
+            self._last_reload = self._last_reload if wall is None else wall
+
+    def metric_values(self) -> MetricValues:
+        """Return the current metrics about the `serve` process, its schedules and the hosts."""
+        with self._lock:
+            return MetricValues.of([*self._counted(), *self._schedules(), *self._watched()])
+
+    def _counted(self) -> Iterator[Sample]:
+        yield Sample("raftfleet_serve_start_timestamp_seconds", (), self._began)
+        yield Sample("raftfleet_serve_state_readable", (), self.state_readable)
+        yield Sample("raftfleet_config_last_reload_successful", (), self._reload_succeeded)
+        at = self._last_reload
+        yield Sample("raftfleet_config_last_reload_success_timestamp_seconds", (), at)
+        for labels, count in self._responses.items():
+            yield Sample("raftfleet_serve_requests", labels, count)
+        if self.http is not None:
+            yield Sample("raftfleet_serve_connections", (), self.http.open)
+            for reason, count in self.http.unanswered.items():
+                yield Sample("raftfleet_serve_connections_refused", (reason,), count)
+
+    def _schedules(self) -> Iterator[Sample]:
+        for name, at in self._due().items():
+            yield Sample("raftfleet_schedule_next_timestamp_seconds", (name,), at)
+            yield Sample("raftfleet_schedule_active", (name,), name == self.active)
+            for result in RESULTS:
+                yield Sample("raftfleet_schedule_runs", (name, result), self._runs[name, result])
+            for reason in SKIPS:
+                yield Sample("raftfleet_schedule_skips", (name, reason), self._skips[name, reason])
+
+    def _watched(self) -> Iterator[Sample]:
+        if self.watch is None:
+            return
+        cluster = self.watch.cluster.display_name
+        if self.suspension is not None:
+            is_suspended = bool(self.suspension.reason)
+            yield Sample("raftfleet_serve_drills_suspended", (cluster,), is_suspended)
+        steady = self.watch.health_problem() is None
+        yield Sample("raftfleet_cluster_steady", (cluster,), steady)
+        yield Sample("raftfleet_observer_age_seconds", (cluster,), self.watch.age)
+        host_errors = dict(self.watch.host_errors)
+        for name in self.watch.names if self.watch.ready else ():
+            yield Sample("raftfleet_host_reachable", (cluster, name), name not in host_errors)
+            if name in host_errors:
+                reason = host_errors[name][0]
+                yield Sample("raftfleet_host_trouble", (cluster, name, reason), 1)

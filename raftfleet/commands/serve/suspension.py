@@ -1,0 +1,118 @@
+"""Decides whether a run has damaged the cluster, and stores the resulting suspension of drills."""
+
+from __future__ import annotations
+
+import logging
+from typing import TYPE_CHECKING
+from urllib.parse import quote
+
+from msgspec.structs import replace
+
+from raftfleet.errors import RaftfleetError
+from raftfleet.journal import write_file
+from raftfleet.judge.checks import Severity
+from raftfleet.judge.checks.accepted import accepted_until
+from raftfleet.util.redaction import redact
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+    from raftfleet.journal import Journal
+    from raftfleet.judge.checks import Judgement
+
+__all__ = ["Suspension", "reason_to_suspend"]
+
+_log = logging.getLogger(__name__)
+
+_DAMAGING = frozenset(
+    {
+        "writes-survive",
+        "stores-equal",
+        "messages-delivered",
+        "split-brain",
+        "one-leader-per-term",
+        "acknowledged-by-majority",
+    }
+)
+"""The checks whose violations are a loss of acknowledged writes or a split brain."""
+
+
+def reason_to_suspend(
+    judgement: Judgement, journal: Journal, health_problem: Callable[[], str | None]
+) -> str:
+    """Return the damage or the tripped health probe that rules out further drills, or "".
+
+    A loss of writes or a split brain that the user has accepted counts only if ``health_problem``
+    returns a problem.
+    """
+    if judgement.exit_code and judgement.features.halted:
+        return judgement.features.halted
+    accepted = ""
+    for drill in judgement.drills:
+        for finding in drill.findings:
+            if not (finding.check in _DAMAGING or finding.loses_writes):
+                continue
+            is_violation = finding.severity is Severity.VIOLATION
+            if is_violation and not accepted_until(replace(drill, findings=(finding,)), journal):
+                return finding.message
+            if is_violation or finding.known_defect:
+                accepted = finding.message
+    problem = accepted and health_problem()
+    return f"{accepted}, and the cluster did not recover: {problem}" if problem else ""
+
+
+class Suspension:
+    """The suspension of a cluster's scheduled drills, stored in a file that survives a restart.
+
+    ``cluster`` returns the name of the monitored cluster, which a reload can change.
+    """
+
+    def __init__(self, directory: Path, cluster: Callable[[], str]) -> None:
+        self._directory, self._cluster = directory, cluster
+        self._unsaved = ""
+
+    @property
+    def _path(self) -> Path:
+        return self._directory / f"{quote(self._cluster(), safe='')}.suspended"
+
+    @property
+    def reason(self) -> str:
+        """Why drills are suspended, or "" if they are not. An unreadable file suspends them too."""
+        try:
+            return self._path.read_text("utf-8", "replace").strip() or f"{self._path} exists"
+        except (FileNotFoundError, NotADirectoryError):
+            return self._unsaved
+        except OSError as error:
+            return f"cannot read {self._path}: {error.strerror}"
+
+    def begin(self, reason: str) -> None:
+        """Suspend drills until `lift` is called."""
+        try:
+            self._directory.mkdir(parents=True, exist_ok=True)
+            write_file(self._path, f"{redact(reason)}\n".encode(), durable=True)
+        except (OSError, RaftfleetError) as error:
+            self._unsaved = reason
+            _log.error(
+                "cannot store the suspension, so a restart would resume drills",
+                extra={"error": str(error)},
+            )
+        self.log()
+
+    def log(self) -> None:
+        """Log the suspension, if there is one."""
+        if reason := self.reason:
+            hint = "repair the cluster, then send SIGHUP (systemctl reload) to resume drills"
+            _log.error("scheduled drills suspended", extra={"why": reason, "hint": hint})
+
+    def lift(self) -> None:
+        """Allow drills again."""
+        reason, self._unsaved = self.reason, ""
+        try:
+            if self.reason:
+                self._path.unlink()
+        except OSError as error:
+            _log.error("cannot lift the suspension", extra={"error": str(error)})
+            return
+        if reason:
+            _log.warning("suspension lifted, scheduled drills resume", extra={"why": reason})

@@ -1,0 +1,397 @@
+"""Computes the result of a validation from its stored record and the journals of its runs."""
+
+from __future__ import annotations
+
+import datetime as dt
+import math
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.domain.claims import Holds
+from raftfleet.domain.drill_names import listed_name
+from raftfleet.errors import ExitCode, JournalError
+from raftfleet.journal import read_journal
+from raftfleet.journal.events import RunEnded, RunError
+from raftfleet.journal.run_folder import REPORT
+from raftfleet.judge.analysis.roles import SERVING
+from raftfleet.judge.analysis.scope import combined_scope
+from raftfleet.judge.checks import Severity, Verdict, judge
+from raftfleet.judge.checks.drill_outcomes import offered_entries
+from raftfleet.judge.checks.recommendations import distinct
+from raftfleet.judge.history.extract import entries_of
+from raftfleet.judge.report.verdict_lines import result_rows
+from raftfleet.judge.report.verdict_summary import summarize_verdict
+from raftfleet.util.reasons import Cause
+from raftfleet.util.suggestions import runnable
+
+from .baseline import changes_since, comparable_drills
+from .outcomes import (
+    AttemptResult,
+    ClusterResult,
+    DrillResult,
+    Objective,
+    Outcome,
+    Problem,
+    Result,
+)
+from .record import blocker
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Sequence
+    from pathlib import Path
+
+    from raftfleet.journal import Journal
+    from raftfleet.journal.values import Interval
+    from raftfleet.judge.checks import DrillJudgement
+
+    from .outcomes import Acceptance, Bounds
+    from .record import Attempt, ClusterPlan, PlannedDrill, Validation
+
+__all__ = ["Attempts", "attempt_result", "drill_result", "is_impossible", "is_pending", "result_of"]
+
+_MAX_ATTEMPTS: Final = 2
+_PERMANENT: Final = frozenset(
+    {Cause.ADAPTER_INCOMPLETE, Cause.AFTER_START_IMPOSSIBLE, Cause.FAULT_SKIPPED, Cause.INHERENT}
+)
+"""The causes with which a second attempt would be aborted too."""
+_IN_TABLE: Final = frozenset({"failover", "expected", "exits", "recovery", "limits"})
+"""The result lines that are not minor, but for which a validation's table has a column."""
+
+
+class Attempts:
+    """Computes and caches the result of each drill run that `raftfleet validate` stored in a directory."""
+
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
+        self._known: dict[tuple[str, str], AttemptResult] = {}
+
+    def __call__(self, attempt: Attempt) -> AttemptResult:
+        """Return the outcome and the measurements of one finished run of a drill."""
+        key = attempt.run, attempt.error
+        if key not in self._known:
+            self._known[key] = self._read(attempt)
+        return self._known[key]
+
+    def _read(self, attempt: Attempt) -> AttemptResult:
+        try:
+            if attempt.run:
+                return attempt_result(read_journal(self._folder / attempt.run), attempt)
+            reason = "the run was interrupted"
+        except JournalError as error:
+            reason = error.message
+        outcome = Outcome.INCONCLUSIVE if attempt.error else Outcome.NOT_RUN
+        return AttemptResult(outcome=outcome, run=attempt.run, reason=attempt.error or reason)
+
+
+def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
+    """Evaluate the journal of one run of a drill. A violation counts even if the run was cut short."""
+    judgement = judge(journal)
+    results = summarize_verdict(judgement, journal)
+    summary = results.whole
+    problems = tuple(
+        Problem(
+            f.check,
+            f.severity,
+            f.message,
+            runnable(f.hint, results.argv),
+            f.explains,
+            f.abort_causes,
+        )
+        for f in summary.look_at
+    )
+    ended = journal.of(RunEnded)
+    code = ended[-1].exit_code if ended else ExitCode.INTERRUPTED
+    reasons = [(p.message, p.hint) for p in problems if p.severity is not Severity.WARNING]
+    errors = [(error.message, error.hint or "") for error in journal.of(RunError)]
+    errors += [(attempt.error, "")] if attempt.error else []
+    if judgement.verdict is Verdict.FAIL:
+        outcome = Outcome.FAILED
+    elif code == ExitCode.INTERRUPTED and not attempt.error:
+        outcome, reasons = Outcome.NOT_RUN, [("the run was interrupted", "")]
+    elif judgement.verdict is Verdict.PASS and code == ExitCode.PASSED:
+        outcome, reasons = Outcome.PASSED, [("", "")]
+    else:
+        outcome = Outcome.INCONCLUSIVE
+        reasons = [*errors, *reasons, (f"the run ended with exit code {int(code)}", "")]
+    drills, rows = judgement.drills, result_rows(results)
+    clients = [client for drill in drills for client in drill.features.clients]
+    scope = summary.features.scope
+    expected = [failover.predicted.hi for failover in summary.failovers if failover.predicted]
+    losses = sum(loss.count for drill in drills for loss in drill.stores.failovers)
+    lost = [
+        max(summary.lost_as_configured + max(summary.lost.values(), default=0), losses),
+        *(client.total_lost for client in clients),
+    ]
+    data_loss = _worst([*map(_data_loss, drills), *(_bounds(c.data_loss) for c in clients)])
+    refused = any(Cause.AUDIT_REFUSAL in error.causes for error in journal.of(RunError))
+    gaps = [drill.missing_evidence for drill in drills]
+    gaps += [finding.message for finding in judgement.findings if finding.severity is Severity.GAP]
+    entries = entries_of(judgement, journal)
+    return AttemptResult(
+        outcome=outcome,
+        run=attempt.run,
+        report=f"{attempt.run}/{REPORT}" if drills else "",
+        reason=reasons[0][0],
+        hint=reasons[0][1],
+        seconds=round(journal.events[-1].t - journal.events[0].t, 3) if journal.events else 0.0,
+        failover=_worst([_bounds(drill.longest.get("failover")) for drill in drills]),
+        handover=summary.only_handovers,
+        untimed_failover=not all(isinstance(c, Holds) for c in summary.unchanged_leaders),
+        expected_failover=max(filter(math.isfinite, expected), default=None),
+        outage=_worst([_bounds(drill.longest.get("worst outage")) for drill in drills]),
+        outage_of=_worst_client(drills),
+        undecided_limits=tuple(limit.key for limit in summary.limits if limit.is_undecided),
+        exit=_worst([_bounds(drill.longest.get("exit")) for drill in drills]),
+        exits={
+            node: bounds
+            for node, took in summary.exit_latencies.items()
+            if (bounds := _bounds(took))
+        },
+        latency=_worst([_bounds(drill.longest.get("latency")) for drill in drills]),
+        time_to_redundancy=_worst([_bounds(d.longest.get("time_to_redundancy")) for d in drills]),
+        time_to_detection=_worst([_bounds(d.longest.get("time_to_detection")) for d in drills]),
+        data_loss=data_loss,
+        data_loss_writes=data_loss and (max(lost), None if data_loss[1] is None else max(lost)),
+        lost_writes=sum(lost),
+        messaging=scope.messaging,
+        endpoints=scope.endpoints,
+        standard_client=scope.standard,
+        problems=problems,
+        assistance=next((row.text for row in rows if row.about == "assisted"), ""),
+        caveats=tuple(
+            (row.about, row.text)
+            for row in rows
+            if not (row.minor or row.about in _IN_TABLE or row.verdict is Verdict.PASS)
+        ),
+        recommendations=judgement.recommendations,
+        samples=tuple(sample for entry in entries for sample in entry.run.samples),
+        state=entries[0].state if entries else {},
+        missing_evidence=next(filter(None, gaps), attempt.error),
+        verified_writes=any(drill.verified_writes for drill in drills),
+        ended=journal.events[-1].wall if journal.events else 0.0,
+        refused=refused and outcome is Outcome.INCONCLUSIVE,
+        roles=tuple(sorted({role for drill in drills for role in drill.roles})),
+    )
+
+
+def _bounds(interval: Interval | None) -> Bounds | None:
+    if interval is None:
+        return None
+    return round(interval.lo, 6), round(interval.hi, 6) if math.isfinite(interval.hi) else None
+
+
+def _severity(bounds: Bounds) -> tuple[float, float]:
+    return math.inf if bounds[1] is None else bounds[1], bounds[0]
+
+
+def _worst(values: Sequence[Bounds | None]) -> Bounds | None:
+    """Return the bounds of the longest duration. Its two bounds can come from different values."""
+    known = [bounds for bounds in values if bounds]
+    return (max(lo for lo, _ in known), max(known, key=_severity)[1]) if known else None
+
+
+def _worst_client(drills: Sequence[DrillJudgement]) -> str:
+    """Return the label of the client with the longest outage, or "" for the direct writes."""
+    direct = (drill for drill in drills if not drill.features.scope.messaging.only_messages)
+    outages = [(drill.longest.get("outage"), "") for drill in direct]
+    outages += [(c.counted, c.label) for drill in drills for c in drill.features.clients]
+    measured = {label: o.hi if math.isfinite(o.hi) else o.lo for o, label in outages if o}
+    return max(measured, key=measured.__getitem__, default="")
+
+
+def _data_loss(drill: DrillJudgement) -> Bounds | None:
+    stores = drill.stores
+    if not stores.looked_for:
+        return None
+    span = round(max((loss.span for loss in stores.failovers), default=0.0), 6)
+    unbounded = any(stores.lost.values()) or stores.not_read
+    return span, None if unbounded else span
+
+
+def is_impossible(attempt: AttemptResult) -> bool:
+    """Return whether a run showed that its drill cannot run until the user changes something."""
+    causes = {cause for problem in attempt.problems for cause in problem.abort_causes}
+    return attempt.refused or (
+        attempt.outcome is Outcome.INCONCLUSIVE and not _PERMANENT.isdisjoint(causes)
+    )
+
+
+def is_pending(drill: PlannedDrill, evaluate: Callable[[Attempt], AttemptResult]) -> bool:
+    """Return whether a drill has to run: for the first time, or again after it was inconclusive."""
+    outcomes = [evaluate(attempt).outcome for attempt in drill.attempts]
+    impossible = any(is_impossible(evaluate(attempt)) for attempt in drill.attempts)
+    decided = Outcome.PASSED in outcomes or Outcome.FAILED in outcomes or impossible
+    return not (
+        drill.inapplicable or decided or outcomes.count(Outcome.INCONCLUSIVE) >= _MAX_ATTEMPTS
+    )
+
+
+def result_of(
+    name: str, validation: Validation, evaluate: Callable[[Attempt], AttemptResult]
+) -> Result:
+    """Compute the overall result of `raftfleet validate` from its plan and the results of its runs.
+
+    ``name`` is the name of its directory, and ``evaluate`` returns the result of one run. The
+    current date is not used, so the result stays the same when it is computed again later.
+    """
+    clusters = tuple(_cluster_result(plan, validation, evaluate) for plan in validation.clusters)
+    baseline = validation.baseline
+    return Result(
+        name=name,
+        level=validation.level,
+        started=validation.started,
+        verdict=Verdict.worst(cluster.verdict for cluster in clusters),
+        clusters=clusters,
+        interrupted=validation.interrupted,
+        needs_opt_in=validation.needs_opt_in,
+        baseline=baseline.name if baseline else "",
+        changes=tuple(changes_since(baseline.clusters, clusters)) if baseline else (),
+        compared=comparable_drills(baseline.clusters, clusters) if baseline else 0,
+    )
+
+
+def _cluster_result(
+    plan: ClusterPlan, validation: Validation, evaluate: Callable[[Attempt], AttemptResult]
+) -> ClusterResult:
+    drills = tuple(drill_result(drill, plan, validation, evaluate) for drill in plan.drills)
+    outcomes = {drill.outcome for drill in drills}
+    problem = blocker(plan, validation.clusters) or _unusable_clients(drills)
+    if plan.audit and plan.audit.errors:
+        problem = problem or f"the audit is incomplete: {plan.audit.errors[0]}"
+    failed = any(drill.outcome is Outcome.FAILED and not drill.accepted for drill in drills)
+    if failed or (plan.audit and plan.audit.fails):
+        verdict = Verdict.FAIL
+    elif problem or outcomes & {Outcome.INCONCLUSIVE, Outcome.NOT_RUN}:
+        verdict = Verdict.INCONCLUSIVE
+    else:
+        verdict = Verdict.PASS
+    observed = [advice for drill in drills if drill.final for advice in drill.final.recommendations]
+    return ClusterResult(
+        name=plan.name,
+        product=plan.product,
+        verdict=verdict,
+        drills=drills,
+        objectives=tuple(
+            _objective(name, limit, drills, plan.roles) for name, limit in plan.limits.items()
+        ),
+        problem=problem,
+        recommendations=distinct([*observed, *plan.recommendations]),
+        audit=plan.audit,
+        roles_not_faulted=_not_faulted(plan.roles, drills),
+    )
+
+
+def _not_faulted(roles: Iterable[str], drills: Iterable[DrillResult]) -> tuple[str, ...]:
+    decided = (drill for drill in drills if drill.outcome in {Outcome.PASSED, Outcome.FAILED})
+    faulted = {role for drill in decided for role in drill.completed[-1].roles}
+    return tuple(role for role in roles if role not in faulted)
+
+
+def _unusable_clients(drills: Sequence[DrillResult]) -> str:
+    """Describe the messaging clients that drills gave up because they could not send, or return ""."""
+    names = combined_scope(drill.final.messaging for drill in drills if drill.final).given_up
+    if not names:
+        return ""
+    return (
+        f"message delivery was not tested with {', '.join(names)} in at least one drill, because "
+        "no message could be sent. Correct the client's settings in `raft_messaging`, or leave it "
+        "out with `--messaging OTHER_CLIENTS` or `--no-messaging`"
+    )
+
+
+def drill_result(
+    drill: PlannedDrill,
+    plan: ClusterPlan,
+    validation: Validation,
+    evaluate: Callable[[Attempt], AttemptResult],
+) -> DrillResult:
+    """Return the outcome of a drill on one cluster, and whether its failure is accepted."""
+    attempts = tuple(map(evaluate, drill.attempts))
+    final = next((a for a in reversed(attempts) if a.outcome is not Outcome.NOT_RUN), None)
+    if final is None:
+        outcome = Outcome.NOT_APPLICABLE if drill.inapplicable else Outcome.NOT_RUN
+        reason = drill.inapplicable or plan.problem or validation.failed_fast
+        return DrillResult(
+            drill=drill.name,
+            outcome=outcome,
+            reason=reason or "the validation was interrupted",
+            attempts=attempts,
+            irrelevant=drill.irrelevant,
+        )
+    entries = [entry for entry in plan.accepted if entry.drill == drill.name]
+    today = dt.datetime.fromtimestamp(validation.started, tz=dt.UTC).date()
+    valid = [entry for entry in entries if entry.expires >= today]
+    uncovered = [
+        problem
+        for problem in final.problems
+        if problem.severity is Severity.VIOLATION and not _covering(valid, {problem.check})
+    ]
+    if final.outcome is Outcome.FAILED and not uncovered and final.missing_evidence:
+        return DrillResult(
+            drill=drill.name,
+            outcome=Outcome.INCONCLUSIVE,
+            reason=final.missing_evidence,
+            hint=next((p.hint for p in final.problems if p.message == final.missing_evidence), ""),
+            attempts=attempts,
+            note=f"the failure of {', '.join(sorted(final.violated))} is accepted, but missing evidence cannot be accepted",
+        )
+    return DrillResult(
+        drill=drill.name,
+        outcome=final.outcome,
+        reason=uncovered[0].message if uncovered else final.reason,
+        hint=uncovered[0].hint if uncovered else final.hint,
+        attempts=attempts,
+        accepted=() if uncovered else _covering(valid, final.violated),
+        note=_acceptance_note(entries, final, {problem.check for problem in uncovered}),
+        offered=offered_entries(
+            listed_name(drill.name), (p.check for p in uncovered), validation.started
+        ),
+    )
+
+
+def _covering(entries: Sequence[Acceptance], checks: set[str]) -> tuple[Acceptance, ...]:
+    """Return the entries of `accepted_failures` that excuse a failure of any of these checks."""
+    return tuple(entry for entry in entries if checks and entry.check in {"", *checks})
+
+
+def _acceptance_note(
+    entries: Sequence[Acceptance], final: AttemptResult, uncovered: set[str]
+) -> str:
+    if entries and final.outcome is Outcome.PASSED:
+        return "the drill passed, so its entry in `accepted_failures` may no longer be needed"
+    if expired := _covering(entries, uncovered):
+        return f"this failure was accepted only until {expired[0].expires}: {expired[0].reason}"
+    return ""
+
+
+def _objective(
+    name: str, limit: float, drills: Sequence[DrillResult], roles: Sequence[str]
+) -> Objective:
+    measured: list[tuple[Bounds, str, bool]] = []
+    for drill in drills:
+        if drill.final and (bounds := getattr(drill.final, name)):
+            any_loss = name == "data_loss" and limit == 0 and drill.final.lost_writes > 0
+            measured.append((bounds, drill.drill, bounds[0] > limit or any_loss))
+    if not measured:
+        return Objective(name=name, limit=limit, status="unknown")
+    # A missed limit is shown with the longest time that is certain, even if another has no end.
+    worst, drill_name, missed = max(
+        measured, key=lambda entry: (entry[2], entry[2] * entry[0][0], _severity(entry[0]))
+    )
+    # A drill without a failover or an outage has met those limits. A kill does not test an exit.
+    testing = [d for d in drills if name != "exit" or (d.final and d.final.exit)]
+    untested = _not_faulted((role for role in roles if role in SERVING), testing)
+    undecided = [d.drill for d in drills if d.final and name in d.final.undecided_limits]
+    if undecided and not missed and _severity(worst)[0] <= limit:
+        worst, drill_name = (0.0, None), undecided[0]
+    is_met = _severity(worst)[0] <= limit and not untested
+    status = "missed" if missed else "met" if is_met else "unknown"
+    has_client = any(d.final and (d.final.endpoints or d.final.messaging.tested) for d in drills)
+    return Objective(
+        name=name,
+        limit=limit,
+        status=status,
+        worst=worst,
+        drill=drill_name,
+        untested=untested,
+        only_on_nodes=name == "outage" and not has_client,
+    )

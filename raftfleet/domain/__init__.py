@@ -1,0 +1,1 @@
+"""The definitions that the acting half and the judging half share."""

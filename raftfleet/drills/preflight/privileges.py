@@ -1,0 +1,191 @@
+"""Checks that the hosts have the privileges and tools that the playbooks will need."""
+
+from __future__ import annotations
+
+from contextlib import nullcontext, suppress
+from itertools import compress
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.errors import UnreachableError
+from raftfleet.transport import Command
+from raftfleet.transport.sudo import ROOT_IF_PERMITTED
+from raftfleet.util.messages import say
+from raftfleet.util.threads import ThreadPool
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from raftfleet.cluster import Control, MissingPrivilege
+    from raftfleet.cluster.inspection.watchdogs import Watchdog
+    from raftfleet.playbook import Playbook
+    from raftfleet.systems import Node
+
+__all__ = [
+    "all_missing_privileges",
+    "by_reason",
+    "find_watchdogs",
+    "privileges_missing_for",
+    "unsupported_faults",
+]
+
+_TIMEOUT: Final = 10.0
+_USES: Final = {
+    "raft_kill": {"kill", "stop"},
+    "raft_crash": {"kill"},
+    "raft_stop": {"stop"},
+    "raft_start": {"start"},
+    "raft_heal": {"start"},
+}
+
+
+def privileges_missing_for(
+    control: Control, playbooks: Sequence[Playbook]
+) -> list[MissingPrivilege]:
+    """Return the privileges that these playbooks need but the login user is missing.
+
+    The check changes nothing on the hosts. Unreachable hosts are skipped, because running the playbook
+    reports them anyway.
+    """
+    if any(map(_wipes_nodes, playbooks)):
+        return _refuse_wipe(control)
+    uses = {"ask", "see", "read"}
+    for playbook in playbooks:
+        needed = set().union(*(_USES.get(name, ()) for name in playbook.modules))
+        heals = {"start"} if needed and any(play.extensions for play in playbook.plays) else set()
+        uses |= needed | heals
+    missing = all_missing_privileges(control, skip_unreachable=True)
+    if names := _nodes_with_root_scripts(control):
+        say(
+            f"note: on {', '.join(names)}, sudo permits all commands, so raftfleet's "
+            "scripts run as root (see docs/concepts/security.md)"
+        )
+    return [privilege for privilege in missing if privilege.use in uses]
+
+
+def _nodes_with_root_scripts(control: Control) -> list[str]:
+    """Return the nodes on whose hosts raftfleet runs whole scripts as root through sudo.
+
+    That happens for externally managed nodes if sudo permits all commands. Otherwise only
+    individual commands use sudo.
+    """
+
+    def runs_as_root(name: str) -> bool:
+        shell = control.cluster.process(name).shell
+        if shell.user == ROOT_IF_PERMITTED:
+            with suppress(UnreachableError):
+                command = Command('[ -n "$SUDO_USER" ]', become=shell.user)
+                return shell.transport.run(command, timeout=_TIMEOUT).ok
+        return False
+
+    names = [
+        name for name in control.cluster.names if control.limit is None or name in control.limit
+    ]
+    with ThreadPool(len(names), "privileges") as pool:
+        return list(compress(names, pool.map(runs_as_root, names)))
+
+
+def all_missing_privileges(
+    control: Control, *, skip_unreachable: bool = False
+) -> list[MissingPrivilege]:
+    """Return every privilege that any drill could need and that the login user is missing."""
+    from raftfleet.cluster import missing_privileges  # noqa: PLC0415 - only for a cluster
+
+    nodes = [node for node in control.nodes if control.limit is None or node.name in control.limit]
+
+    def ask(node: Node) -> tuple[MissingPrivilege, ...]:
+        with suppress(UnreachableError) if skip_unreachable else nullcontext():
+            transport = control.transport(node.name)
+            return missing_privileges(control.system, control.cluster.name, node, transport)
+        return ()
+
+    with ThreadPool(len(nodes), "privileges") as pool:
+        return [privilege for missing in pool.map(ask, nodes) for privilege in missing]
+
+
+def unsupported_faults(
+    control: Callable[[], Control], playbooks: Sequence[Playbook]
+) -> dict[tuple[str, str], str]:
+    """Return the faults in these playbooks that cannot be injected, with the reason for each.
+
+    The result is keyed by (fault kind, node name). For an unreachable host, the fault kind is "".
+    ``control`` is a function that connects to the cluster. It is called only if the playbooks
+    inject a fault.
+    """
+    drills = [book for book in playbooks if any(play.extensions for play in book.plays)]
+    if not drills:
+        return {}
+    from raftfleet.faults import injected_by  # noqa: PLC0415 - only for drills
+
+    kinds = injected_by(frozenset().union(*(drill.modules for drill in drills)))
+    if not kinds:
+        return {}
+    cluster = control()
+
+    def ask(node: Node) -> dict[tuple[str, str], str]:
+        try:
+            return {
+                (kind.kind, node.name): kind.why_unsupported(cluster, node.name) for kind in kinds
+            }
+        except UnreachableError as error:
+            return {
+                ("", node.name): f"cannot check which faults its host supports: {error.message}"
+            }
+
+    limit = cluster.limit
+    nodes = [node for node in cluster.nodes if limit is None or node.name in limit]
+    with ThreadPool(len(nodes), "fault-support") as pool:
+        return {key: why for reasons in pool.map(ask, nodes) for key, why in reasons.items() if why}
+
+
+def find_watchdogs(control: Control) -> dict[str, Watchdog]:
+    """Return the watchdog device (such as /dev/watchdog) of each node, keyed by node name.
+
+    A node is omitted if it has no watchdog or if its host is unreachable.
+    """
+
+    def query(node: Node) -> Watchdog | None:
+        with suppress(UnreachableError):
+            return control.host_faults.watchdog(node.name)
+        return None
+
+    with ThreadPool(len(control.nodes), "watchdog") as pool:
+        return {watchdog.node: watchdog for watchdog in pool.map(query, control.nodes) if watchdog}
+
+
+def by_reason(unsupported: Mapping[tuple[str, str], str]) -> list[str]:
+    """Group unsupported faults by reason, and return lines of the form "n1, n2: reason"."""
+    nodes: dict[str, dict[str, None]] = {}
+    for (_, node), why in unsupported.items():
+        nodes.setdefault(why.removeprefix(f"{node}: "), {})[node] = None
+    return [f"{', '.join(names)}: {why}" for why, names in nodes.items()]
+
+
+def _wipes_nodes(playbook: Playbook) -> bool:
+    """Return whether a playbook stops nodes and wipes their data, as `--clean` does.
+
+    The result is always False for a drill, because whether a drill wipes data depends on its
+    variables and is known only at run time.
+    """
+    drills = any(play.extensions for play in playbook.plays)
+    stops = not playbook.modules.isdisjoint({"raft_stop", "raft_kill"})
+    return not drills and stops and "raft_wipe" in playbook.modules
+
+
+def _refuse_wipe(control: Control) -> list[MissingPrivilege]:
+    """Return an error for each externally managed node, because its data must never be wiped.
+
+    This is checked in advance, because `raft_wipe` would refuse only after the nodes were stopped.
+    """
+    from raftfleet.cluster import MissingPrivilege, external_supervisor  # noqa: PLC0415 - as above
+
+    supervisors = [(node, external_supervisor(control.system, node, "")) for node in control.nodes]
+    return [
+        MissingPrivilege(
+            node.name,
+            "wipe",
+            f"{node.name} is externally managed ({supervisor}), so its data is never emptied",
+            "omit --clean to run the drill with the existing data",
+        )
+        for node, supervisor in supervisors
+        if supervisor is not None
+    ]

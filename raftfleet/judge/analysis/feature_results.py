@@ -1,0 +1,233 @@
+"""The results that features derive from a drill's journal."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Protocol, Self, TypeVar, cast
+
+import msgspec
+
+from raftfleet.util.record import Record
+
+from .scope import Scope
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from raftfleet.domain.claims import Claim
+    from raftfleet.journal.values import Interval
+
+    from .limits import Measurement
+    from .outages import Outage
+    from .write_paths import WritePath
+
+__all__ = [
+    "ClientResult",
+    "FeatureResult",
+    "FeatureResults",
+    "Loss",
+    "Substitute",
+    "WorkloadResult",
+]
+
+
+class FeatureResult(Record, frozen=True):
+    """Everything that one feature measured in a drill. Checks, reports and metrics all read it.
+
+    Every field needs a default, because an instance without arguments stands for a drill that did
+    not use the feature.
+    """
+
+    @classmethod
+    def of(cls, drill: Any) -> Self:
+        """Derive the result from the `DrillFacts` of one drill."""
+        raise NotImplementedError
+
+    @classmethod
+    def combined(cls, results: Sequence[Self]) -> Self:
+        """Return one result for several drills. By default, each field is a tuple to concatenate."""
+        columns = zip(*map(msgspec.structs.astuple, results), strict=True)
+        return cls(*(tuple(item for items in column for item in items) for column in columns))
+
+    def in_brief(self) -> Self:
+        """Return the result without bulky details, for a series that keeps many runs in memory."""
+        return self
+
+    def probable_cause(self, check: str, node: str | None) -> str:
+        """Return the advice that explains a violation of a check in this drill, or ""."""
+        del check, node
+        return ""
+
+    def measurements(self, drill: Any) -> Iterable[Measurement]:
+        """Return the values to which the user's limits apply, given the drill's `DrillFacts`."""
+        del drill
+        return ()
+
+    @property
+    def claims(self) -> Sequence[Claim]:
+        """The feature's claims besides its checks. The verdict lists those that are unknown."""
+        return ()
+
+    @property
+    def longest(self) -> Mapping[str, Interval | None]:
+        """The durations to add to `DrillJudgement.longest`, which the user's limits apply to."""
+        return {}
+
+    @property
+    def faulted_roles(self) -> Sequence[str]:
+        """The roles of the drill's target nodes that only this feature can recognise."""
+        return ()
+
+    @property
+    def halted(self) -> str:
+        """Why the feature ended the run, so that no further drill is allowed to start, or ""."""
+        return ""
+
+
+class Loss(Record, frozen=True):
+    """Acknowledged items other than key-value writes that a drill lost.
+
+    Attributes:
+        noun: What was lost, such as "message".
+        seconds: The length of the period whose items were lost.
+        fault: The fault that caused the loss, such as "kill of n1", or "" if it is unknown.
+        allowed: Whether the settings allow the loss.
+        preventable: Whether a setting of the cluster could prevent it. That is false if the
+            client's own settings allow it.
+    """
+
+    count: int
+    noun: str
+    seconds: float
+    fault: str
+    allowed: bool
+    preventable: bool
+
+
+class Substitute(Record, frozen=True):
+    """The outages of a drill without direct writes, and the sorted times of its acknowledgements."""
+
+    outages: tuple[Outage, ...]
+    acknowledged: Sequence[float]
+
+
+class ClientResult(Protocol):
+    """The measurements of a client beside the direct writes. They count against the user's limits."""
+
+    @property
+    def label(self) -> str:
+        """The client's name in findings and JUnit reports, such as "endpoint app"."""
+
+    @property
+    def outage(self) -> Interval | None:
+        """The longest time in which the client made no progress, or None if it was not measured."""
+
+    @property
+    def counted(self) -> Interval | None:
+        """The longest outage without the time in which the drill's faults left no quorum."""
+
+    @property
+    def recovered(self) -> bool | None:
+        """Whether the client worked again after every fault, or None if that is unknown."""
+
+    @property
+    def total_lost(self) -> int:
+        """The number of acknowledged writes that were lost, even if the settings allow the loss."""
+
+    @property
+    def data_loss(self) -> Interval | None:
+        """The longest period whose acknowledged writes were lost, or None if none were verified."""
+
+
+class WorkloadResult(FeatureResult, frozen=True):
+    """The result of a feature that runs its own clients against the cluster.
+
+    The core derives a drill's outages from these results if the drill has no direct writes, so
+    `of` must not use `DrillFacts.outages`.
+    """
+
+    @property
+    def clients(self) -> Sequence[ClientResult]:
+        """The measurements of each client."""
+        raise NotImplementedError
+
+    @property
+    def scope(self) -> Scope:
+        """How the clients reached the cluster."""
+        raise NotImplementedError
+
+    def paths(self, drill: Any) -> Iterable[WritePath]:
+        """Return the clients' requests as latency samples, from the drill's `DrillFacts`."""
+        raise NotImplementedError
+
+    def substitute(self, drill: Any) -> Substitute | None:
+        """Return the measurements that stand for direct writes, if the drill had none."""
+        del drill
+        return None
+
+    def losses(self) -> Iterable[Loss]:
+        """Return the losses that the verdict and the recommendations name beside lost writes."""
+        return ()
+
+
+R = TypeVar("R", bound=FeatureResult)
+
+
+class FeatureResults(Record, frozen=True):
+    """The results of all features for one or more drills, such as ``results[Watches]``."""
+
+    by_class: Mapping[type[FeatureResult], FeatureResult] = {}
+
+    def __getitem__(self, kind: type[R]) -> R:
+        return cast("R", self.by_class.get(kind) or kind())
+
+    @classmethod
+    def combined(cls, drills: Sequence[FeatureResults]) -> FeatureResults:
+        """Return one result per feature for several drills."""
+        kinds = dict.fromkeys(kind for drill in drills for kind in drill.by_class)
+        return cls({kind: kind.combined([drill[kind] for drill in drills]) for kind in kinds})
+
+    def in_brief(self) -> FeatureResults:
+        """Return the results without bulky details."""
+        return FeatureResults({kind: result.in_brief() for kind, result in self.by_class.items()})
+
+    def probable_cause(self, check: str, node: str | None) -> str:
+        """Return a feature's explanation for a violation of a check, or ""."""
+        causes = (result.probable_cause(check, node) for result in self.by_class.values())
+        return next(filter(None, causes), "")
+
+    @property
+    def workloads(self) -> list[WorkloadResult]:
+        """The results of the features that run their own clients."""
+        return [result for result in self.by_class.values() if isinstance(result, WorkloadResult)]
+
+    @property
+    def clients(self) -> list[ClientResult]:
+        """The measurements of every client beside the direct writes."""
+        return [client for workload in self.workloads for client in workload.clients]
+
+    @property
+    def scope(self) -> Scope:
+        """How those clients reached the cluster."""
+        return Scope.combined(workload.scope for workload in self.workloads)
+
+    @property
+    def claims(self) -> list[Claim]:
+        """The claims that the features add to `DrillJudgement.claims`."""
+        return [claim for result in self.by_class.values() for claim in result.claims]
+
+    @property
+    def longest(self) -> dict[str, Interval | None]:
+        """The durations that the features add to `DrillJudgement.longest`."""
+        return {
+            key: value for each in self.by_class.values() for key, value in each.longest.items()
+        }
+
+    @property
+    def faulted_roles(self) -> list[str]:
+        """The roles that the features add to `DrillJudgement.roles`."""
+        return [role for result in self.by_class.values() for role in result.faulted_roles]
+
+    @property
+    def halted(self) -> str:
+        """Why a feature ended the run, or ""."""
+        return next(filter(None, (result.halted for result in self.by_class.values())), "")

@@ -1,0 +1,113 @@
+"""The state in which a run left its cluster: the faults that remain, and the nodes' health."""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.domain.claims import Evidence, decide
+from raftfleet.journal import events as ev
+from raftfleet.journal.agreement import disagreement
+from raftfleet.journal.cleanup_events import DisagreementRemained
+from raftfleet.journal.cluster_state import ClusterState, ProcessState
+from raftfleet.journal.fold import fold
+from raftfleet.util.reasons import Cause
+from raftfleet.util.record import Record
+
+if TYPE_CHECKING:
+    from raftfleet.domain.claims import Claim
+    from raftfleet.journal import Journal
+
+__all__ = ["FinalState", "final_state"]
+
+_CHANGES: Final = (ev.FaultIntent, ev.NodeStopIntent, ev.MemberChangeIntent, ev.FaultAcrossClusters)
+
+
+class FinalState(Record, frozen=True):
+    """The last observation of a run's cluster.
+
+    Attributes:
+        cluster: The cluster's name, or "" if the journal has none.
+        health: The claim that all nodes are up, agree with each other and report no alarm.
+        leader: The leader of all fixed Raft groups, or "" if there is no such node.
+        has_injected: Whether the run began to inject any fault.
+        faults: The faults whose undo was not confirmed.
+        stopped: The nodes that the run stopped, and that were not seen running again.
+        removed: The members that the run removed and did not add again.
+        leaves_down: Whether the last drill leaves its nodes stopped on purpose.
+        is_uncertain: Whether further faults can be active, because an undo failed or the journal
+            is incomplete.
+        all_down: Whether every node is known to be down.
+    """
+
+    cluster: str
+    health: Claim
+    leader: str
+    has_injected: bool
+    faults: tuple[ev.FaultIntent, ...]
+    stopped: tuple[str, ...]
+    removed: tuple[str, ...]
+    leaves_down: bool
+    is_uncertain: bool
+    all_down: bool
+
+    @property
+    def is_left_down(self) -> bool:
+        """Whether the drill has stopped the whole cluster on purpose, and left no other fault."""
+        has_others = self.faults or self.removed or self.is_uncertain
+        return self.leaves_down and self.all_down and bool(self.stopped) and not has_others
+
+
+def final_state(journal: Journal) -> FinalState:
+    """Return the state of the cluster when the run last observed it."""
+    state = fold(journal.events)
+    # Polling ends before the run does, and the time after that makes no status stale.
+    times = [node.heard or 0.0 for node in state.nodes.values()]
+    for kind in (ev.CoverageSampled, ev.StatusMissed, ev.FaultUndone, *_CHANGES):
+        times += [event.t for event in journal.of(kind)[-1:]]
+    now = max(times, default=state.t)
+    is_incomplete = bool(state.drill or journal.holes)
+    problem, missing = ("", "the journal is incomplete") if is_incomplete else _health(state, now)
+    drills, ends = journal.of(ev.DrillStarted)[-1:], journal.of(ev.DrillEnded)[-1:]
+    if not (problem or missing) and (lag := disagreement(state, now=now)):
+        missing = f"a replica was still catching up ({lag})"
+    for remained in journal.of(DisagreementRemained)[-1:]:
+        if drills and remained.t > drills[0].t and len(state.live(now)) == len(state.nodes):
+            problem = problem or remained.text
+    names = [state.cluster.cluster] if state.cluster else []
+    names += [request.cluster for request in journal.of(ev.DrillsRequested)]
+    leaders = {*map(state.leaders(now).get, state.fixed_groups)}
+    return FinalState(
+        cluster=next(filter(None, names), ""),
+        health=decide(
+            "health", Evidence(len(state.nodes), "node"), problem=problem, missing=missing
+        ),
+        leader=(leaders.pop() or "") if len(leaders) == 1 and not state.leaderless else "",
+        has_injected=any(journal.of(kind) for kind in _CHANGES),
+        faults=tuple(state.faults.values()),
+        stopped=tuple(node for node in state.stopped_by_us if node not in state.live(now)),
+        removed=state.removed,
+        all_down=len(state.nodes_in_state(ProcessState.DOWN)) == len(state.nodes),
+        leaves_down=any(drill.leaves == "down" for drill in drills),
+        is_uncertain=is_incomplete or any(Cause.UNDO_UNCONFIRMED in end.causes for end in ends),
+    )
+
+
+def _health(state: ClusterState, now: float) -> tuple[str, str]:
+    """Return the problem that the nodes show apart from lag, and why their health is unknown."""
+    down = state.nodes_in_state(ProcessState.DOWN, now=now)
+    silent = state.nodes_in_state(ProcessState.UNKNOWN, now=now)
+    if down and not silent:
+        return f"{', '.join(down)} {'are' if down[1:] else 'is'} down", ""
+    if all(node.heard is None for node in state.nodes.values()):
+        return "", "no node's status was read"
+    if silent:  # the host of a stopped node can have restarted it since
+        return "", f"no status from {', '.join(sorted([*down, *silent]))}"
+    reported = (
+        f"{name} reports: {text}"
+        for group in state.fixed_groups
+        for name, status in state.views(group, now).items()
+        for text in (*(status.alarms or ()), status.no_failover)
+        if text
+    )
+    return disagreement(state, now=now, settles=math.inf) or next(reported, ""), ""

@@ -1,0 +1,189 @@
+"""Decides for each of the user's limits whether it is met, exceeded, undecided or not tested.
+
+The checks describe a violation in detail. This module guarantees that the verdict reflects every
+limit, whichever checks the drill uses.
+"""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.domain.claims import Claim, Evidence, Holds, Unknown, Violated, worst
+from raftfleet.journal.values import Interval
+from raftfleet.judge.analysis.limits import (
+    LOST_WRITES,
+    Measurement,
+    limit_amount,
+    limit_name,
+    meets,
+)
+from raftfleet.judge.analysis.spans import longest_of
+from raftfleet.judge.analysis.unchanged_leaders import unchanged_leaders
+from raftfleet.util.record import Record
+
+from .data_loss_limit import measured_loss
+from .exits_graceful import EXITS_GRACEFUL, slowest_exit
+from .failover_in_interval import FAILOVER_IN_INTERVAL, slowest_failover
+from .finding import Finding, Severity
+from .progress import longest_outage, measured_outage
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from raftfleet.judge.analysis.drill import DrillFacts
+
+__all__ = ["LimitResult", "judge_limits", "limit_findings", "misnamed_limits", "worst_outage"]
+
+_NOT_TESTED: Final = {
+    "failover": "no failover was measured",
+    "outage": "no client ran",
+    "exit": "no node was shut down",
+    "latency": "no write counted towards it",
+    "data_loss": "no data was read back",
+    LOST_WRITES: "no data was read back",
+    "time_to_redundancy": "no node had to return by itself",
+    "time_to_detection": "no alert was expected",
+}
+_HINT: Final = "`raftfleet report --details` shows the measurements and the missing evidence"
+
+
+class LimitResult(Record, frozen=True):
+    """The outcome of one limit in one drill.
+
+    ``decisive`` is the measurement that determined ``claim``, or None if the limit did not apply.
+    ``only_on_nodes`` is true if an outage limit was checked without any client.
+    """
+
+    key: str
+    amount: float
+    claim: Claim
+    decisive: Measurement | None = None
+    only_on_nodes: bool = False
+
+    @property
+    def is_undecided(self) -> bool:
+        """Whether the limit applied, but could not be checked."""
+        return self.decisive is not None and isinstance(self.claim, Unknown)
+
+
+def judge_limits(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[LimitResult]:
+    """Yield the outcome of each limit of the drill and of its features."""
+    measurements = window.derived(_measurements)
+    limits = {key: (limit_name(key), window.drill.budget[key]) for key in window.drill.stated}
+    limits |= {m.key: (m.key, m.own_limit) for m in measurements if m.own_limit is not None}
+    for key, (name, amount) in limits.items():
+        if limited := [each for each in measurements if each.key == key]:
+            claims = [_claim(window, name, amount, each, findings) for each in limited]
+            claim = worst(*claims)
+            only_on_nodes = key == "outage" and not window.features.clients
+            yield LimitResult(key, amount, claim, limited[claims.index(claim)], only_on_nodes)
+        else:
+            yield LimitResult(
+                key, amount, Unknown(name, _NOT_TESTED.get(key, "it was not measured"))
+            )
+
+
+def limit_findings(limits: Sequence[LimitResult], findings: Sequence[Finding]) -> Iterator[Finding]:
+    """Yield a finding for each exceeded or undecided limit that the verdict would not reflect."""
+    violated = {f.check for f in findings if f.severity is Severity.VIOLATION}
+    would_pass = not (violated or any(f.severity is Severity.GAP for f in findings))
+    for limit in limits:
+        claim, measurement = limit.claim, limit.decisive
+        if measurement is None:
+            continue
+        if isinstance(claim, Violated) and measurement.check not in violated:
+            severity, text = Severity.VIOLATION, f"is exceeded: {claim.problem}"
+        elif isinstance(claim, Unknown) and would_pass:
+            severity, text = Severity.GAP, f"could not be checked: {claim.reason}"
+        else:
+            continue
+        text = f"{claim.subject} ({limit_amount(limit.key, limit.amount)}) {text}"
+        yield Finding(
+            measurement.check,
+            severity,
+            text,
+            stated=True,
+            hint=measurement.hint or _HINT,
+            client=measurement.client,
+        )
+
+
+def misnamed_limits(window: DrillFacts) -> Iterator[Finding]:
+    """Yield a warning for each variable that resembles a limit, but did not set one."""
+    for text in window.drill.misnamed_limits:
+        yield Finding(
+            "evidence", Severity.WARNING, text, hint="rename the variable to apply the limit"
+        )
+
+
+def worst_outage(window: DrillFacts) -> Interval | None:
+    """Return the longest outage of any client that counts against `max_outage`, if one was measured."""
+    outages = [each for each in window.derived(_measurements) if each.key == "outage"]
+    longest = longest_of(outage.value for outage in outages)
+    is_partial = any(each.missing if each.value else each.client for each in outages)
+    return Interval(longest.lo, math.inf) if longest and is_partial else longest
+
+
+def _measurements(window: DrillFacts) -> list[Measurement]:
+    measurements = [*measured_outage(window), *measured_loss(window), *_untimed_failover(window)]
+    if failover := slowest_failover(window):
+        count = sum(each.elected is not None for each in window.leadership_changes.failovers)
+        measurements.append(
+            Measurement(
+                "failover", FAILOVER_IN_INTERVAL.name, failover, Evidence(count, "failover")
+            )
+        )
+    if exit_ := slowest_exit(window):
+        count = sum(each.shutdown_time is not None for each in window.exits)
+        measurements.append(
+            Measurement("exit", EXITS_GRACEFUL.name, exit_, Evidence(count, "shutdown"))
+        )
+    for result in window.features.by_class.values():
+        measurements += result.measurements(window)
+    return measurements
+
+
+def _untimed_failover(window: DrillFacts) -> Iterator[Measurement]:
+    """Yield a missing measurement if replacing a running leader can have exceeded `max_failover`."""
+    if "failover" not in window.drill.stated or window.leadership_changes.failovers:
+        return
+    change, outage = window.derived(unchanged_leaders), longest_outage(window)
+    if isinstance(change, Violated) and not meets(outage, window.drill.budget["failover"]):
+        missing = (
+            f"{change.problem}, which was not timed because the old leader kept running. "
+            "`max_outage` limits such a change"
+        )
+        evidence = Evidence(0, "failover")
+        yield Measurement("failover", FAILOVER_IN_INTERVAL.name, None, evidence, missing=missing)
+
+
+def _claim(
+    window: DrillFacts,
+    name: str,
+    limit: float,
+    measurement: Measurement,
+    findings: Sequence[Finding],
+) -> Claim:
+    is_met, text = meets(measurement.value, limit), _described(measurement)
+    doubt = "the drill did not run to its end" if window.cut else ""
+    doubt = "the journal is missing events" if window.holes else doubt
+    if is_met is False:
+        # A check reports a gap instead if, for example, an unconfirmed fault can explain the value.
+        severities = {f.severity for f in findings if f.check == measurement.check}
+        if Severity.VIOLATION in severities or not (doubt or Severity.GAP in severities):
+            return Violated(name, text)
+    if is_met and measurement.evidence.count and not (doubt or measurement.missing):
+        return Holds(name, measurement.evidence)
+    return Unknown(name, doubt or measurement.missing or text, minor=True)
+
+
+def _described(measurement: Measurement) -> str:
+    value, of = measurement.value, f" for {measurement.client}" * bool(measurement.client)
+    if value is None:
+        return f"nothing was measured{of}"
+    if measurement.key == "data_loss" and 0 < value.lo < 0.001:
+        return f"acknowledged writes were lost{of}"
+    lo, hi = (limit_amount(measurement.key, round(bound, 3)) for bound in (value.lo, value.hi))
+    amount = f"at least {lo}" if math.isinf(value.hi) else lo if lo == hi else f"{lo} to {hi}"
+    return f"the measurement{of} is {amount}"

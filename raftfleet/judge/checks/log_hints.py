@@ -1,0 +1,157 @@
+"""Select the log lines that may explain the violations that other checks found."""
+
+from __future__ import annotations
+
+import math
+from itertools import islice
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from raftfleet.judge.analysis.fault_periods import fault_periods
+from raftfleet.judge.analysis.log_lines import fills_disk, log_lines
+from raftfleet.judge.analysis.log_wording import (
+    is_exit_notice,
+    names_root_cause,
+    reports_delay,
+    reports_discarded_data,
+    reports_failure,
+    reports_lost_connection,
+)
+
+from .affected_nodes import OF_ONE_PROCESS, Affected, affected_by
+from .causes import causes
+from .finding import Finding, Severity
+from .logs_clean import LOGS_CLEAN, about_lines
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.log_lines import LogLines
+
+__all__ = ["log_hints"]
+
+_MOST = 3
+_NEAR = 10.0
+"""The maximum number of seconds between a log line and a violation that it may explain."""
+_ONGOING = 10.0
+"""Lines that repeat until this many seconds before the drill's end show an unresolved problem."""
+_ONSET = 2.0
+"""A line that first appears within this many seconds of a violation coincides with it."""
+_OF_WRONG_DATA = {"reads-and-writes-in-order", "stores-equal", "watches-complete", "writes-survive"}
+"""The checks whose violations neither a delay nor a lost connection explains."""
+_FULL_DISK = 100
+_CLOCK_ERROR = 1.0
+"""Some products log their timestamps in whole seconds."""
+
+
+def log_hints(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[Finding]:
+    """Yield warnings that quote the node log lines most likely to explain a drill's first cause.
+
+    The most relevant lines come first, and the first finding has `Finding.explains` set. If
+    ``findings`` contains gaps but no violation, only lines that name a root cause are quoted. If it
+    contains neither, or if a logged defect is the cause, only lines about a full disk are quoted.
+    """
+    independent = causes(findings)
+    is_logged = any(first.check == LOGS_CLEAN.name and first.has_cause for first in independent[:1])
+    unexplained = [f for f in independent if f.check != LOGS_CLEAN.name and not f.has_cause]
+    violations = [finding for finding in unexplained if finding.check == unexplained[0].check]
+    candidates = _unusual(window, violations)
+    passes = not violations and not any(finding.severity is Severity.GAP for finding in findings)
+    if passes or is_logged:
+        candidates = [lines for lines in candidates if lines.report_full_disk]
+    elif not violations:
+        candidates = [lines for lines in candidates if names_root_cause(lines.example)]
+    if LOGS_CLEAN.name in window.drill.forbids:  # `logs-clean` has reported the unexpected lines
+        candidates = [lines for lines in candidates if not lines.unexpected]
+    check = violations[0].check if violations else ""
+    explained = violations[:1] if check in OF_ONE_PROCESS else violations
+    affected = [affected_by(window, violation) for violation in explained]
+    scored = [(_relevance(window, lines, check, affected), lines) for lines in candidates]
+    kinds: dict[tuple[str, ...], LogLines] = {}
+    # Among equally relevant lines, the earliest warning or error is most likely to be the cause.
+    scored.sort(key=lambda pair: (-pair[0], pair[1].tally.level == "INFO", pair[1].bursts[0].first))
+    for score, lines in scored:
+        if score > 0 or (lines.report_full_disk and not fills_disk(window)):
+            kinds.setdefault(lines.kind, lines)
+    for rank, lines in enumerate(islice(kinds.values(), _MOST)):
+        finding = about_lines(window, lines, Severity.WARNING)
+        yield replace(finding, explains=rank == 0 and scored[0][0] > 0 and not passes)
+
+
+def _unusual(window: DrillFacts, violations: Sequence[Finding]) -> list[LogLines]:
+    """Return the warnings and errors that are new since the first fault or violation."""
+    began = [period.start for period in fault_periods(window)]
+    began += window.procedure[:1] if window.procedure else ()
+    first = min(began, default=math.inf) - _CLOCK_ERROR
+    first = min([first, *(v.t - _NEAR for v in violations if v.t is not None and v.t < first)])
+    logged = log_lines(window, with_filled_disks=True) if violations else window.log_lines
+    hints = [lines for lines in logged if lines.is_hint and not _is_of_normal_start(window, lines)]
+    usual = {
+        lines.kind
+        for lines in hints
+        if (lines.unexpected or lines.rule is None) and 0 <= lines.bursts[0].first < first
+    }
+    return [lines for lines in hints if lines.kind not in usual or lines.report_full_disk]
+
+
+def _is_of_normal_start(window: DrillFacts, lines: LogLines) -> bool:
+    """Return whether minor lines appeared only while a process started, and that start succeeded."""
+    if lines.rule or lines.tally.level == "ERROR" or names_root_cause(lines.example):
+        return False
+    starts = [
+        (process.began - _CLOCK_ERROR, process.ready.t)
+        for process in window.present
+        if process.node == lines.tally.node and process.started and process.ready
+    ]
+    return not reports_discarded_data(lines.example) and all(
+        any(lo <= burst.first and burst.last <= hi for lo, hi in starts) for burst in lines.bursts
+    )
+
+
+def _relevance(
+    window: DrillFacts, lines: LogLines, check: str, affected: Sequence[Affected]
+) -> int:
+    """Score how probably log lines explain the violations of a check. Unrelated lines score 0."""
+    node, root_cause = lines.tally.node, names_root_cause(lines.example)
+    own = [each for each in affected if node in each.nodes]
+    lead = _CLOCK_ERROR if check == "exits-graceful" else _NEAR
+    near = [each for each in own if _is_near(lines, each, lead)]
+    is_empty = not lines.example.strip()
+    if is_empty or is_exit_notice(lines.example) or (check in OF_ONE_PROCESS and not near):
+        return 0
+    if lines.report_full_disk and not fills_disk(window):
+        return _FULL_DISK
+    is_peer = any(node in each.sources or lines.tally.peer in each.nodes for each in affected)
+    ongoing = lines.count > 1 and lines.bursts[-1].last >= window.end - _ONGOING
+    closeness = 2 if near else any(not each.is_exact for each in own)
+    if check in _OF_WRONG_DATA and ongoing:  # the node with the right data can report the conflict
+        own, closeness = [*affected], max(1, closeness)
+    is_connection = reports_lost_connection(lines.example) and not root_cause
+    expected_effect = is_connection and not _is_of_other_service(window, lines)
+    if not (root_cause or (ongoing and (own or is_peer)) or (closeness and not expected_effect)):
+        return 0
+    is_transient = is_connection or (reports_delay(lines.example) and not root_cause)
+    if is_transient and check in _OF_WRONG_DATA:
+        return 0
+    severe = lines.tally.level == "ERROR" or reports_failure(lines.example)
+    onset = lines.bursts[0].first
+    coincides = any(each.since == each.until and abs(each.since - onset) <= _ONSET for each in near)
+    score = 2 * closeness + 3 * root_cause + 2 * ongoing + severe + coincides
+    return max(1, score + 3 * bool(own and not expected_effect) - 3 * is_connection)
+
+
+def _is_near(lines: LogLines, affected: Affected, lead: float) -> bool:
+    return any(
+        burst.first - _ONSET <= affected.until and affected.since <= burst.last + lead
+        for burst in lines.bursts
+    )
+
+
+def _is_of_other_service(window: DrillFacts, lines: LogLines) -> bool:
+    """Return whether an error without a log rule names no node, unlike one about a stopped peer."""
+    nodes = window.cluster.nodes if window.cluster else ()
+    names = (name for node in nodes for name in (node.name, node.address) if name)
+    is_unknown = lines.rule is None and lines.tally.level == "ERROR"
+    return is_unknown and not any(name in lines.example for name in names)

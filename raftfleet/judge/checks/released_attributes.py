@@ -1,0 +1,109 @@
+"""The attributes through which released programs read the results of features.
+
+raftfleet itself uses ``drill.features``. This is the only module of the core that names features.
+"""
+
+# ruff: noqa: PLC0415 - a feature is imported only if a program asks for its result
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.judge.analysis.feature_results import FeatureResults
+from raftfleet.util.record import Record
+
+if TYPE_CHECKING:
+    from raftfleet.features.endpoints.analysis import EndpointResult
+    from raftfleet.features.kubernetes.result import AppliedChanges
+    from raftfleet.features.latency.analysis import PathLatency
+    from raftfleet.features.messaging.analysis.workloads import MessagingResult
+    from raftfleet.features.messaging.events import DeliverySampled
+    from raftfleet.features.probes.result import ProbeResult
+    from raftfleet.features.upgrades.result import Upgrades
+    from raftfleet.features.watches.result import WatchSummary
+    from raftfleet.judge.analysis.scope import MessagingScope
+
+__all__ = ["OfOneDrill", "OfSeveralDrills"]
+
+
+class _WithFeatures(Record, frozen=True, kw_only=True):
+    features: FeatureResults = FeatureResults()
+    """The results of the optional features, such as messaging."""
+
+    @property
+    def endpoints(self) -> tuple[EndpointResult, ...]:
+        """The outage, recovery and lost writes of each client endpoint."""
+        from raftfleet.features.endpoints.result import Endpoints
+
+        return self.features[Endpoints].clients
+
+    @property
+    def messaging(self) -> tuple[MessagingResult, ...]:
+        """The results of the producers and consumers, with one item per messaging client and drill."""
+        from raftfleet.features.messaging.result import Messaging
+
+        return self.features[Messaging].clients
+
+    @property
+    def messaging_scope(self) -> MessagingScope:
+        """The product's messaging clients that ran, and those that were left out."""
+        return self.features.scope.messaging
+
+    @property
+    def samples(self) -> tuple[DeliverySampled, ...]:
+        """The results of the `raft_deliver` tasks, which each send a fixed number of messages."""
+        from raftfleet.features.messaging.result import Messaging
+
+        return self.features[Messaging].samples
+
+    @property
+    def probes(self) -> tuple[ProbeResult, ...]:
+        """For how long each health probe failed, with one item per probe and drill."""
+        from raftfleet.features.probes.result import Probes
+
+        return self.features[Probes].probes
+
+    @property
+    def latency(self) -> tuple[PathLatency, ...]:
+        """The latency and throughput around each fault, of direct writes and of each other client."""
+        from raftfleet.features.latency.result import WriteLatency
+
+        return self.features[WriteLatency].paths
+
+    @property
+    def upgrades(self) -> Upgrades:
+        """The upgrades and rollbacks of individual nodes."""
+        from raftfleet.features.upgrades.result import Upgrades
+
+        return self.features[Upgrades]
+
+    @property
+    def applied_changes(self) -> tuple[AppliedChanges, ...]:
+        """The longest failure of `kubectl apply` through each Kubernetes API server."""
+        from raftfleet.features.kubernetes.result import ApiServers
+
+        return self.features[ApiServers].servers
+
+    @property
+    def _watches(self) -> tuple[WatchSummary, ...]:
+        from raftfleet.features.watches.result import Watches
+
+        return self.features[Watches].drills
+
+
+class OfOneDrill(_WithFeatures, frozen=True):
+    """The base class of `DrillJudgement`."""
+
+    @property
+    def watches(self) -> WatchSummary | None:
+        """The measurements of the watch clients, or None if they received nothing."""
+        return next(iter(self._watches), None)
+
+
+class OfSeveralDrills(_WithFeatures, frozen=True):
+    """The base class of `DrillSummary`, which can combine several drills."""
+
+    @property
+    def watches(self) -> tuple[WatchSummary, ...]:
+        """The measurements of the watch clients, with one item per drill."""
+        return self._watches

@@ -1,0 +1,184 @@
+"""`returns-to-normal`: a drill must cause no unknown error, and no symptom that outlasts its faults.
+
+This check is for the developers of a product, and runs only if the drill expects it. It reports:
+
+- a panic, or an ERROR line that matches no log rule, including those since the run's previous drill;
+- lines that are harmless during a fault, such as an unreachable peer, but continue in the second
+  half of the time after all nodes are back;
+- a running node that is missing from a node list at the end of the drill;
+- a cache that was not rebuilt at a restart, or is not updated after all nodes are back;
+- an election in a drill that only restarted followers.
+
+An error about a healthy peer that does not continue is a warning, because a busy host can cause it.
+So is an unknown error during a shutdown, unless it occurs in three or more shutdowns of the drill
+and in most of them.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from raftfleet.journal import events as ev
+from raftfleet.journal.log_rules import STDERR
+from raftfleet.judge.analysis.spans import joined
+
+from .finding import Check, Examines, Finding, Severity
+from .leader_undisturbed import LEADER_UNDISTURBED
+from .logs_clean import about_lines, collected_logs
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.log_lines import LogLines
+
+__all__ = ["RETURNS_TO_NORMAL"]
+
+_NAME: Final = "returns-to-normal"
+_SETTLES: Final = 5.0
+"""The least number of seconds that the nodes get to reconnect."""
+_CONTINUES: Final = 10.0
+"""Lines that repeat for this many seconds are not caused by a momentary overload."""
+_RETRY: Final = 4.0
+"""Lines with pauses of up to this many seconds count as repeating."""
+_PROPAGATES: Final = 2.0
+"""The seconds in which an acknowledged write reaches every running node."""
+_SLACK: Final = 0.25
+"""The tolerance for log timestamps, in seconds."""
+_SYSTEMATIC: Final = 3
+"""An error in fewer shutdowns than this can be a race between the tasks that are ending."""
+_HINT: Final = "check the registration and the heartbeats of the named node, and its CPU usage"
+
+
+def _judge(window: DrillFacts) -> Iterator[Finding]:
+    if not _is_listed(window):
+        return
+    back, has_settled = _all_back(window), _has_settled(window)
+    late = max(back + _SETTLES, (back + window.end) / 2)
+    for lines in window.log_lines:
+        if has_settled and _continues(lines, late):
+            text = f"errors continued after all nodes were back: {lines}"
+            yield Finding(_NAME, Severity.VIOLATION, text, lines.tally.node, t=late, has_cause=True)
+        elif severity := _severity(window, lines):
+            yield replace(about_lines(window, lines, severity), check=_NAME, has_cause=True)
+    if has_settled:
+        yield from _unlisted(window)
+    if not window.faults:
+        yield from _stale_caches(window, back)
+        yield from _needless_elections(window)
+
+
+def _severity(window: DrillFacts, lines: LogLines) -> Severity | None:
+    if lines.rule and lines.rule.violates == _NAME and lines.tally.target == STDERR:
+        return Severity.VIOLATION
+    if not (lines.unexpected and lines.tally.level == "ERROR"):
+        return None
+    is_excused = lines.rule or _is_shutdown_race(window, lines)
+    return Severity.WARNING if is_excused else Severity.VIOLATION
+
+
+def _is_shutdown_race(window: DrillFacts, lines: LogLines) -> bool:
+    """Return whether the nodes logged these lines only while shutting down, and only occasionally."""
+    stops = [
+        (process.node, signal.at.lo - _SLACK, process.ended.hi + _SLACK)
+        for process in window.present
+        if (signal := process.ending_signal)
+        and process.ended
+        and window.inside(process.exited_index)
+    ]
+    affected = {
+        next((lo for node, lo, hi in stops if node == other.tally.node and lo <= t <= hi), None)
+        for other in window.log_lines
+        if other.kind == lines.kind
+        for burst in other.bursts
+        for t in (burst.first, burst.last)
+    }
+    return None not in affected and len(affected) < max(_SYSTEMATIC, len(stops) // 2 + 1)
+
+
+def _is_listed(window: DrillFacts) -> bool:
+    return _NAME in {*window.drill.expects, *window.drill.forbids}
+
+
+def _all_back(window: DrillFacts) -> float:
+    return max([window.start, *(a.hi for a in window.absences), *(f.hi for f in window.faults)])
+
+
+def _has_settled(window: DrillFacts) -> bool:
+    return bool(window.drill.watch) and not window.cut and window.end > _all_back(window) + _SETTLES
+
+
+def _continues(lines: LogLines, late: float) -> bool:
+    periods = joined((burst.first - _RETRY, burst.last) for burst in lines.bursts)
+    seconds = [last - first - _RETRY for first, last in periods if last >= late]
+    if not (lines.rule and seconds) or lines.is_defect:
+        return False
+    is_noted = lines.is_hint and lines.tally.level == "ERROR"
+    must_end = bool(lines.rule.during) or is_noted
+    return lines.rule.violates == _NAME or (must_end and max(seconds) >= _CONTINUES)
+
+
+def _stale_caches(window: DrillFacts, back: float) -> Iterator[Finding]:
+    """Report listings that omit keys which were not written near an absence of a node."""
+    creators = {
+        started.writer for started in window.of(ev.WriterStarted) if started.kind == "create"
+    }
+    created = [w for w in window.of(ev.WriteEnded) if w.writer in creators and w.outcome == "ok"]
+    for node, listing in {read.node: read for read in window.of(ev.ListingRead)}.items():
+        stops = (a.lo for a in window.absences if a.node == node and a.hi <= listing.sent)
+        periods = {
+            "was not rebuilt at its restart": (window.start, max(stops, default=window.start)),
+            "is not updated while all nodes are up": (back + _SETTLES, listing.sent),
+        }
+        for problem, (since, until) in periods.items():
+            due = {w.key for w in created if since <= w.sent and w.t <= until - _PROPAGATES}
+            if due & {*listing.lacks.examples} or (
+                listing.lacks.count and listing.count < len(due)
+            ):
+                text = f"the cache of {node} {problem}: its API omits {listing.lacks.count} keys that are in its local data"
+                hint = "check how the node loads its cache at a start, and how it receives updates"
+                yield Finding(_NAME, Severity.VIOLATION, text, node, t=listing.t, hint=hint)
+                break
+
+
+def _needless_elections(window: DrillFacts) -> Iterator[Finding]:
+    if window.leadership_changes.failovers or window.drill.allow_quorum_loss:
+        return
+    for finding in LEADER_UNDISTURBED.judge(window):
+        if finding.severity is Severity.WARNING:
+            text = f"the restart of a follower caused an election: {finding.message}"
+            hint = (
+                "check that a starting node waits for its election timeout before it requests votes"
+            )
+            yield replace(
+                finding, check=_NAME, severity=Severity.VIOLATION, message=text, hint=hint
+            )
+
+
+def _examined_logs(window: DrillFacts) -> int:
+    is_complete = _has_settled(window) or not (window.drill.watch or window.cut)
+    return collected_logs(window) if _is_listed(window) and is_complete else 0
+
+
+def _unlisted(window: DrillFacts) -> Iterator[Finding]:
+    reads = window.run.journal.of(ev.PeersRead)
+    latest = {read.node: read.peers for read in reads if read.t <= window.end}
+    live = {*window.after.live()}
+    for node in sorted(live & latest.keys()):
+        if missing := sorted(live - {*latest[node]}):
+            text = f"the node list of {node} is still missing {', '.join(missing)} at the end of the drill"
+            yield Finding(_NAME, Severity.VIOLATION, text, node, t=window.end)
+
+
+RETURNS_TO_NORMAL = Check(
+    _NAME,
+    _judge,
+    hint=_HINT,
+    examines=Examines(
+        "log",
+        _examined_logs,
+        absent="no log was read after the nodes had had time to reconnect",
+    ),
+)

@@ -1,0 +1,120 @@
+"""`writes-survive`: every acknowledged write must be stored on every node, and stay there.
+
+A write that got no definite response is allowed to be either present or absent. However, once a
+read has returned its value, that write must not disappear either. If the system's configuration
+allows a failover to lose writes, such a loss is only a warning, unless it exceeds the user's limit
+(`max_data_loss`).
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.judge.analysis.replica_reads import ReadRound, keys_known_to_exist, last_values
+from raftfleet.judge.analysis.write_rate import generated_writes
+
+from .data_loss_limit import exceeded_loss_limit
+from .finding import Check, Examines, Finding, Severity, count_of
+from .missing_evidence import HINT_RERUN
+from .unread_data import unverified_writes
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.failover_losses import FailoverLoss
+    from raftfleet.judge.analysis.write_history import WriteHistory
+
+__all__ = ["WRITES_SURVIVE"]
+
+_NAME = "writes-survive"
+_LONG = 1.0
+"""A message about lost writes mentions the new leader's lag if it is at least this many seconds."""
+_HINT_LAG = (
+    "monitor the replication lag, and configure the leader to refuse writes when it is too high"
+)
+_HINT_SYNC = "if this loss is not acceptable, configure the system to sync each write before it acknowledges it"
+_HINT_REPLICAS = "if this loss is not acceptable, configure the system to wait for its replicas"
+
+
+def _judge(window: DrillFacts) -> Iterator[Finding]:
+    stores = window.stores_checked
+    for defect in stores.defects:
+        yield Finding(_NAME, Severity.VIOLATION, defect.text, defect.node, t=defect.t)
+    losses = window.allowed_losses
+    for loss in stores.beyond_limit:
+        most = (
+            "the configuration allows a loss of"
+            if losses.configured
+            else "a healthy replica lags by"
+        )
+        text = f"{_how_many([loss], window)}{_lag([loss])}; {most} at most {losses.limit:g} s"
+        new, t = loss.takeover.new, loss.takeover.t
+        yield Finding(_NAME, Severity.VIOLATION, text, new, t=t, hint=_HINT_LAG)
+    yield from _beyond_user_limit(window)
+    if lost := [loss for loss in stores.allowed if loss.takeover.new]:
+        text = f"{_how_many(lost, window)}, as the configuration allows: {losses.why}{_lag(lost)}"
+        yield Finding(_NAME, Severity.WARNING, text, hint=_HINT_REPLICAS)
+    if lost := [loss for loss in stores.allowed if not loss.takeover.new]:
+        text = f"{_how_many(lost, window)}, as the configuration allows: {losses.why_forgotten}"
+        yield Finding(_NAME, Severity.WARNING, text, hint=_HINT_SYNC)
+    for name, reason in stores.not_read.items():
+        text = f"the local data of {name} was not verified: {reason}"
+        yield Finding(_NAME, Severity.GAP, text, name)
+    if window.cluster and window.cluster.forwards_reads:
+        text = "followers forward reads to the leader, so the writes were verified only in the leader's data"
+        yield Finding(_NAME, Severity.NOTE, text)
+    if not stores.looked_for:
+        text = "no acknowledged write was verified on any node, so data loss cannot be ruled out"
+        hint = "`raftfleet report --details` shows whether no write was acknowledged or no node could be read. Fix that, and run the drill again"
+        yield Finding(_NAME, Severity.GAP, text, hint=hint)
+    yield from _followed_up(window.run.writes, window.read_rounds)
+
+
+def _beyond_user_limit(window: DrillFacts) -> Iterator[Finding]:
+    """Yield a violation for each loss that the configuration allows but `max_data_loss` does not."""
+    allowed = window.stores_checked.allowed
+    for loss in allowed:
+        if source := exceeded_loss_limit(window.drill, sum(a.count for a in allowed), loss.span):
+            text = f"{_how_many([loss], window)}: {loss.span:.1f} s of data was lost ({source})"
+            hint = _HINT_REPLICAS if loss.takeover.new else _HINT_SYNC
+            yield Finding(
+                _NAME, Severity.VIOLATION, text, t=loss.takeover.t, stated=True, hint=hint
+            )
+
+
+def _how_many(lost: Sequence[FailoverLoss], window: DrillFacts) -> str:
+    count, first = sum(loss.count for loss in lost), max(lost, key=lambda loss: loss.oldest)
+    acknowledged = len(window.acknowledged) + generated_writes(window)
+    text = f"{count} of {acknowledged} acknowledged writes are missing from every node"
+    if first.oldest:
+        ended = "failed" if first.takeover.new else "lost power"
+        text += f", the oldest from {first.oldest:.1f} s before {first.takeover.old} {ended}"
+    return text
+
+
+def _lag(lost: Sequence[FailoverLoss]) -> str:
+    most = max((loss.takeover for loss in lost), key=lambda takeover: takeover.behind)
+    if most.behind < _LONG:
+        return ""
+    return f"; {most.new} was {most.behind:.1f} s behind when it was elected"
+
+
+def _followed_up(history: WriteHistory, read: list[ReadRound]) -> Iterator[Finding]:
+    outcomes = history.count_unknown_outcomes(last_values(read), keys_known_to_exist(read))
+    total = sum(outcomes.values())
+    if total:
+        parts = ", ".join(f"{count} {outcome}" for outcome, count in outcomes.items() if count)
+        text = f"{count_of(total, 'unacknowledged write')} had an unknown outcome, which is not data loss. Reading back showed: {parts}"
+        yield Finding(_NAME, Severity.NOTE, text)
+
+
+WRITES_SURVIVE = Check(
+    _NAME,
+    _judge,
+    hint="copy the nodes' data directories before you wipe anything: they are the evidence for finding the cause",
+    gap_hint=HINT_RERUN,
+    examines=Examines(
+        "written key", lambda window: window.stores_checked.looked_for, parts=unverified_writes
+    ),
+)

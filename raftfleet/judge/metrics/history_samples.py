@@ -1,0 +1,68 @@
+"""Computes gauges from a cluster's history: percentiles, changes and open regressions."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from statistics import median
+from textwrap import shorten
+from typing import TYPE_CHECKING
+
+from raftfleet.domain.claims import Unknown
+from raftfleet.judge.history import read_history
+from raftfleet.judge.history.regression_claims import series_claims
+
+from .definition import Sample
+from .run_samples import cluster_name
+from .values import MetricValues
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from raftfleet.journal.events import ClusterDescribed
+    from raftfleet.judge.history import Change, History
+
+    from .definition import Labels
+
+__all__ = ["history_metrics"]
+
+_RUNS = 30
+_CHANGES = 30
+_LONGEST_LABEL = 200
+
+
+def history_metrics(path: Path, described: ClusterDescribed) -> MetricValues:
+    """Return one cluster's gauges from the history at ``path``. Raises `HistoryError`."""
+    history = read_history(path, of=described, last=_RUNS)
+    return MetricValues.of(_samples(history, cluster_name(described)))
+
+
+def _samples(history: History, cluster: str) -> Iterator[Sample]:
+    for drill, runs in Counter(run.drill for run in history.runs).items():
+        yield Sample("raftfleet_history_runs", (cluster, drill), runs)
+    comparisons = Counter(
+        (cluster, series.drill, claim.reason if isinstance(claim, Unknown) else "compared")
+        for series, claim in zip(history.series, series_claims(history), strict=True)
+    )
+    for comparison, count in comparisons.items():
+        yield Sample("raftfleet_history_timings", comparison, count)
+    for series in history.series:
+        labels = (cluster, series.drill, series.measure, series.kind)
+        seconds = sorted(point.seconds for point in series.current[-_RUNS:])
+        p95 = seconds[math.ceil(0.95 * len(seconds)) - 1]
+        yield Sample("raftfleet_timing_seconds", (*labels, "p50"), median(seconds))
+        yield Sample("raftfleet_timing_seconds", (*labels, "p95"), p95)
+    for change in history.regressions:
+        yield Sample(
+            "raftfleet_timing_regression_ratio", _labels(change, cluster), change.current_ratio
+        )
+    for change in history.changes[-_CHANGES:]:
+        name = "raftfleet_timing_change_timestamp_seconds"
+        yield Sample(name, _labels(change, cluster), change.at)
+
+
+def _labels(change: Change, cluster: str) -> Labels:
+    # The size is left out. It can be refined by later runs, and new labels would be a new alert.
+    text = f"{'slower' if change.ratio > 1 else 'faster'} since {change.date}: {change.cause}"
+    return cluster, change.drill, change.measure, change.kind, shorten(text, _LONGEST_LABEL)

@@ -1,0 +1,28 @@
+"""How the terminal shows a finding's effect on the verdict, and the check that reported it."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from raftfleet.judge.checks import Finding, Severity
+
+from .text import one_line
+
+__all__ = ["FINDING_LABELS", "check_name", "check_tag"]
+
+FINDING_LABELS: Final = {
+    Severity.VIOLATION: "failed",
+    Severity.GAP: "missing",
+    Severity.WARNING: "warning",
+}
+"""The label in front of a finding on a verdict screen. Notes are not shown there."""
+
+
+def check_name(name: str) -> str:
+    """Return the name under which a check is shown to people. Output for programs keeps ``name``."""
+    return "replicas-equal" if name == "stores-equal" else name
+
+
+def check_tag(finding: Finding) -> str:
+    """Return the text that follows a finding's message, such as "[check: leader-moves]"."""
+    return f"[check: {one_line(check_name(finding.check))}]"

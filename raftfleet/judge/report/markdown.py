@@ -1,0 +1,87 @@
+"""The verdict of a run as Markdown, for pull requests and tickets."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.judge.checks import Verdict
+from raftfleet.util.suggestions import runnable
+
+from .finding_labels import check_name
+from .text import one_line
+from .verdict_lines import headline, result_rows, wide_table_cells
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from .verdict_summary import VerdictSummary
+
+__all__ = ["escaped", "markdown"]
+
+_SPECIAL: Final = re.compile(r"([\\`*_\[\]<>|#~])")
+_MOST: Final = 5
+_MARKS: Final = {Verdict.PASS: "", Verdict.FAIL: "**", Verdict.INCONCLUSIVE: "*"}
+
+
+def markdown(summary: VerdictSummary) -> str:
+    """Return a run's verdict as Markdown. Markup and @-mentions in text from hosts are escaped."""
+    return "\n".join(_lines(summary)) + "\n"
+
+
+def escaped(value: str) -> str:
+    """Return text as one line of Markdown, in which markup and @-mentions have no effect."""
+    return _SPECIAL.sub(r"\\\1", one_line(value)).replace("@", "&#64;")
+
+
+def _lines(summary: VerdictSummary) -> Iterator[str]:
+    yield f"### {escaped(headline(summary))}"
+    yield ""
+    answers = result_rows(summary)
+    for row in (row for row in answers if row.urgent):
+        yield from (f"**{escaped(row.about)}: {escaped(row.text)}**", "")
+    answers = [row for row in answers if not row.urgent]
+    remarks = list(_findings(summary))
+    if summary.whole.has_failed:
+        yield from (*remarks, "")
+        remarks = []
+    if len(summary.drills) > 1:
+        rows = [wide_table_cells(drill) for drill in summary.drills]
+        yield from _table([*rows[0]], [[*row.values()] for row in rows])
+    marked = [(_MARKS[answer.verdict], answer) for answer in answers]
+    yield from _table(
+        ["", ""], [[answer.about, answer.text] for answer in answers], [m for m, _ in marked]
+    )
+    remarks += (f"- {escaped(advice.sentence)}" for advice in summary.recommendations)
+    if remarks:
+        yield from (*remarks, "")
+    if summary.argv:
+        command = one_line(shlex.join(["raftfleet", *summary.argv[1:]]))
+        fence = "`" * (max(map(len, re.findall("`+", command)), default=0) + 1)
+        yield f"To run it again: {fence}{command}{fence}"
+
+
+def _findings(summary: VerdictSummary) -> Iterator[str]:
+    for finding in summary.whole.look_at[:_MOST]:
+        text = f"{check_name(finding.check)}: {escaped(finding.message)}"
+        hint = f" Next: {escaped(runnable(finding.hint, summary.argv))}" if finding.hint else ""
+        yield f"  - effect, {text}" if finding.is_effect else f"- {finding.severity}, {text}{hint}"
+    if len(summary.whole.look_at) > _MOST:
+        yield f"- and {len(summary.whole.look_at) - _MOST} more"
+
+
+def _table(
+    head: Sequence[str], rows: Sequence[Sequence[str]], marks: Sequence[str] = ()
+) -> Iterator[str]:
+    """Yield the lines of a Markdown table.
+
+    ``marks`` holds, for each row, the emphasis (such as ``**``) to put around its last cell.
+    """
+    yield f"| {' | '.join(head)} |"
+    yield f"|{'---|' * len(head)}"
+    for number, row in enumerate(rows):
+        *first, last = map(escaped, row)
+        mark = marks[number] if marks else ""
+        yield f"| {' | '.join([*first, f'{mark}{last}{mark}'])} |"
+    yield ""

@@ -1,0 +1,132 @@
+"""The HTML report of a single run, `report.html`."""
+
+from __future__ import annotations
+
+import shlex
+import time
+from pathlib import PurePath
+from typing import TYPE_CHECKING, Final
+from urllib.parse import quote
+
+from raftfleet.domain.claims import Holds, Violated
+from raftfleet.journal import events as ev
+from raftfleet.judge.checks import Severity, cause_first
+from raftfleet.judge.report.feature_report import feature_reports
+from raftfleet.judge.report.many_failovers import describe_dynamic
+from raftfleet.judge.report.verdict_lines import headline, result_rows, wide_table_cells
+from raftfleet.judge.report.verdict_summary import summarize_verdict
+
+from .exceeded_limits import exceeded_limits
+from .failover_rows import failover_rows
+from .render import render
+from .roles import leader_kind
+from .timeline import timeline
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from raftfleet.domain.claims import Claim
+    from raftfleet.journal.reader import Journal
+    from raftfleet.judge.checks import Finding, Judgement
+
+__all__ = ["run_page"]
+
+_LEGEND: Final = (
+    ("follower", "follower"),
+    ("candidate", "candidate, or starting"),
+    ("down", "down"),
+    ("away", "paused or partitioned"),
+    ("silent", "no status response"),
+    ("leaderless", "no leader"),
+    ("expected", "expected range of the election"),
+    ("write ok", "writes acknowledged"),
+    ("write late", "acknowledged slowly"),
+    ("write refused", "refused"),
+    ("write unknown", "outcome unknown"),
+    ("outage", "outage of that lane's clients"),
+)
+_IF_DRAWN: Final = (("write skipped", "writes not sent"),)
+
+
+def run_page(judgement: Judgement, journal: Journal) -> str:
+    """Return the HTML report of a run, given its check results (``judgement``) and its journal."""
+    summary = summarize_verdict(judgement, journal)
+    drawn = timeline(judgement, journal)
+    kinds = {mark.kind for lane in drawn.lanes for mark in lane.marks}
+    rows = failover_rows(judgement)
+    reports = feature_reports()
+    optional = [*_IF_DRAWN, *(entry for report in reports for entry in report.legend)]
+    leaders = [
+        (leader_kind(position), f"{node} is leader") for position, node in enumerate(summary.nodes)
+    ]
+    run = next(iter(journal.of(ev.RunStarted)), None)
+
+    def moment(lo: float, hi: float | None = None, group: str | None = None) -> str:
+        """Return a URL fragment that zooms the report's timeline to the times from ``lo`` to ``hi``.
+
+        With ``group``, the fragment also filters the timeline to that Raft group.
+        """
+        hi = lo if hi is None else hi
+        around = max(0.2, hi - lo)
+        place = f"#t={lo - drawn.zero - around:.3f}..{hi - drawn.zero + around:.3f}"
+        return f"{place}&group={quote(group, safe='')}" if group else place
+
+    return render(
+        "report.html",
+        ("charts.js", "timeline.js"),
+        summary=summary,
+        cluster=_cluster(journal),
+        started=time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(drawn.wall)),
+        exceeded=exceeded_limits(judgement.drills),
+        headline=headline(summary) if judgement.has_verdict else "no drill",
+        answers=result_rows(summary),
+        drills=[wide_table_cells(drill) for drill in summary.drills],
+        judgement=judgement,
+        claim_cells=_claim_cells,
+        by_severity=_by_severity,
+        timeline=drawn,
+        moment=moment,
+        legend=[*leaders, *_LEGEND, *(entry for entry in optional if entry[0] in kinds)],
+        sections=[(report.section_before, report.section(judgement, moment)) for report in reports],
+        failovers=rows,
+        dynamic_failovers=describe_dynamic(row.failover for row in rows),
+        longest=max((row.until for row in rows), default=1.0),
+        logs=_logs(journal),
+        repeat=_command(summary.argv),
+        run=run,
+    )
+
+
+def _cluster(journal: Journal) -> str:
+    names = [event.cluster for event in journal.of(ev.DrillsRequested)]
+    names += [event.cluster or event.system for event in journal.of(ev.ClusterDescribed)]
+    return names[-1] if names else ""
+
+
+def _claim_cells(claim: Claim) -> tuple[str, str, str]:
+    """Return the CSS class, the outcome and the explanation of a claim."""
+    if isinstance(claim, Holds):
+        return "pass", "holds", str(claim.evidence)
+    if isinstance(claim, Violated):
+        return "fail", "violated", claim.problem
+    return "inconclusive", claim.label, claim.reason
+
+
+def _command(argv: Sequence[str]) -> str:
+    """Return the command line that repeats a run, or "" if the journal did not record it."""
+    return shlex.join([PurePath(argv[0]).name, *argv[1:]]) if argv else ""
+
+
+def _logs(journal: Journal) -> dict[str, list[str]]:
+    """Return the paths of each node's collected log files, relative to the run directory."""
+    kept: dict[str, list[str]] = {}
+    for log in journal.of(ev.LogCollected):
+        of_node = kept.setdefault(log.node, [])
+        if log.kept and log.lines and log.kept not in of_node:
+            of_node.append(log.kept)
+    return kept
+
+
+def _by_severity(findings: Sequence[Finding]) -> list[Finding]:
+    """Return the findings, causes first, omitting those that are only informational notes."""
+    return [finding for finding in cause_first(findings) if finding.severity is not Severity.NOTE]

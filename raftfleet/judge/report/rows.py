@@ -1,0 +1,89 @@
+"""The labelled lines below `verdict:`, such as `failover` and `outage`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from raftfleet.judge.checks import Verdict
+
+from .text import duration_range
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from raftfleet.journal.values import Interval
+
+    from .verdict_summary import Limit
+
+__all__ = ["ResultRow", "Rows", "is_much_longer", "limit_phrase", "with_limit"]
+
+_ROUNDING = 0.05
+
+
+class ResultRow(NamedTuple):
+    """One line of the results printed after a run, such as the `failover` line.
+
+    ``about`` is the line's label. ``verdict`` determines its colour. The terminal omits a
+    ``minor`` line after a run with several drills, to leave room for the table of drills. A
+    ``routine`` line is left to the reports, unless it shows a problem. An ``urgent`` line reports
+    lasting damage or qualifies the verdict. It precedes even the cause of a failure, and is not
+    shortened for other lines. The terminal shows ``brief``, if it is set, if space is short.
+    """
+
+    about: str
+    text: str
+    verdict: Verdict = Verdict.PASS
+    minor: bool = False
+    routine: bool = False
+    urgent: bool = False
+    brief: str = ""
+
+    @property
+    def is_unremarkable(self) -> bool:
+        """Whether the verdict can be read without this line."""
+        return self.routine and self.verdict is Verdict.PASS
+
+
+class Rows(list[ResultRow]):
+    """The lines of a verdict. Those labelled `failover`, `outage` and `lost` always exist."""
+
+    def add(self, rows: Iterable[ResultRow], *, before: str | tuple[str, ...] = "exits") -> None:
+        """Insert lines above the first line with one of the labels ``before``, or else at the end."""
+        labels = (before,) if isinstance(before, str) else before
+        index = next((index for index, row in enumerate(self) if row.about in labels), len(self))
+        self[index:index] = rows
+
+    def replace(self, about: str, text: str, verdict: Verdict) -> None:
+        """Change the text and the verdict of the line with the label ``about``."""
+        index = [row.about for row in self].index(about)
+        self[index] = self[index]._replace(text=text, verdict=verdict)
+
+
+def is_much_longer(outage: Interval | None, other: Interval | None) -> bool:
+    """Return whether an outage certainly exceeds another one by half, and by a second."""
+    shorter = other.hi if other else 0.0
+    return outage is not None and outage.lo > max(1.5 * shorter, shorter + 1)
+
+
+def limit_phrase(seconds: float, *, met: bool | None) -> str:
+    """Return a phrase such as "your limit of 5 s is met". ``met`` is None if that is unknown."""
+    how = {True: "is met", False: "is EXCEEDED", None: "could not be checked"}[met]
+    return f"your limit of {seconds:g} s {how}"
+
+
+def with_limit(text: str, verdict: Verdict, limit: Limit | None) -> tuple[str, Verdict]:
+    """Return a result line's text and verdict, updated with whether the user's time limit was met.
+
+    Time during which the drill's own faults had broken the quorum does not count towards the limit.
+    """
+    if limit is None:
+        return text, verdict
+    if not limit.applied:
+        return f"{text}; your limit of {limit.seconds:g} s was not tested", verdict
+    met = {Verdict.PASS: True, Verdict.FAIL: False}.get(limit.verdict)
+    text += f"; {limit_phrase(limit.seconds, met=met)}"
+    if limit.client:
+        return f"{text} for {limit.client}", Verdict.worst([verdict, limit.verdict])
+    if limit.total and limit.counted and limit.counted.hi < limit.total.hi - _ROUNDING:
+        text += f" (only {duration_range(limit.counted)} counts: the drill had broken the quorum for the rest)"
+    return text, Verdict.worst([verdict, limit.verdict])

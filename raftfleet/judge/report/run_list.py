@@ -1,0 +1,146 @@
+"""The table of `raftfleet runs`: one row per run, read from each run's summary.json."""
+
+from __future__ import annotations
+
+import json
+import math
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from msgspec.structs import replace
+
+from raftfleet.journal import has_drill, list_runs
+from raftfleet.journal.run_folder import SUMMARY, is_validation
+from raftfleet.journal.values import Interval
+from raftfleet.util.record import Record
+
+from .json_values import json_interval
+from .text import aligned, one_line, precise_range, seconds
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+__all__ = ["RunRow", "run_rows", "run_table"]
+
+_HEAD = ("run", "verdict", "worst failover", "worst exit", "")
+
+
+class RunRow(Record, frozen=True):
+    """One row of the list of runs: the verdict, and the slowest failover with its Raft group.
+
+    ``verdict`` is empty if the run had no drill. ``simulated`` is true if any node ran a
+    simulator instead of the real product. ``cluster`` is empty if the run's summary does not name it.
+    ``validation`` names the directory of the validation to which the run belongs, if any.
+    ``exit`` is the longest exit latency after a request to shut down, which ``exit_node`` had.
+    ``groups`` is the number of Raft groups that failed over.
+    """
+
+    folder: Path
+    verdict: str
+    failover: Interval | None = None
+    group: str = ""
+    simulated: bool = False
+    cluster: str = ""
+    validation: str = ""
+    exit: Interval | None = None
+    exit_node: str = ""
+    groups: int = 0
+
+    @property
+    def failover_text(self) -> str:
+        """The slowest failover, or "handover" if each leader had a successor before it exited."""
+        return "handover" if self.failover and not self.failover.hi else seconds(self.failover)
+
+    def as_json(self) -> dict[str, object]:
+        """Return the row for `raftfleet runs --json`."""
+        return {
+            "run": self.folder.name,
+            "directory": str(self.folder),
+            "cluster": self.cluster or None,
+            "validation": self.validation or None,
+            "verdict": self.verdict or None,
+            "simulated": self.simulated,
+            "failover": json_interval(self.failover),
+            "group": self.group or None,
+            "exit": json_interval(self.exit),
+            "exit_node": self.exit_node or None,
+        }
+
+    @property
+    def exit_text(self) -> str:
+        """The longest exit latency and its node, such as "9-12 ms on n2", or "-" if there is none."""
+        return f"{precise_range(self.exit)} on {one_line(self.exit_node)}" if self.exit else "-"
+
+
+def run_rows(runs: Path) -> list[RunRow]:
+    """Return a row for each run in the directory ``runs``, oldest first.
+
+    The runs of a validation are listed individually, whereas a series has a single row.
+    """
+    rows = []
+    for folder in list_runs(runs):
+        if is_validation(folder):
+            rows += [replace(_row(run), validation=folder.name) for run in list_runs(folder)]
+        else:
+            rows.append(_row(folder))
+    return rows
+
+
+def _row(folder: Path) -> RunRow:
+    summary: dict[str, Any] = {}
+    with suppress(OSError, ValueError):
+        summary = json.loads((folder / SUMMARY).read_bytes())
+    if not summary:  # the controller was killed, or the run is still in progress
+        return RunRow(folder, "unfinished" if has_drill(folder) else "")
+    if not (summary["drills"] or summary.get("not_run") or "series" in summary):
+        return RunRow(folder, "")
+    measured = [
+        (Interval(low, math.inf if high is None else high), str(failover["group"]))
+        for failover in summary["failovers"]
+        for low, high in [failover["seconds_after_exit"]]
+    ]
+    slowest, group = max(measured, key=lambda pair: pair[0].hi, default=(None, ""))
+    simulated, cluster = bool(summary.get("simulated")), str(summary.get("cluster", ""))
+    latency, node = _slowest_exit(summary)
+    verdict, groups = str(summary["verdict"]), len({name for _, name in measured})
+    return RunRow(
+        folder,
+        verdict,
+        slowest,
+        group,
+        simulated,
+        cluster,
+        exit=latency,
+        exit_node=node,
+        groups=groups,
+    )
+
+
+def _slowest_exit(summary: dict[str, Any]) -> tuple[Interval | None, str]:
+    """Return the longest `Exit.shutdown_time` in the summary.json of any release, and its node."""
+    measured = [
+        (
+            Interval(low, math.inf if high is None or exit_["class"] == "none" else high),
+            exit_["node"],
+        )
+        for exit_ in summary.get("exits", ())
+        if exit_["seconds"] and exit_["signal"] != "KILL" and not exit_["late"]
+        for low, high in [exit_["seconds"]]
+    ]
+    return max(measured, key=lambda pair: pair[0].hi, default=(None, ""))
+
+
+def run_table(rows: Sequence[RunRow]) -> list[str]:
+    """Format the rows as the lines of a table with a header."""
+    cells = [
+        (
+            one_line(row.folder.name),
+            row.verdict or "-",
+            row.failover_text + (f" in group {one_line(row.group)}" if row.groups > 1 else ""),
+            row.exit_text,
+            "simulated" if row.simulated else "",
+        )
+        for row in rows
+    ]
+    return [line.rstrip() for line in aligned([_HEAD, *cells])]

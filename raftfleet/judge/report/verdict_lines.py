@@ -1,0 +1,493 @@
+"""The `verdict:` line and the result lines below it, for terminal, Markdown and HTML reports."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from raftfleet.domain.claims import Violated, unknowns
+from raftfleet.domain.drill_names import listed_name, verdict_suffix
+from raftfleet.journal.product_terms import is_whole_cluster
+from raftfleet.journal.values import Interval
+from raftfleet.judge.analysis.operations import MAINTENANCE, SWITCHOVER
+from raftfleet.judge.analysis.spans import longest_of
+from raftfleet.judge.checks import ExitClass, Outcome, Severity, Verdict
+from raftfleet.judge.checks.finding import count_of
+from raftfleet.judge.checks.request import ERRORS
+
+from .feature_report import feature_reports
+from .many_failovers import describe_groups
+from .rows import ResultRow, Rows, is_much_longer, with_limit
+from .scope_text import scope_text
+from .text import duration_range, one_line, precise_range, seconds
+from .unknown_claims import UNKNOWN, describe_unknowns
+from .verdict_limits import limit_rows
+from .verdict_load import describe_write_rate
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from raftfleet.judge.checks import Exit
+
+    from .verdict_summary import DrillSummary, VerdictSummary
+
+__all__ = [
+    "HANDOVER",
+    "format_verdict",
+    "headline",
+    "not_run_rows",
+    "outage_owner",
+    "result_rows",
+    "table_cells",
+    "wide_table_cells",
+]
+
+HANDOVER = "handover"
+"""What tables show for a failover that ended before the old leader exited, and so took no time."""
+_MOST_NODES = 5
+"""The number of nodes whose exit latency the verdict lists."""
+_EXITS = {
+    ExitClass.GRACEFUL: "exited cleanly",
+    ExitClass.SLOW: "was slow to exit",
+    ExitClass.FORCED: "was terminated by its own watchdog",
+    ExitClass.KILLED: "was killed before it could shut down",
+    ExitClass.CRASHED: "crashed",
+    ExitClass.NONE: "did not exit",
+    ExitClass.UNKNOWN: "exited, but it is not known whether cleanly",
+}
+
+
+def format_verdict(drill: DrillSummary) -> str:
+    """Return a drill's verdict as text, such as "FAIL" or "PASS, 3 writes lost as configured".
+
+    "As configured" means that the cluster's settings, such as asynchronous replication, allow the
+    loss.
+    """
+    text, lost = str(drill.verdict).upper(), max(drill.lost.values(), default=0)
+    counts = Counter(write=lost + drill.lost_as_configured)
+    for loss in (loss for workload in drill.features.workloads for loss in workload.losses()):
+        counts[loss.noun] += loss.count if loss.allowed else 0
+    losses = " and ".join(count_of(count, noun) for noun, count in counts.items() if count)
+    if drill.verdict is Verdict.FAIL or not losses:
+        return text
+    return f"{text}, {losses} lost{'' if lost else ' as configured'}"
+
+
+def headline(summary: VerdictSummary) -> str:
+    """Return the `verdict:` line: the verdict, the drills, the product and the duration."""
+    whole, drills = summary.whole, summary.drills
+    names = [drill.drill for drill in drills] + [drill.drill for drill in summary.not_run]
+    what = one_line(names[0]) if names else "no drill"
+    if len(names) > 1:
+        counts = Counter(drill.verdict for drill in drills)
+        parts = [f"{counts[verdict]} {verdict}" for verdict in Verdict if counts[verdict]]
+        parts += [f"{len(summary.not_run)} not run"] if summary.not_run else []
+        what = f"{len(names)} drills ({', '.join(parts)})"
+    on = f" on {one_line(summary.cluster)}" if summary.cluster else ""
+    text = f"verdict: {format_verdict(whole)}  {what}{on}, {summary.waited or whole.seconds:.0f} s"
+    if any(drill.refused for drill in summary.not_run):
+        text += "; refused"
+    elif summary.exit_code and summary.exit_code in ERRORS:
+        text += f"; {ERRORS[summary.exit_code]}"
+    return text if names[1:] else text + verdict_suffix(names)
+
+
+def result_rows(summary: VerdictSummary) -> list[ResultRow]:
+    """Return the lines that follow `verdict:`, such as `failover`, `outage` and `lost`."""
+    if summary.not_run and not summary.drills:
+        return not_run_rows(summary)
+    whole = summary.whole
+    answers = Rows(
+        [
+            *_maintenance(whole),
+            *_failover(summary),
+            ResultRow("outage", *_outage(whole), minor=True),
+            *_load(summary),
+            ResultRow("lost", *_lost(whole), minor=True),
+            _exit_row(whole),
+        ]
+    )
+    for report in feature_reports():
+        report.rows(whole, answers)
+    answers += limit_rows(whole.limits)
+    if summary.failed_fast:
+        answers.insert(0, ResultRow("stopped", one_line(summary.failed_fast), Verdict.INCONCLUSIVE))
+    scope = ResultRow("measured", scope_text(whole.features.scope))
+    return [
+        *_known_defects(summary),
+        *not_run_rows(summary),
+        *_simulated(summary),
+        *(map(_unconfirmed, answers) if whole.damaged else answers),
+        *_unknown(whole),
+        scope,
+    ]
+
+
+def not_run_rows(summary: VerdictSummary) -> list[ResultRow]:
+    """Return the line that lists the requested drills that never started, if there are any."""
+    names = dict.fromkeys(
+        listed_name(drill.drill) + " (refused)" * drill.refused for drill in summary.not_run
+    )
+    return [ResultRow("not run", one_line(", ".join(names)), Verdict.INCONCLUSIVE)] if names else []
+
+
+def _known_defects(summary: VerdictSummary) -> Iterator[ResultRow]:
+    """Name the known and the accepted defects. They lead the verdict unless there is a regression."""
+    findings = summary.whole.look_at
+    known, accepted = (
+        sorted({f.known_defect for f in findings if f.known_defect and f.severity is severity})
+        for severity in (Severity.VIOLATION, Severity.WARNING)
+    )
+    rest = Verdict.of(finding for finding in findings if not finding.known_defect)
+    if known and rest is Verdict.FAIL:
+        yield ResultRow("known", f"the known defect {', '.join(known)} also occurred", rest)
+    elif known:
+        is_complete = rest is Verdict.PASS and summary.exit_code not in ERRORS
+        result = "no regression was found" if is_complete else "the test is INCOMPLETE"
+        text = (
+            f"{result}. The only violation is the known defect {', '.join(known)}. "
+            f"To accept it, add `-e accepted_defects={','.join(accepted + known)}`"
+        )
+        yield ResultRow("known", text, Verdict.FAIL, urgent=True)
+    if accepted:
+        text = f"the known defect {', '.join(accepted)} occurred. It would fail this run without `accepted_defects`"
+        yield ResultRow("accepted", text, Verdict.INCONCLUSIVE, urgent=rest is not Verdict.FAIL)
+
+
+def _unknown(whole: DrillSummary) -> Iterator[ResultRow]:
+    if claims := whole.unknown:
+        brief = describe_unknowns(claims, with_reasons=False)
+        yield ResultRow(UNKNOWN, describe_unknowns(claims), Verdict.INCONCLUSIVE, brief=brief)
+
+
+def _unconfirmed(answer: ResultRow) -> ResultRow:
+    text = f"unconfirmed (damaged journal): {answer.text}"
+    return answer._replace(text=text, verdict=Verdict.INCONCLUSIVE)
+
+
+def _simulated(summary: VerdictSummary) -> Iterator[ResultRow]:
+    if summary.simulated:
+        count = f"{len(summary.simulated)} of {len(summary.nodes)}"
+        yield ResultRow(
+            "simulated",
+            f"{count} nodes ran a simulator, so these results do not apply to the real product",
+        )
+
+
+def _maintenance(whole: DrillSummary) -> Iterator[ResultRow]:
+    """Yield the result line for maintenance commands, or nothing if none was run."""
+    commands = [each for each in whole.operations if each.kind == MAINTENANCE]
+    if not commands:
+        return
+    completed = [each for each in commands if each.completed]
+    names = one_line(", ".join(dict.fromkeys(each.name for each in commands)))
+    text = f"{len(completed)} of {len(commands)} completed ({names})"
+    if slowest := max(completed, key=lambda each: each.hi - each.lo, default=None):
+        took = slowest.hi - slowest.lo
+        text += f"; the slowest was {one_line(slowest.name)} on {slowest.node}, {took:.2f} s"
+    failed = any(each.problem for each in commands)
+    yield ResultRow("commands", text, Verdict.FAIL if failed else Verdict.PASS, minor=True)
+
+
+def _failover(summary: VerdictSummary) -> Iterator[ResultRow]:
+    whole, slowest = summary.whole, summary.whole.slowest
+    if hidden := _hidden_failover(whole):
+        text = f"not known: {hidden}"
+        if slowest:
+            text += f"; the slowest observed took {seconds(slowest.elected)}"
+        yield ResultRow("failover", text, Verdict.INCONCLUSIVE)
+        return
+    if slowest is None:
+        change = _untimed_change(whole)
+        yield ResultRow(
+            "failover", f"not timed: {change}" if change else f"none: {_why_none(whole)}"
+        )
+        return
+    text = seconds(slowest.elected)
+    if whole.only_handovers:
+        text = "handover before the leader exited"
+    elif len(whole.failovers) > 1:
+        text += f", the slowest of {len(whole.failovers)}"
+    text += f": {slowest.victim} -> {slowest.new_leader or 'no new leader'}"
+    cause = "planned switchover" if slowest.cause == SWITCHOVER else f"fault: {slowest.cause}"
+    group = "" if is_whole_cluster(slowest.group, summary.system) else f"group {slowest.group}, "
+    text += f" ({group}{cause}"
+    if len(summary.drills) > 1:
+        text += f", drill: {next(listed_name(drill.drill) for drill in summary.drills if drill.slowest is slowest)}"
+    yield ResultRow("failover", f"{text})")
+    is_routine = slowest.predicted is not None and whole.failover_limit is None
+    yield ResultRow("expected", *_expected(whole), routine=is_routine)
+    if sum(failover.dynamic for failover in whole.failovers) > 1:
+        yield ResultRow("groups", describe_groups(whole.failovers), minor=True)
+
+
+def _hidden_failover(drill: DrillSummary) -> str:
+    """Return why a drill could not determine whether a failover took place, or "" if it could."""
+    for failover in drill.not_replaced:
+        if failover.unobserved:
+            return f"an observation gap hides whether another node replaced {failover.victim}"
+    if drill.slowest is None and drill.lost_contact:
+        return f"{', '.join(drill.lost_contact)} stopped responding before the drill ended"
+    unknown = () if drill.slowest else unknowns(drill.unchanged_leaders)
+    return unknown[0].reason if unknown else ""
+
+
+def _untimed_change(drill: DrillSummary) -> str:
+    """Describe a change of the leader that was not measured as a failover, or return ""."""
+    return next((c.problem for c in drill.unchanged_leaders if isinstance(c, Violated)), "")
+
+
+def _why_none(whole: DrillSummary) -> str:
+    if any(operation.kind == SWITCHOVER for operation in whole.operations):
+        return "the switchover did not produce a new leader"
+    if not whole.not_replaced:
+        return (
+            "no leader had to be replaced"
+            if whole.unchanged_leaders
+            else "the product has no leader"
+        )
+    failover = whole.not_replaced[0]
+    if failover.outcome is Outcome.NO_QUORUM and failover.cause == "lose-store":
+        return "no coordinator was available to choose a new leader"
+    if failover.outcome is Outcome.NO_QUORUM:
+        return "there was no quorum to elect a new leader"
+    return f"{failover.victim} came back before another node was elected"
+
+
+def _expected(whole: DrillSummary) -> tuple[str, Verdict]:
+    """Return (text, verdict) for the result line that rates the duration of the slowest failover.
+
+    The duration is compared with the range that the election timeouts predict, and with the user's
+    `max_failover` limit.
+    """
+    slowest = whole.slowest
+    assert slowest is not None  # noqa: S101 - checked by the caller
+    expected = f"{seconds(slowest.predicted)} from the configuration"
+    if slowest.predicted is None:
+        text = "no expected range is known for this "
+        text += "switchover" if slowest.cause == SWITCHOVER else "failover"
+        ended = slowest.outcome is Outcome.ELECTED
+        verdict = Verdict.PASS if ended else Verdict.INCONCLUSIVE
+    elif slowest.outcome is Outcome.CENSORED:
+        late = slowest.elected is not None and slowest.elected.lo > slowest.predicted.hi
+        text = f"{expected}: {'SLOWER than expected' if late else 'not known whether within range, because observation ended first'}"
+        verdict = Verdict.FAIL if late else Verdict.INCONCLUSIVE
+    elif not slowest.versus_expected:
+        text, verdict = (
+            f"{expected}: not known whether within range, because of an observation gap",
+            Verdict.INCONCLUSIVE,
+        )
+    elif slowest.versus_expected == "inside":
+        text, verdict = f"{expected}: within range", Verdict.PASS
+    else:
+        how = {"above": "SLOWER", "below": "FASTER"}[slowest.versus_expected]
+        text, verdict = f"{expected}: {how} than expected", Verdict.FAIL
+    others = sum(failover is not slowest for failover in whole.unexpected)
+    if others:
+        text += f"; {others} of the other {len(whole.failovers) - 1} failovers were out of range"
+        verdict = Verdict.FAIL
+    return with_limit(text, verdict, whole.failover_limit)
+
+
+def _outage(drill: DrillSummary) -> tuple[str, Verdict]:
+    if not drill.acknowledged and drill.outage is None:
+        return "not known: no write was acknowledged", Verdict.INCONCLUSIVE
+    bounds, verdict = drill.outage_bounds, Verdict.PASS
+    if bounds is None:
+        text = (
+            f"none longer than {drill.shortest_outage:.2g} s" if drill.shortest_outage else "none"
+        ) + " on the nodes"
+        if drill.is_unknown("progress"):
+            text, verdict = f"{text} while writes were observed", Verdict.INCONCLUSIVE
+    elif not bounds.lo:
+        text, verdict = "not known", Verdict.INCONCLUSIVE
+        if math.isfinite(bounds.hi):
+            text += f", {duration_range(bounds)}"
+    else:
+        text = f"{duration_range(bounds)} without an acknowledged write on the nodes"
+    if bounds and (gap := drill.unobserved_outage) and bounds.width:
+        text += (
+            f" ({gap.unobserved:.1f} s of a {gap.seconds:.1f} s gap in writes were not observed)"
+        )
+        verdict = Verdict.INCONCLUSIVE
+    if drill.outage and (store := drill.outage.dcs_remark):
+        text += f": {store}"
+    text, verdict = with_limit(text, verdict, drill.outage_limit)
+    if (alone := drill.outage_of_one) and is_much_longer(alone.bounds, bounds):
+        was_down = any(exit_.node == alone.via and exit_.signal for exit_ in drill.exits)
+        has_stalled = any(finding.check == "progress" for finding in drill.look_at)
+        if has_stalled or not was_down:  # otherwise it only times the drill's own restart
+            text += f"; {duration_range(alone.bounds)} for clients of {alone.via}"
+    return text, verdict
+
+
+def _load(summary: VerdictSummary) -> Iterator[ResultRow]:
+    if rate := summary.write_rate:
+        colour = Verdict.INCONCLUSIVE if rate.bottleneck else Verdict.PASS
+        yield ResultRow("load", describe_write_rate(rate), colour)
+
+
+def _lost(drill: DrillSummary) -> tuple[str, Verdict]:
+    lost = [
+        f"{node} is missing {'at least ' if node in drill.unread else ''}{count}"
+        for node, count in drill.lost.items()
+        if count
+    ]
+    of = f"of {drill.acknowledged} acknowledged writes"
+    allowed = drill.lost_as_configured
+    since = f", the oldest written {drill.oldest_lost:.1f} s before the leader was lost"
+    age = since if drill.oldest_lost else ""
+    if lost:
+        more = f"; {allowed} more were lost as the configuration allows" if allowed else ""
+        return f"YES: {', '.join(lost)} {of}{more}{age}", Verdict.FAIL
+    if allowed:
+        is_partial = bool(drill.unread) or not drill.all_verified
+        bound = "at least " if is_partial or drill.lost_in_power_failure else ""
+        known = Verdict.INCONCLUSIVE if is_partial else Verdict.PASS
+        return f"yes, as configured: {bound}{allowed} {of}{age}", known
+    if not drill.acknowledged:
+        return "not tested: no write was acknowledged", Verdict.INCONCLUSIVE
+    if not drill.lost:
+        return (
+            f"not known: the {drill.acknowledged} acknowledged writes were not verified, because no node's data was read completely after writes stopped",
+            Verdict.INCONCLUSIVE,
+        )
+    if drill.unread:
+        return (
+            f"none {of} on the nodes that were read; {', '.join(drill.unread)} could not be read completely",
+            Verdict.INCONCLUSIVE,
+        )
+    if not drill.all_verified:
+        return f"not known: not all {of} were verified", Verdict.INCONCLUSIVE
+    return f"none {of}", Verdict.PASS
+
+
+def _exit_row(drill: DrillSummary) -> ResultRow:
+    (text, verdict), limit = _exits(drill), drill.exit_limit
+    if limit and limit.counted:
+        return ResultRow("exits", *with_limit(text, verdict, limit))
+    if limit:
+        text += f"; no shutdown was measured, so your limit of {limit.seconds:g} s does not apply"
+    return ResultRow(
+        "exits", text, verdict, minor=True, routine=not (limit or drill.exit_latencies)
+    )
+
+
+def _exits(drill: DrillSummary) -> tuple[str, Verdict]:
+    if not drill.exits and drill.lost_contact:
+        return (
+            f"none observed, but {', '.join(drill.lost_contact)} stopped responding",
+            Verdict.INCONCLUSIVE,
+        )
+    if not drill.exits:
+        is_certain = not drill.is_unknown("bystanders-alive")
+        return "none: no process exited" if is_certain else "none observed", Verdict.PASS
+    if drill.unclean:
+        known = [exit_ for exit_ in drill.unclean if exit_.kind is not ExitClass.UNKNOWN]
+        worst = (known or drill.unclean)[0]
+        text = f"{worst.node} {_EXITS[worst.kind]}"
+        if worst.why and not (worst.kind is ExitClass.SLOW and drill.exit_limit):
+            text += f": {worst.why}"
+        if len(drill.exits) > 1:
+            text = f"{len(drill.unclean)} of {len(drill.exits)} not clean: {text}"
+        if len(drill.exit_latencies) > 1 or worst.kind is ExitClass.SLOW:
+            text += _latency_by_node(drill)
+        return text, Verdict.FAIL if known else Verdict.INCONCLUSIVE
+    killed = [exit_ for exit_ in drill.exits if exit_.kind is ExitClass.KILLED]
+    clean = [exit_ for exit_ in drill.exits if exit_.kind is not ExitClass.KILLED]
+    parts = [_clean(drill, clean)] if clean else []
+    if killed:
+        who = killed[0].node if len(killed) == 1 else str(len(killed))
+        parts.append(f"{who} killed by the drill")
+    return ", ".join(parts), Verdict.PASS
+
+
+def _clean(drill: DrillSummary, exits: Sequence[Exit]) -> str:
+    if len(exits) == 1:
+        latency = exits[0].latency
+        return f"{exits[0].node} exited cleanly{f' in {precise_range(latency)}' if latency else ''}"
+    return f"{len(exits)} clean exits{_latency_by_node(drill)}"
+
+
+def _latency_by_node(drill: DrillSummary) -> str:
+    parts = [f"{node} {precise_range(took)}" for node, took in drill.exit_latencies.items()]
+    if len(parts) > _MOST_NODES:
+        parts[_MOST_NODES - 1 :] = [f"{len(parts) - _MOST_NODES + 1} faster nodes"]
+    return f" ({', '.join(parts)})" if parts else ""
+
+
+def _exits_cell(drill: DrillSummary) -> str:
+    if drill.unclean:
+        return f"{len(drill.unclean)} not clean"
+    if took := longest_of(drill.exit_latencies.values()):
+        return precise_range(took if took.imprecise else Interval(took.hi, took.hi))
+    if not drill.exits:
+        return "-"
+    return "killed" if all(exit_.kind is ExitClass.KILLED for exit_ in drill.exits) else "clean"
+
+
+def _outage_cell(drill: DrillSummary) -> str:
+    if drill.outage_bounds:
+        return duration_range(drill.outage_bounds)
+    if drill.damaged:
+        return "unknown"
+    if not drill.acknowledged:
+        return "no writes"
+    if drill.is_unknown("progress"):
+        return "unknown"
+    return duration_range(Interval(0.0, drill.shortest_outage)) if drill.shortest_outage else "none"
+
+
+def outage_owner(drill: DrillSummary) -> str:
+    """Return whose outage `table_cells` shows for a drill: "nodes" or "client"."""
+    is_replaced = table_cells(drill)["outage"] != _outage_cell(drill)
+    return "client" if is_replaced or drill.features.scope.messaging.only_messages else "nodes"
+
+
+def wide_table_cells(drill: DrillSummary) -> dict[str, str]:
+    """Return `table_cells` for a table that has room to state whose outage each row shows."""
+    cells = table_cells(drill)
+    return cells | {"outage": f"{cells['outage']} ({outage_owner(drill)})"}
+
+
+def _lost_cell(drill: DrillSummary) -> str:
+    if any(drill.lost.values()):
+        return str(max(drill.lost.values()))
+    if drill.lost_as_configured:
+        return f"{drill.lost_as_configured} as configured"
+    if not drill.acknowledged:
+        return "no writes"
+    return "unknown" if drill.unread or not (drill.lost and drill.all_verified) else "none"
+
+
+def table_cells(drill: DrillSummary) -> dict[str, str]:
+    """Return a drill's row in the table that summarizes several drills, as text by column name."""
+    expected = failover = "-"
+    if drill.slowest and drill.slowest.elected:
+        expected = {Verdict.PASS: "yes", Verdict.FAIL: "no"}.get(_expected(drill)[1], "unknown")
+        if drill.slowest.predicted is None and drill.failover_limit is None:
+            expected = "-"
+        took = drill.slowest.elected
+        open_end = drill.slowest.outcome is Outcome.CENSORED
+        failover = f"> {took.lo:.1f} s" if open_end else duration_range(Interval(took.hi, took.hi))
+        if drill.slowest.unobserved:
+            failover = duration_range(took)
+        failover = HANDOVER if drill.only_handovers else failover
+    elif _hidden_failover(drill):
+        failover = "unknown"
+    elif _untimed_change(drill):
+        failover = "not timed"
+    cells = {
+        "drill": one_line(listed_name(drill.drill)),
+        "target": drill.target or "-",
+        "verdict": str(drill.verdict),
+        "failover": failover,
+        "expected": expected,
+        "outage": _outage_cell(drill),
+        "lost": _lost_cell(drill),
+        "exits": _exits_cell(drill),
+    }
+    for report in feature_reports():
+        cells |= report.cells(drill)
+    return cells | dict.fromkeys(("expected", "lost", "exits") if drill.damaged else (), "unknown")

@@ -1,0 +1,50 @@
+"""The text of the result line `load`, which compares the achieved write rate with the requested one."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from raftfleet.judge.analysis.write_rate import WriteRate
+
+__all__ = ["describe_write_rate", "lowest_write_rate"]
+
+_BOTTLENECKS: Final = {
+    "cluster": "the cluster was the limit: ",
+    "controller": "the controller was the limit: ",
+    "throttled": "",
+    "unknown": "the limit is not known: ",
+}
+_NEXT_STEPS: Final = {
+    "cluster": "; check the nodes, or lower `write_rate`",
+    "controller": "; use a less busy controller",
+}
+
+
+def lowest_write_rate(rates: Iterable[WriteRate | None]) -> WriteRate | None:
+    """Return the write rate to report for several drills, or None if none is worth reporting.
+
+    A rate is reported if it fell short, if raftfleet reduced the load, or if it was high enough for the load generator.
+    """
+    return min(
+        (rate for rate in rates if rate and (rate.reason or rate.generated or rate.unavailable)),
+        key=lambda rate: (not rate.bottleneck, rate.achieved / rate.requested),
+        default=None,
+    )
+
+
+def describe_write_rate(rate: WriteRate) -> str:
+    """Return a sentence such as "998 of 1000 writes per second", with the cause of any shortfall."""
+    text = f"{rate.achieved:.0f} of {rate.requested:g} writes per second"
+    if rate.before is not None and rate.after is not None:
+        text += f" ({rate.before:.0f} before the outage, {rate.after:.0f} after it)"
+    if rate.bottleneck is None:
+        return f"{text}; {rate.reason}" if rate.reason else text
+    text = f"SHORTFALL: {text}; {_BOTTLENECKS[rate.bottleneck]}{rate.reason}"
+    if rate.unavailable:
+        return (
+            f"{text}; raftfleet could not use its faster way to write, because {rate.unavailable}"
+        )
+    return text + _NEXT_STEPS.get(rate.bottleneck, "")

@@ -1,0 +1,89 @@
+"""Adds a finished run to the history, and brings the open regressions into its verdict."""
+
+from __future__ import annotations
+
+import logging
+from typing import TYPE_CHECKING
+
+from raftfleet.domain.claims import Holds
+from raftfleet.journal.events import DrillStarted
+from raftfleet.journal.history_events import HistoryUnavailable, RegressionOpen, TimingsCompared
+from raftfleet.journal.run_order import Arrival
+from raftfleet.judge.checks import judge
+from raftfleet.judge.history import HistoryError, history_path, read_history
+from raftfleet.judge.history.extract import entries_of
+from raftfleet.judge.history.regression_claims import series_claims
+from raftfleet.judge.history.stored_runs import abandoned_runs, import_runs
+from raftfleet.judge.history.writer import add_entries
+from raftfleet.util.debug_log import internal_error_text
+from raftfleet.util.messages import warn
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+    from pathlib import Path
+
+    from raftfleet.journal import Journal, Recorder
+    from raftfleet.judge.checks import Judgement
+    from raftfleet.judge.history.model import Entry
+
+__all__ = ["add_to_history"]
+
+_log = logging.getLogger(__name__)
+
+
+def add_to_history(judgement: Judgement, recorder: Recorder, folder: Path) -> Judgement:
+    """Add a run to the history, and return its judgement with the open regressions of its drills.
+
+    The regressions are recorded in the journal, so that later reports do not depend on the history.
+    A failure is recorded there too, and is not raised.
+    """
+    try:
+        path, journal = history_path(), recorder.journal()
+        if abandoned := abandoned_runs(path, journal.events[-1].wall):
+            import_runs(path, abandoned, warn)
+        entries = entries_of(judgement, journal, folder)
+        add_entries(path, entries, [folder], Arrival(journal.events[-1].wall, just_ended=True))
+        if comparisons := list(_comparisons(path, entries, journal)):
+            for comparison in comparisons:
+                recorder.record(comparison)
+            judgement = judge(journal := recorder.journal())
+            if (updated := entries_of(judgement, journal, folder)) != entries:
+                add_entries(path, updated)
+    except HistoryError as error:
+        warn(f"this run was not stored in the history or checked for regressions: {error}")
+        reason = error.message
+    except Exception as error:  # noqa: BLE001 - the run still needs its verdict and its reports
+        _log.exception("history: internal error")
+        reason = f"internal error in raftfleet: {error!r}"
+        warn(internal_error_text(f"history: {reason}"))
+    else:
+        return judgement
+    recorder.record(HistoryUnavailable(reason=reason))
+    return judge(recorder.journal())
+
+
+def _comparisons(
+    path: Path, entries: Sequence[Entry], journal: Journal
+) -> Iterator[RegressionOpen | TimingsCompared]:
+    """Yield the history's result for each drill that has measured something, at its last execution."""
+    seqs = {(event.drill, event.wall): event.seq for event in journal.of(DrillStarted)}
+    runs = {entry.run.drill: entry.run for entry in entries if entry.run.samples}
+    if not runs:
+        return
+    history = read_history(path, of=entries[-1].identity, last=1)
+    unchanged = {
+        (series.drill, series.measure, series.kind)
+        for series, claim in zip(history.series, series_claims(history), strict=True)
+        if isinstance(claim, Holds)
+    }
+    for drill, last in runs.items():
+        if all((drill, sample.measure, sample.kind) in unchanged for sample in last.samples):
+            yield TimingsCompared(drill_seq=seqs[drill, last.started], timings=len(last.samples))
+    for change in history.regressions:
+        if run := runs.get(change.drill):
+            yield RegressionOpen(
+                drill_seq=seqs[run.drill, run.started],
+                cluster=change.cluster,
+                measure=change.measure,
+                text=change.text,
+            )

@@ -1,0 +1,1 @@
+"""General utilities, which are independent of clusters and drills."""

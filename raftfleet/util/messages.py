@@ -1,0 +1,33 @@
+"""Prints warnings and other messages for the user to standard error.
+
+These messages are not recorded in the run's journal. Control characters are escaped, because the
+text can come from hosts.
+"""
+
+from __future__ import annotations
+
+import logging
+import sys
+import threading
+
+from raftfleet.util.redaction import escape_controls, mask_concealed
+from raftfleet.util.suggestions import runnable
+
+__all__ = ["live_display", "say", "warn"]
+
+_log = logging.getLogger(__name__)
+live_display = threading.Event()
+"""Set while the terminal shows temporary lines below the cursor, which a message has to erase."""
+
+
+def say(text: str) -> None:
+    """Write a line to standard error."""
+    erase = "\x1b[J" if live_display.is_set() and sys.stderr.isatty() else ""
+    sys.stderr.write(f"{erase}{escape_controls(mask_concealed(text))}\n")
+    sys.stderr.flush()
+
+
+def warn(text: str) -> None:
+    """Print a warning to standard error."""
+    _log.warning("%s", text)
+    say(f"warning: {runnable(text, sys.argv)}")

@@ -1,7 +1,0 @@
-"""Shares the `ask` fixture, which runs one check on a journal."""
-
-from __future__ import annotations
-
-from tests.checks.conftest import _ask
-
-__all__ = ["_ask"]

@@ -1,0 +1,266 @@
+"""`raftfleet init` on fake hosts that run several clusters."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import pytest
+import yaml
+from msgspec.structs import replace
+
+from raftfleet.cli import run
+from raftfleet.cluster import RunningNode, make_nodes
+from raftfleet.commands.init import coordinator, environment
+from raftfleet.commands.init.node import FoundNode
+from raftfleet.commands.init.search import Search
+from raftfleet.errors import TaskError
+from raftfleet.project.fleet import offline_fleet
+from raftfleet.project.raftfleet_toml import project_settings
+from raftfleet.session import RunOptions, list_clusters
+from raftfleet.systems import system_named
+from raftfleet.testing.transport import FakeTransport
+from raftfleet.transport import Exited
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+    from raftfleet.commands.init.cluster import FoundCluster
+    from raftfleet.inventory import Host
+    from raftfleet.systems import System
+
+HOSTS = [f"192.0.2.{number}" for number in range(1, 7)]
+
+
+class Environment:
+    """Fake hosts. `add` puts the nodes of a cluster on them, and `init` discovers those."""
+
+    def __init__(self, folder: Path) -> None:
+        self.path = folder / "hosts.yml"
+        self.nodes: dict[tuple[str, str], tuple[str, dict[str, Any], dict[str, Any]]] = {}
+        self.broken: set[str] = set()
+        self.verified: dict[str, bool] = {}
+
+    def add(self, system: str, unit: str, hosts: Sequence[str], **settings: Any) -> None:
+        is_etcd = system == "etcd"
+        ids = [f"m{index}" for index in range(len(hosts))] if is_etcd else hosts
+        for host, node_id in zip(hosts, ids, strict=True):
+            reported: dict[str, Any] = {"leads": ("group",) if host == hosts[0] else ()}
+            if is_etcd:
+                reported |= {"voters": frozenset(ids), "cluster_id": f"{unit} {hosts[0]}"}
+            elif system == "redis":
+                reported["history"] = hosts[0]
+            self.nodes[host, unit] = system, {"raft_node_id": node_id, **settings}, reported
+
+    def search(self, _: object, hosts: Sequence[Host]) -> Search:
+        running = {
+            host: [
+                RunningNode(system, unit, {"raft_service": f"{unit}.service"}, "")
+                for (name, unit), (system, *_) in self.nodes.items()
+                if name == host.name
+            ]
+            for host in hosts
+        }
+        systems = {n.program: system_named(n.program) for nodes in running.values() for n in nodes}
+        transports = {host.name: FakeTransport(host.name) for host in hosts}
+        for transport in transports.values():
+            transport.on("act=list;*")  # no proxy runs
+            transport.on("cat /proc/*", Exited(status=0, stdout=b"sshd\npostgres\n"))
+        return Search(running, systems, transports, ())
+
+    def found_node(self, system: System, _: str, host: Host, name: str, *more: Any) -> FoundNode:
+        process, transport = more
+        _, setup, reported = self.nodes[host.name, process.name]
+        added = {"raft_system": system.name, **process.variables}
+        (node,) = make_nodes(system, {name: {"ansible_host": host.name, **added, **setup}})
+        return FoundNode(name, host, added, setup, node, transport, process.name, **reported)
+
+    def verify(self, options: RunOptions, *, writes: bool) -> str:
+        fleet = offline_fleet(options)
+        if fleet.group in self.broken:
+            raise TaskError("the password was rejected")
+        self.verified[fleet.group] = writes
+        return f"checked {len(fleet.hosts)} nodes"
+
+    def init(self, *words: str, code: int = 0) -> dict[str, tuple[str, int, tuple[str, ...]]]:
+        """Return the product, the size and the dependencies of each cluster in the new file."""
+        hosts = dict.fromkeys(host for host, _ in self.nodes)
+        assert run(["init", *hosts, *words]) == code
+        clusters = list_clusters(RunOptions(inventories=[self.path]))
+        return {each.name: (each.system, len(each.hosts), each.depends_on) for each in clusters}
+
+
+def chosen_on(cluster: FoundCluster) -> tuple[str, tuple[str, ...]]:
+    return "redis-sentinel" if cluster.system.name == "redis" else "etcd", tuple(HOSTS[:3])
+
+
+@pytest.fixture
+def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Environment:
+    monkeypatch.chdir(tmp_path)
+    fake = Environment(tmp_path)
+    replacements = {
+        "cluster.search": fake.search,
+        "cluster.found_node": fake.found_node,
+        "attach.verify": fake.verify,
+        "standard_client._with_routes": lambda cluster, _group: cluster,
+        "attach.missing_privileges": lambda *_: (),
+        "environment.chosen_on": chosen_on,
+        "environment.with_sentinel_variables": lambda cluster, _: cluster,
+    }
+    for name, replacement in replacements.items():
+        monkeypatch.setattr(f"raftfleet.commands.init.{name}", replacement)
+    return fake
+
+
+@pytest.fixture
+def staging(hosts: Environment) -> Environment:
+    """etcd, Redis with Sentinel, and Patroni with its own etcd, all on three hosts."""
+    hosts.add("etcd", "etcd", HOSTS[:3])
+    hosts.add("etcd", "dcs", HOSTS[:3], etcd_client_port=2479, etcd_peer_port=2480)
+    hosts.add(
+        "patroni", "patroni", HOSTS[:2], patroni_store_port=2479, patroni_store_peer_port=2480
+    )
+    hosts.add("redis", "redis-server", HOSTS[:3])
+    hosts.add("redis-sentinel", "redis-sentinel", HOSTS[:3])
+    return hosts
+
+
+def test_three_products_and_their_coordinators_get_one_inventory(staging: Environment) -> None:
+    assert staging.init() == {
+        "etcd": ("etcd", 3, ()),
+        "patroni": ("patroni", 2, ("patroni_dcs",)),
+        "patroni_dcs": ("etcd", 3, ()),
+        "redis": ("redis", 3, ("redis_sentinel",)),
+        "redis_sentinel": ("redis-sentinel", 3, ()),
+    }
+    written = {name for name, writes in staging.verified.items() if writes}
+    assert (len(staging.verified), written) == (5, {"etcd", "patroni", "patroni_dcs", "redis"})
+    for cluster, unit in (("etcd", "etcd.service"), ("patroni_dcs", "dcs.service")):
+        fleet = offline_fleet(RunOptions(inventories=[staging.path], cluster=cluster))
+        assert {host.variables["raft_service"] for host in fleet.hosts.values()} == {unit}
+
+
+def test_a_cluster_that_fails_its_check_is_left_out(
+    staging: Environment, capsys: pytest.CaptureFixture[str]
+) -> None:
+    staging.broken.add("redis")
+    assert list(staging.init(code=2)) == ["etcd", "patroni", "patroni_dcs"]
+    assert "redis is left out of the inventory: the password" in capsys.readouterr().err
+
+
+def test_one_cluster_can_be_selected(staging: Environment) -> None:
+    assert list(staging.init("--cluster", "patroni")) == ["patroni", "patroni_dcs"]
+
+
+def test_clusters_with_the_same_member_names_are_told_apart(hosts: Environment) -> None:
+    hosts.add("etcd", "etcd", HOSTS[:3])
+    hosts.add("etcd", "etcd", HOSTS[3:])
+    assert hosts.init() == {"etcd": ("etcd", 3, ()), "etcd2": ("etcd", 3, ())}
+
+
+def test_two_redis_clusters_can_share_their_sentinels(hosts: Environment) -> None:
+    hosts.add("redis", "redis-server", HOSTS[:2])
+    hosts.add("redis", "redis-server", HOSTS[3:5])
+    hosts.add("redis-sentinel", "redis-sentinel", HOSTS[:3])
+    clusters = hosts.init()
+    assert clusters["redis_server"][2] == clusters["redis_server2"][2] == ("redis_server_sentinel",)
+
+
+def test_a_dcs_is_recognised_by_another_address_of_its_hosts(hosts: Environment) -> None:
+    hosts.add("etcd", "etcd", HOSTS[3:], raft_addresses=f"fd00::1 {HOSTS[0]}")
+    hosts.add("patroni", "patroni", HOSTS[3:])
+    hosts.add("nats", "nats", HOSTS[3:])
+    assert hosts.init()["patroni"][2] == ("patroni_dcs",)
+
+
+def test_a_single_cluster_is_named_after_its_product_and_keeps_the_alias_raft(
+    hosts: Environment,
+) -> None:
+    hosts.add("etcd", "etcd", HOSTS[:3])
+    assert hosts.init() == {"etcd": ("etcd", 3, ())}
+    group = yaml.safe_load(hosts.path.read_text())["all"]["children"]["raft"]
+    assert list(group["hosts"]) == HOSTS[:3]
+    hosts.path.with_name("raftfleet.toml").write_text('[clusters.raft]\nmax_failover = "3s"\n')
+    for name in (None, "etcd", "raft"):
+        fleet = offline_fleet(RunOptions(inventories=[hosts.path], cluster=name))
+        assert fleet.cluster.name == "etcd"
+        assert list(project_settings(hosts.path.parent).limits_of(fleet.cluster_names)) == [
+            "max_failover"
+        ]
+
+
+def test_a_dcs_is_named_after_its_cluster_and_keeps_the_alias_store(
+    hosts: Environment, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("raftfleet.commands.init.coordinator.chosen_on", chosen_on)
+    hosts.add("patroni", "patroni", HOSTS[3:])
+    hosts.add("etcd", "etcd", HOSTS[:3])
+    assert hosts.init("--member-names") == {
+        "patroni": ("patroni", 3, ("patroni_dcs",)),
+        "patroni_dcs": ("etcd", 3, ()),
+    }
+    fleet = offline_fleet(RunOptions(inventories=[hosts.path], cluster="store"))
+    assert list(fleet.hosts) == ["m0", "m1", "m2"]
+
+
+def test_member_names_replace_addresses_unless_they_are_addresses_or_taken(
+    staging: Environment,
+) -> None:
+    staging.init("--member-names")
+    nodes = {c.name: c.hosts for c in list_clusters(RunOptions(inventories=[staging.path]))}
+    assert nodes["etcd"] == ("m0", "m1", "m2")
+    assert nodes["patroni_dcs"] == nodes["redis"] == (*HOSTS[:3],)
+    fleet = offline_fleet(RunOptions(inventories=[staging.path], cluster="etcd"))
+    assert [host.variables["ansible_host"] for host in fleet.hosts.values()] == HOSTS[:3]
+
+
+def test_member_names_are_refused_for_an_existing_inventory(
+    staging: Environment, capsys: pytest.CaptureFixture[str]
+) -> None:
+    staging.init()
+    before = staging.path.read_text()
+    assert run(["init", "-i", str(staging.path), "--member-names"]) == 5
+    assert "--member-names cannot rename" in capsys.readouterr().err
+    assert staging.path.read_text() == before
+
+
+@pytest.mark.parametrize("reported", [(), ("sentinel.example.test",), ("198.51.100.1",)])
+def test_sentinels_at_unknown_addresses_are_not_a_second_cluster(
+    hosts: Environment, monkeypatch: pytest.MonkeyPatch, reported: tuple[str, ...]
+) -> None:
+    monkeypatch.setattr("raftfleet.commands.init.environment.chosen_on", lambda _: ("", reported))
+    monkeypatch.setattr("raftfleet.commands.init.coordinator.chosen_on", lambda _: ("", ()))
+    hosts.add("redis", "redis-server", HOSTS[:3])
+    hosts.add("redis-sentinel", "redis-sentinel", HOSTS[:3], redis_sentinel_port=5000)
+    assert list(hosts.init()) == ["redis"]
+
+
+def test_a_peer_that_was_listed_before_its_discovery_is_resolved(
+    hosts: Environment, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    hosts.add("etcd", "etcd", HOSTS[:3])
+    first = hosts.nodes[HOSTS[0], "etcd"][2]
+    voters, first["voters"] = first["voters"], frozenset({"m0", "m1", f"{HOSTS[2]}:2380"})
+    monkeypatch.setattr(
+        "raftfleet.commands.init.cluster.query_node", lambda _, node: replace(node, voters=voters)
+    )
+    assert list(hosts.init().values()) == [("etcd", 3, ())]
+
+
+def test_a_database_that_cannot_be_drilled_is_mentioned(staging: Environment, capsys) -> None:
+    staging.init()
+    assert f"PostgreSQL without Patroni runs on {HOSTS[2]}, and" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("alone", [True, False])
+def test_the_master_name_is_kept_if_the_sentinels_are_not_discovered(
+    hosts: Environment, monkeypatch: pytest.MonkeyPatch, alone: bool
+) -> None:
+    monkeypatch.setattr(coordinator, "chosen_on", lambda _: ("", ()))
+    monkeypatch.setattr(coordinator, "query_node", lambda _, member: member)
+    monkeypatch.setattr(environment, "with_sentinel_variables", coordinator.with_sentinel_variables)
+    hosts.add("redis", "redis", HOSTS[:3], redis_sentinel_name="cache")
+    if not alone:
+        hosts.add("etcd", "etcd", HOSTS[3:])
+    hosts.init()
+    assert "redis_sentinel_name: cache" in hosts.path.read_text()

@@ -1,0 +1,43 @@
+"""`init` finds the address and the route with which the standard client reaches the nodes."""
+
+from __future__ import annotations
+
+import pytest
+
+from raftfleet.cluster import make_nodes
+from raftfleet.cluster.inspection.node_network import Listener, NodeNetwork
+from raftfleet.commands.init import standard_client
+from raftfleet.commands.init.cluster import FoundCluster
+from raftfleet.commands.init.node import FoundNode
+from raftfleet.inventory import Host
+from raftfleet.systems import system_named
+from raftfleet.testing.transport import FakeTransport
+
+SSH, DATA = "192.0.2.1", "198.51.100.1"
+VIA = {"raft_client_via": "ssh"}
+
+
+@pytest.mark.parametrize(
+    ("product", "bound", "open_ports", "sentinels", "added"),
+    [
+        ("galera", "", [3306], (), {}),
+        ("galera", "", [], (), VIA),
+        ("rabbitmq", "", [], (), VIA),
+        ("patroni", DATA, [8008], (), VIA | {"raft_client_address": DATA}),
+        ("redis", "", [6379, 26379], (SSH,), {}),
+        ("redis", "", [6379, 26379], (DATA,), VIA),
+        ("redis", "", [26379], (SSH,), VIA),
+    ],
+)
+def test_only_the_necessary_variables_are_added(
+    monkeypatch, product, bound, open_ports, sentinels, added
+):
+    system = system_named(product)
+    (node,) = make_nodes(system, {SSH: {}})
+    network = NodeNetwork((SSH, DATA), tuple(Listener(bound, p.number) for p in system.ports(node)))
+    monkeypatch.setattr(standard_client, "_connect", lambda to: to[0] * (to[1] in open_ports))
+    monkeypatch.setattr(standard_client, "_network", lambda *_: network)
+    monkeypatch.setattr(standard_client, "chosen_on", lambda _: ("", sentinels))
+    member = FoundNode(SSH, Host(SSH), {}, {}, node, FakeTransport(SSH), "")
+    cluster = standard_client.with_standard_client(FoundCluster(system, (member,), ()), "raft")
+    assert cluster.nodes[0].added == {"raft_standard_client": True, **added}

@@ -1,0 +1,143 @@
+"""Eviction makes test keys unverifiable, but excuses no other loss."""
+
+from __future__ import annotations
+
+import random
+from types import SimpleNamespace
+
+import pytest
+from msgspec.structs import replace
+
+from raftfleet.features.state.eviction import EvictionRecorder
+from raftfleet.journal.deletions import EvictionCounters
+from raftfleet.journal.history_events import EvictionsRead
+from raftfleet.journal.values import Interval, MayLose
+from raftfleet.judge.analysis.allowed_losses import AllowedLosses
+from raftfleet.judge.analysis.evictions import eviction_policy
+from raftfleet.judge.analysis.takeovers import Takeover
+from raftfleet.judge.checks import Severity, judge
+from raftfleet.products.redis.state import eviction_counters
+from raftfleet.testing.journal import Story
+from tests.judge.analysis.test_data_changes import NODES, damage, state
+
+FULL = EvictionCounters(policy="allkeys-lfu", process="a", evicted=100, keys=1000)
+
+
+@pytest.mark.parametrize(
+    ("nodes", "missing", "counters", "fails"),
+    [
+        pytest.param(NODES, "ab", {"evicted": 200}, False, id="evicted"),
+        pytest.param(["n2"], "ab", {"evicted": 200}, False, id="evicted during the read-back"),
+        pytest.param(["n2"], "", {"evicted": 200}, True, id="lost on one node"),
+        pytest.param(NODES, "ab", {"process": "b", "evicted": 1}, True, id="too few, restarted"),
+        pytest.param(
+            NODES, "ab", {"evicted": 200, "keys": 300}, True, id="other keys are lost too"
+        ),
+        pytest.param(
+            NODES, "ab", {"evicted": 200, "keys": 300, "expired": 600}, False, id="expired"
+        ),
+        pytest.param(NODES, "ab", {}, True, id="no eviction"),
+        pytest.param(NODES, "ab", {"evicted": 101}, True, id="too few evictions"),
+        pytest.param(NODES, "ab", {"evicted": 200, "flushes": 1}, True, id="flushed"),
+        pytest.param(NODES, "ab", {"process": "b", "replaced_data": True}, True, id="rolled back"),
+    ],
+)
+def test_missing_keys(nodes, missing, counters, fails) -> None:
+    story = Story().running().drill("writes-survive", "stores-equal").writer("n1")
+    for key in "cab":
+        story.write(key, "1")
+    for node in nodes:
+        story.stored[node] = {"c": "1"}
+    story.stored["requested"] = dict.fromkeys("abc", "1")
+    story.writer_stops("n1").let(1).read()
+    story.record(
+        EvictionsRead(
+            round=1,
+            missing=(*missing,),
+            before={"n1": FULL},
+            after={"n1": replace(FULL, **counters)},
+        )
+    )
+    (drill,) = judge(story.end().journal()).drills
+    assert (bool(drill.of(Severity.VIOLATION)), drill.stores.evicted) == (fails, not fails)
+
+
+def excuses(reading):
+    return bool(eviction_policy(SimpleNamespace(of=lambda _: [reading])))
+
+
+@pytest.mark.parametrize(
+    ("last", "is_excused"),
+    [
+        ({"evicted": 108}, True),
+        ({"evicted": 101}, False),
+        ({"evicted": 200, "deletions": 1}, False),
+        ({"evicted": 200, "deletions": 1, "is_replica": True}, True),
+        ({"evicted": 200, "flushes": 1}, False),
+    ],
+)
+def test_the_counters_of_a_restarted_server_are_kept(last, is_excused) -> None:
+    samples = iter([FULL, replace(FULL, **last), replace(FULL, process="b", evicted=0)])
+    story = Story().running().drill("writes-survive").read()
+    recorded = []
+    recorder = EvictionRecorder(
+        SimpleNamespace(evictions=lambda: {"n1": next(samples)}),
+        SimpleNamespace(journal=story.journal, record=recorded.append),
+        lambda: ("a start hook",),
+    )
+    recorder.sample()
+    recorder.after_read_back(0)
+    assert excuses(replace(recorded[0], missing=(*"abcdefghij",))) is is_excused
+
+
+def test_removing_the_evidence_of_evictions_never_excuses_a_loss() -> None:
+    outcomes = set()
+    for choice in map(random.Random, range(100)):
+        reading = EvictionsRead(
+            round=1,
+            missing=(*map(str, range(choice.randrange(1, 40))),),
+            before={"n1": FULL},
+            ended=(replace(FULL, evicted=choice.randrange(100, 120)),),
+            uncounted=choice.randrange(5),
+            after={"n1": replace(FULL, process="b", evicted=choice.randrange(20))},
+        )
+        for removal in ({"ended": ()}, {"uncounted": 0}, {"after": {}}):
+            outcomes.add((excuses(reading), excuses(replace(reading, **removal))))
+    assert outcomes == {(True, True), (True, False), (False, False)}
+
+
+def test_a_write_that_the_new_leader_did_not_receive_was_not_evicted() -> None:
+    takeover = Takeover("", "n1", "n2", Interval(50, 51), 55, level=20, rejoined=80)
+    losses = AllowedLosses(MayLose("asynchronous", 12), [takeover], eviction="allkeys-lfu")
+    writes = ((10, "n1"), (30, "n1"), (70, "n1"), (70, "n2"))
+    assert [losses.can_be_evicted(*write) for write in writes] == [True, False, False, True]
+    assert [losses.can_be_evicted(t) for t in (50, 54.9)] == [False, True]
+
+
+@pytest.mark.parametrize(
+    ("commands", "aof_bytes", "in_procedure", "replaced"),
+    [
+        ("", 88, False, True),
+        ("", 10**6, False, False),
+        ("", 10**6, True, True),
+        ("cmdstat_slaveof:calls=1", 0, True, False),
+    ],
+)
+def test_a_master_has_current_data_from_its_aof_or_its_promotion(
+    commands, aof_bytes, in_procedure, replaced
+) -> None:
+    info = dict.fromkeys(("maxmemory_policy", "run_id", "evicted_keys", "expired_keys"), "1")
+    info |= {"role": "master", "aof_base_size": str(aof_bytes)}
+    assert eviction_counters(commands, info, in_procedure=in_procedure)["replaced_data"] is replaced
+
+
+@pytest.mark.parametrize(
+    ("keys", "lifetime", "is_lost"), [(50, 50_000, False), (50, 8_600, True), (1, 86_400, True)]
+)
+def test_a_few_long_ttls_can_explain_a_long_average(keys, lifetime, is_lost) -> None:
+    cache = {"kind": "database", "name": "db0", "durable": 0, "temporary": True}
+    before = state(cache | {"count": 1000, "lifetime": 4_300})
+    assert (
+        bool(damage(before, state(cache | {"count": keys, "lifetime": lifetime}), strict=True))
+        is is_lost
+    )

@@ -1,0 +1,10 @@
+"""The checks that a synthetic drill can pass without optional clients, limits or operations."""
+
+from __future__ import annotations
+
+from raftfleet.judge.checks import CHECKS
+
+_OPTIONAL = {"leader-steps-down", "watches-complete"}
+GENERAL_CHECKS = tuple(
+    name for name, check in CHECKS.items() if not (check.examines.action or name in _OPTIONAL)
+)

@@ -1,0 +1,18 @@
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from raftfleet.judge.history import history_path
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+
+@pytest.fixture(autouse=True)
+def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """The history file of an empty project directory."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("RAFTFLEET_HISTORY", raising=False)
+    return history_path()

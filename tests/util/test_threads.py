@@ -1,0 +1,64 @@
+"""The executor that reuses threads."""
+
+from __future__ import annotations
+
+import multiprocessing
+import threading
+
+import pytest
+
+from raftfleet.util import threads
+from raftfleet.util.threads import ThreadPool
+
+
+def threads_used(size, calls):
+    together = threading.Barrier(size, timeout=30)
+
+    def work(_):
+        together.wait()
+        return threading.current_thread()
+
+    with ThreadPool(size, "test") as pool:
+        return set(pool.map(work, range(calls)))
+
+
+def test_a_pool_runs_calls_concurrently_in_the_threads_of_the_previous_pool():
+    first = threads_used(3, 9)
+    assert len(first) == 3
+    assert threads_used(3, 3) == first
+
+
+def test_pools_can_be_nested():
+    with ThreadPool(4, "test") as pool:
+        assert [len(used) for used in pool.map(threads_used, [2] * 4, [2] * 4)] == [2] * 4
+
+
+def test_the_block_waits_for_all_calls_and_only_the_future_raises():
+    with ThreadPool(1, "test") as pool:
+        failed, last = pool.submit(int, "x"), pool.submit(threading.Event().wait, 0.05)
+    assert last.done()
+    with pytest.raises(ValueError, match="invalid literal"):
+        failed.result()
+
+
+def test_idle_threads_can_be_ended_before_a_fork():
+    used = threads_used(2, 2)
+    threads.end_idle_threads()
+    assert used.isdisjoint(threading.enumerate())
+
+
+def test_an_idle_thread_exits(monkeypatch):
+    monkeypatch.setattr(threads, "_IDLE_SECONDS", 0.01)
+    (thread,) = threads_used(1, 1)
+    thread.join(30)
+    assert not thread.is_alive()
+
+
+@pytest.mark.filterwarnings("ignore:.*multi-threaded:DeprecationWarning")
+def test_a_forked_child_does_not_wait_for_the_idle_threads_of_its_parent():
+    threads_used(2, 2)
+    child = multiprocessing.get_context("fork").Process(target=threads_used, args=(2, 2))
+    child.start()
+    child.join(30)
+    child.kill()
+    assert child.exitcode == 0
