@@ -124,6 +124,9 @@ nav:
       - reference/tested-versions.md
       - reference/settings.md
       - reference/exceptions.md
+      - reference/judging.md
+      - reference/state-comparison.md
+      - reference/start-checks.md
       - reference/output.md
       - reference/clients.md
       - reference/ansible.md
