@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from raftfleet.domain.state.data_changes import matches
 from raftfleet.errors import nearest_hint
-from raftfleet.judge.analysis.data_changes import matches
 from raftfleet.judge.checks.accepted import suggested_entry
 
 if TYPE_CHECKING:

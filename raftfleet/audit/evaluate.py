@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from raftfleet.domain import claims
+from raftfleet.journal import claims
 from raftfleet.journal.audit import Audit, AuditFinding, Evidence, Gap, Hazard, Unchecked
 
 from .acceptance import with_acceptance, with_entry

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
+from raftfleet.domain.state.compared_settings import compared_settings
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.audit import NodeSettings
 from raftfleet.journal.masking import masked_value
-from raftfleet.judge.history.compared_settings import compared_settings
 from raftfleet.systems.unread_config import UNREAD_CONFIG
 
 if TYPE_CHECKING:

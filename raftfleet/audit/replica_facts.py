@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.domain import claims
-from raftfleet.journal.audit import Facts, Gap, Unknown
-from raftfleet.journal.replicas import Sample
-from raftfleet.judge.analysis.replica_comparison import (
+from raftfleet.domain.state.replica_comparison import (
     ScopeComparison,
     compare_replicas,
     compare_scope,
     divergences,
 )
+from raftfleet.journal import claims
+from raftfleet.journal.audit import Facts, Gap, Unknown
+from raftfleet.journal.replicas import Sample
 from raftfleet.systems.facts.replicas import in_earlier_audit
 
 if TYPE_CHECKING:

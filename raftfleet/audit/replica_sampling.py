@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import msgspec
 
+from raftfleet.domain.state.replica_comparison import Agreement, ScopeComparison, compare_scope
 from raftfleet.journal.masking import masked_value
 from raftfleet.journal.replicas import Replica, ReplicaReadings, Sample
-from raftfleet.judge.analysis.replica_comparison import Agreement, ScopeComparison, compare_scope
 from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.util.clock import Deadline
 

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import asdict
 
-from raftfleet.domain import claims
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.marked import MarkedStr
+from raftfleet.journal import claims
 from raftfleet.journal.audit import AuditFinding, Evidence, Facts, Gap, Trigger, Unchecked, Unknown
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.systems.facts.unknown import UnknownFactError

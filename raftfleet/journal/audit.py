@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from raftfleet.domain.claims import Claim
-
+from .claims import Claim
 from .replicas import ReplicaReadings
 from .unlisted_members import UnlistedMembers
 from .user_data import DataState

@@ -9,11 +9,12 @@ The caller supplies the task modules, such as `copy` and `command`. Only include
 
 from __future__ import annotations
 
+from raftfleet.domain.recap import Counters, Recap
+
 from .engine import Engine, FactCache, Options, PlaybookResult, index_of_start_playbook
 from .extension import PlayExtension, PlayInfo
 from .listing import list_plays
 from .module import Argument, Module, ModuleContext, Placement, Result, Status
-from .recap import Counters, Recap
 from .syntax import Play, Playbook, load_playbook
 from .templating import (
     Scope,

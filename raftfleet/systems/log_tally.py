@@ -11,9 +11,9 @@ from collections import Counter
 from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
+from raftfleet.domain.log_wording import describes_error
 from raftfleet.journal.events import LogTally
 from raftfleet.journal.log_rules import LineBurst
-from raftfleet.judge.analysis.log_wording import describes_error
 from raftfleet.util.record import Record
 from raftfleet.util.redaction import mask_log
 

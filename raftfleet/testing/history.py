@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
     from pathlib import Path
 
-    from raftfleet.judge.analysis.settings_state import State
+    from raftfleet.domain.state.settings_state import State
 
 __all__ = ["DAY", "START", "make_history", "nightly", "noisy"]
 

@@ -10,7 +10,7 @@ import pytest
 from raftfleet.products import product_file
 from raftfleet.products.galera import state as galera
 from raftfleet.products.patroni.facts import definitions as patroni
-from tests.judge.analysis.test_definition_changes import changes, definitions
+from tests.domain.state.test_definition_changes import changes, definitions
 from tests.systems.drivers import servers
 
 pytestmark = pytest.mark.hosts

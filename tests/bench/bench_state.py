@@ -20,10 +20,10 @@ from pathlib import Path
 
 from raftfleet.audit import Target, collect
 from raftfleet.commands.audit import for_audit, read_rules, selected_clusters
+from raftfleet.domain.state.data_changes import Circumstances, compare_data
+from raftfleet.domain.state.definition_changes import compare_definitions
 from raftfleet.journal.codec import encode
 from raftfleet.journal.history_events import StateRecorded
-from raftfleet.judge.analysis.data_changes import Circumstances, compare_data
-from raftfleet.judge.analysis.definition_changes import compare_definitions
 from raftfleet.session import RunOptions, Session
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.products.cluster import cluster_class

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from raftfleet.domain.state.settings_state import causes, causes_text
 from raftfleet.errors import UsageError
-from raftfleet.judge.analysis.settings_state import causes, causes_text
 from raftfleet.judge.history import Sample, significance
 from raftfleet.judge.history.comparison import compare_timings
 from raftfleet.judge.history.extract import OUTAGE_PER_FAILOVER

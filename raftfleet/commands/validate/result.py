@@ -6,10 +6,10 @@ import datetime as dt
 import math
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.domain.claims import Holds
 from raftfleet.domain.drill_names import listed_name
 from raftfleet.errors import ExitCode, JournalError
 from raftfleet.journal import read_journal
+from raftfleet.journal.claims import Holds
 from raftfleet.journal.events import RunEnded, RunError
 from raftfleet.journal.run_folder import REPORT
 from raftfleet.judge.analysis.roles import SERVING

@@ -11,7 +11,7 @@ from raftfleet.util.clock import Deadline
 from raftfleet.util.reasons import Cause, Reason
 from raftfleet.workload.participants import Participant
 
-from .analysis import RELEVANT, AlertHistory, describe_state, incident_in
+from .domain import RELEVANT, AlertHistory, describe_state, incident_in
 from .events import AlertHoldEnded, AlertPolled
 from .servers import AlertReader
 

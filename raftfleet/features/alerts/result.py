@@ -6,7 +6,7 @@ import enum
 import math
 from typing import TYPE_CHECKING, Self
 
-from raftfleet.domain.claims import Evidence
+from raftfleet.journal.claims import Evidence
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.fault_periods import fault_periods
 from raftfleet.judge.analysis.feature_results import FeatureResult
@@ -14,7 +14,7 @@ from raftfleet.judge.analysis.limits import Measurement, meets
 from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.util.record import Record
 
-from .analysis import RELEVANT, AlertHistory, describe_labels, describe_state, incident_in
+from .domain import RELEVANT, AlertHistory, describe_labels, describe_state, incident_in
 from .events import AlertExpected, AlertRuleRead
 
 if TYPE_CHECKING:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Self
 
-from raftfleet.domain.claims import Unknown
+from raftfleet.journal.claims import Unknown
 from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.journal.events import StopDelayed
 from raftfleet.judge.analysis.feature_results import FeatureResult
 
-from .defect_conditions import exposed_nodes
+from .analysis import exposed_nodes
 from .events import DefectSuspected, RisksUnchecked
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final, Self
 
 from msgspec.structs import replace
 
-from raftfleet.domain.claims import Evidence, Unknown
+from raftfleet.journal.claims import Evidence, Unknown
 from raftfleet.journal.old_formats import was_configured
 from raftfleet.judge.analysis.feature_results import WorkloadResult
 from raftfleet.judge.analysis.limits import Measurement, loss_measurements

@@ -5,8 +5,8 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Final, Self
 
-from raftfleet.domain.claims import Evidence, Unknown
 from raftfleet.journal import events as ev
+from raftfleet.journal.claims import Evidence, Unknown
 from raftfleet.judge.analysis.client_hosts import hosts_down
 from raftfleet.judge.analysis.client_outages import Attempt, PeriodicClient
 from raftfleet.judge.analysis.feature_results import FeatureResult

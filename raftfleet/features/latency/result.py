@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple, Self
 
-from raftfleet.domain.claims import Evidence
+from raftfleet.journal.claims import Evidence
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.feature_results import FeatureResult
 from raftfleet.judge.analysis.limits import Measurement

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Self
 
 from msgspec.structs import replace
 
-from raftfleet.domain.claims import Evidence, Unknown
+from raftfleet.journal.claims import Evidence, Unknown
 from raftfleet.judge.analysis.feature_results import Loss, Substitute, WorkloadResult
 from raftfleet.judge.analysis.limits import Measurement, loss_measurements
 from raftfleet.judge.analysis.scope import MessagingScope, Scope

@@ -7,7 +7,7 @@ from functools import partial
 from itertools import dropwhile, groupby, pairwise
 from typing import TYPE_CHECKING, Self
 
-from raftfleet.domain.claims import Evidence
+from raftfleet.journal.claims import Evidence
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.client_outages import Attempt, PeriodicClient
 from raftfleet.judge.analysis.feature_results import FeatureResult

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from raftfleet.domain.claims import Unknown
 from raftfleet.journal import events as ev
+from raftfleet.journal.claims import Unknown
 from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.judge.checks.statuses import STATUSES
 from raftfleet.util.reasons import Cause

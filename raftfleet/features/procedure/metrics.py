@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.domain.claims import unknowns
+from raftfleet.journal.claims import unknowns
 from raftfleet.judge.metrics.definition import FeatureMetrics, Kind, Metric, Sample
 
 from .checks import SAFETY_MARGIN

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.domain.claims import Holds
-from raftfleet.judge.analysis.replica_comparison import divergences
+from raftfleet.domain.state.replica_comparison import divergences
+from raftfleet.journal.claims import Holds
 from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
 
 from .events import ReplicasSampled

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Self
 
-from raftfleet.domain.claims import Claim, Violated
+from raftfleet.domain.state.replica_comparison import compare_replicas
+from raftfleet.journal.claims import Claim, Violated
 from raftfleet.judge.analysis.feature_results import FeatureResult
-from raftfleet.judge.analysis.replica_comparison import compare_replicas
 
 from .events import ReplicasSampled
 

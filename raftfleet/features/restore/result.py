@@ -5,8 +5,8 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Self
 
-from raftfleet.domain.claims import Evidence
 from raftfleet.journal import events as ev
+from raftfleet.journal.claims import Evidence
 from raftfleet.journal.events.procedures import INCIDENT_MARK
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.feature_results import FeatureResult

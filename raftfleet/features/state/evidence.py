@@ -13,7 +13,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.deletions import DeletionEvidence, LoggedDeletion
 from raftfleet.journal.feature_events import ObjectsCreated
 
-from .comparison import apparent_losses
+from .domain import apparent_losses
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping

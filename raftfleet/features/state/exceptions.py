@@ -5,8 +5,8 @@ from __future__ import annotations
 import glob
 from typing import TYPE_CHECKING
 
+from raftfleet.domain.state.data_changes import matches
 from raftfleet.journal.history_events import FaultsPermitted
-from raftfleet.judge.analysis.data_changes import matches
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -8,6 +8,9 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from raftfleet.domain.state.data_activity import activity_in
+from raftfleet.domain.state.data_changes import Effect
+from raftfleet.domain.state.replica_comparison import divergences
 from raftfleet.errors import TaskError
 from raftfleet.faults import injected
 from raftfleet.features.replicas.checks import REPLICAS_AGREE
@@ -15,15 +18,12 @@ from raftfleet.features.replicas.events import ReplicasSampled
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.history_events import Moment, StateRecorded
-from raftfleet.judge.analysis.data_activity import activity_in
-from raftfleet.judge.analysis.data_changes import Effect
-from raftfleet.judge.analysis.replica_comparison import divergences
 from raftfleet.project.unused_settings import warn_once
 from raftfleet.util.reasons import Cause, Reason
 from raftfleet.util.threads import ThreadPool
 from raftfleet.workload.participants import Participant
 
-from .comparison import DAMAGE, changes_between, new_findings
+from .domain import DAMAGE, changes_between, new_findings
 from .eviction import EvictionRecorder
 from .evidence import EvidenceCollector
 from .exceptions import permitted_losses, unmatched
@@ -34,9 +34,9 @@ if TYPE_CHECKING:
     from concurrent.futures import Future
 
     from raftfleet.cluster import Control
+    from raftfleet.domain.state.data_changes import DataChange
     from raftfleet.drills.declaration import Declaration
     from raftfleet.journal.user_data import DataState
-    from raftfleet.judge.analysis.data_changes import DataChange
     from raftfleet.workload.traffic import Traffic
 
     from .reader import StateReader

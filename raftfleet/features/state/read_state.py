@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.concurrently import on_each
 from raftfleet.cluster.hosts.host_shell import plain
-from raftfleet.judge.analysis.settings_state import HIDDEN
+from raftfleet.domain.state.settings_state import HIDDEN
 from raftfleet.util.redaction import mask_concealed, without_secrets
 from raftfleet.util.secret_syntax import is_secret_name
 
@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import Cluster
     from raftfleet.cluster.hosts.host_shell import Reply
+    from raftfleet.domain.state.settings_state import State
     from raftfleet.drills.declaration import Declaration
-    from raftfleet.judge.analysis.settings_state import State
 
 __all__ = ["host_sections", "read_state", "recordable"]
 

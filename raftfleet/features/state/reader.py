@@ -10,13 +10,13 @@ from raftfleet.audit import Target, collect, evaluate
 from raftfleet.audit.client_probes import ClientHosts
 from raftfleet.audit.collect import local_states, read_facts
 from raftfleet.audit.user_data import parsed_fact
+from raftfleet.domain.state.audit_state import state_of
 from raftfleet.drills.setup import marker_object
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.audit import Gap
 from raftfleet.journal.deletions import EvictionCounters, ReplicaEvidence, ReplicatedLog
 from raftfleet.journal.history_events import StateRecorded
 from raftfleet.journal.user_data import DataState
-from raftfleet.judge.history.audit_state import state_of
 from raftfleet.project.audit_settings import accepted_findings, application_hosts, is_audit_enabled
 from raftfleet.project.cluster_variables import cluster_names
 from raftfleet.systems.protocol import AccessError, needed

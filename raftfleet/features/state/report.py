@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, TypedDict
 
-from raftfleet.domain.claims import Holds
-from raftfleet.judge.analysis.data_changes import Effect
+from raftfleet.domain.state.data_changes import Effect
+from raftfleet.journal.claims import Holds
 from raftfleet.judge.checks import Verdict
 from raftfleet.judge.report.feature_report import FeatureReport
 from raftfleet.judge.report.rows import ResultRow

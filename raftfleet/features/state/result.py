@@ -6,14 +6,14 @@ from typing import TYPE_CHECKING, Final, Self
 
 from msgspec.structs import replace
 
-from raftfleet.domain.claims import Claim, Unknown
+from raftfleet.domain.state.data_changes import DataChange, Effect
+from raftfleet.domain.state.settings_state import causes
+from raftfleet.journal.claims import Claim, Unknown
 from raftfleet.journal.history_events import Moment, StateRecorded
 from raftfleet.journal.user_data import DataState
-from raftfleet.judge.analysis.data_changes import DataChange, Effect
 from raftfleet.judge.analysis.feature_results import FeatureResult
-from raftfleet.judge.analysis.settings_state import causes
 
-from .comparison import DAMAGE, changes_between, compare_states, new_findings
+from .domain import DAMAGE, changes_between, compare_states, new_findings
 from .events import RolesAudited
 
 if TYPE_CHECKING:

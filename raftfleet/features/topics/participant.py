@@ -13,8 +13,8 @@ from raftfleet.journal.values import majority
 from raftfleet.systems.protocol import AccessError
 from raftfleet.workload.participants import Background
 
+from .domain import is_of_drill
 from .events import DataLeaderSelected, TopicsListed, TopicsMoved
-from .names import is_of_drill
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator

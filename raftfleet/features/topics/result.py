@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final, Self
 
 from msgspec.structs import replace
 
-from raftfleet.domain.claims import Evidence, Unknown
+from raftfleet.journal.claims import Evidence, Unknown
 from raftfleet.journal.cluster_state import SETTLES
 from raftfleet.journal.dynamic_groups import needed_to_write, newest_status, some_of
 from raftfleet.journal.values import Interval, majority
@@ -22,9 +22,9 @@ from raftfleet.judge.analysis.roles import DATA_LEADER
 from raftfleet.judge.analysis.spans import joined, longest_of, within, without
 from raftfleet.util.record import Record
 
-from .availability import Periods, downtimes, leaderships, more_than, reassigned
+from .analysis import Periods, downtimes, leaderships, more_than, reassigned
+from .domain import is_of_application, is_of_drill
 from .events import DataLeaderSelected, TopicsListed, TopicsMoved
-from .names import is_of_application, is_of_drill
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence

@@ -11,7 +11,7 @@ from raftfleet.modules.raft.base import RaftModule
 from raftfleet.playbook.module import Result
 from raftfleet.systems.protocol import AccessError
 
-from .names import is_of_application
+from .domain import is_of_application
 from .participant import DrillTopics
 
 if TYPE_CHECKING:

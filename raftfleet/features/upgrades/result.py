@@ -6,8 +6,8 @@ import math
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final, Self
 
-from raftfleet.domain.claims import Unknown
 from raftfleet.journal import events as ev
+from raftfleet.journal.claims import Unknown
 from raftfleet.judge.analysis.feature_results import FeatureResult
 from raftfleet.util.reasons import LAST_LINES
 from raftfleet.util.record import Record

@@ -13,7 +13,7 @@ from .scope import Scope
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from raftfleet.domain.claims import Claim
+    from raftfleet.journal.claims import Claim
     from raftfleet.journal.values import Interval
 
     from .limits import Measurement

@@ -5,9 +5,9 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.domain.claims import Evidence, decide
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import disagreement
+from raftfleet.journal.claims import Evidence, decide
 from raftfleet.journal.cleanup_events import DisagreementRemained
 from raftfleet.journal.cluster_state import ClusterState, ProcessState
 from raftfleet.journal.fold import fold
@@ -15,8 +15,8 @@ from raftfleet.util.reasons import Cause
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
-    from raftfleet.domain.claims import Claim
     from raftfleet.journal import Journal
+    from raftfleet.journal.claims import Claim
 
 __all__ = ["FinalState", "final_state"]
 

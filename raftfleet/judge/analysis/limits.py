@@ -8,7 +8,7 @@ from raftfleet.journal.values import Interval
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
-    from raftfleet.domain.claims import Evidence
+    from raftfleet.journal.claims import Evidence
 
 __all__ = ["LOST_WRITES", "Measurement", "limit_amount", "limit_name", "loss_measurements", "meets"]
 

@@ -7,10 +7,9 @@ from bisect import bisect_left, bisect_right
 from itertools import islice
 from typing import TYPE_CHECKING
 
+from raftfleet.domain.log_wording import describes_error, is_exit_notice, names_root_cause
 from raftfleet.journal import events as ev
 from raftfleet.util.record import Record
-
-from .log_wording import describes_error, is_exit_notice, names_root_cause
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.domain.log_wording import describes_error
 from raftfleet.journal import events as ev
 from raftfleet.journal.log_rules import LineBurst, LogRule, LogVerdict, LogWindow
 from raftfleet.util.record import Record
 
-from .log_wording import describes_error
 from .spans import joined
 
 if TYPE_CHECKING:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.domain.claims import Evidence, decide
+from raftfleet.journal.claims import Evidence, decide
 from raftfleet.journal.values import Role
 
 if TYPE_CHECKING:
-    from raftfleet.domain.claims import Claim
+    from raftfleet.journal.claims import Claim
 
     from .drill import DrillFacts
     from .window import View

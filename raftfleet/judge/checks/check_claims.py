@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.domain.claims import Evidence, Holds, Unknown, Violated, unknowns
+from raftfleet.journal.claims import Evidence, Holds, Unknown, Violated, unknowns
 from raftfleet.journal.product_terms import in_product_terms
 
 from .all_checks import CHECKS, OF_OWN_ACTIONS
@@ -22,7 +22,7 @@ from .weighing import untested_checks
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from raftfleet.domain.claims import Claim
+    from raftfleet.journal.claims import Claim
     from raftfleet.judge.analysis.drill import DrillFacts
 
     from .finding import Check

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from raftfleet.domain.claims import Evidence
+from raftfleet.journal.claims import Evidence
 from raftfleet.journal.events import RestoreAwaited
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.limits import LOST_WRITES, Measurement, loss_measurements

@@ -10,7 +10,7 @@ from raftfleet.util.record import Record
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-    from raftfleet.domain.claims import Claim
+    from raftfleet.journal.claims import Claim
     from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = ["Check", "Counter", "Examines", "Finding", "Severity", "Topic", "count_of"]

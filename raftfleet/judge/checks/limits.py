@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.domain.claims import Claim, Evidence, Holds, Unknown, Violated, worst
+from raftfleet.journal.claims import Claim, Evidence, Holds, Unknown, Violated, worst
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.limits import (
     LOST_WRITES,

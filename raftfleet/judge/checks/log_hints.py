@@ -8,9 +8,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.judge.analysis.fault_periods import fault_periods
-from raftfleet.judge.analysis.log_lines import fills_disk, log_lines
-from raftfleet.judge.analysis.log_wording import (
+from raftfleet.domain.log_wording import (
     is_exit_notice,
     names_root_cause,
     reports_delay,
@@ -18,6 +16,8 @@ from raftfleet.judge.analysis.log_wording import (
     reports_failure,
     reports_lost_connection,
 )
+from raftfleet.judge.analysis.fault_periods import fault_periods
+from raftfleet.judge.analysis.log_lines import fills_disk, log_lines
 
 from .affected_nodes import OF_ONE_PROCESS, Affected, affected_by
 from .causes import causes

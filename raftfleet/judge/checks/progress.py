@@ -23,8 +23,8 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from raftfleet.domain.claims import Evidence
 from raftfleet.journal import events as ev
+from raftfleet.journal.claims import Evidence
 from raftfleet.journal.values import Interval, reaction_of
 from raftfleet.judge.analysis.client_outages import excluded_in
 from raftfleet.judge.analysis.failovers import Outcome

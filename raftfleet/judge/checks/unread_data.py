@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.domain.claims import Unknown
+from raftfleet.journal.claims import Unknown
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -63,7 +63,7 @@ from .weighing import run_checks
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
-    from raftfleet.domain.claims import Claim
+    from raftfleet.journal.claims import Claim
     from raftfleet.journal.reader import Journal
     from raftfleet.journal.values import Interval
     from raftfleet.judge.analysis.drill import DrillFacts

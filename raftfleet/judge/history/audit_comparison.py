@@ -10,21 +10,21 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from raftfleet.domain.state.audit_state import state_of
+from raftfleet.domain.state.compared_settings import compared_settings
+from raftfleet.domain.state.data_changes import Circumstances, Effect, compare_data
+from raftfleet.domain.state.settings_state import difference
 from raftfleet.journal.dynamic_groups import some_of
-from raftfleet.judge.analysis.data_changes import Circumstances, Effect, compare_data
-from raftfleet.judge.analysis.settings_state import difference
 
 from .audit_pairs import common_nodes, with_node_names
-from .audit_state import state_of
-from .compared_settings import compared_settings
 from .data_size import size_differences
 from .finding_changes import finding_changes, was_unchecked
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
+    from raftfleet.domain.state.settings_state import Difference, State
     from raftfleet.journal.audit import Audit, ClusterFacts
-    from raftfleet.judge.analysis.settings_state import Difference, State
 
 __all__ = ["AuditComparison", "Row", "Topic", "compare_audits"]
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.domain.state.settings_state import Difference
 from raftfleet.journal.user_data import TOTAL, plural
-from raftfleet.judge.analysis.settings_state import Difference
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

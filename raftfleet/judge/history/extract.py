@@ -21,10 +21,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    from raftfleet.domain.state.settings_state import State
     from raftfleet.journal import Journal, Span
     from raftfleet.journal.values import Interval, Timing
     from raftfleet.judge.analysis.exits import Exit
-    from raftfleet.judge.analysis.settings_state import State
     from raftfleet.judge.checks import DrillJudgement, Failover, Judgement
 
 __all__ = [

@@ -11,8 +11,8 @@ import msgspec
 from msgspec.structs import replace
 
 from raftfleet.domain.drill_names import drill_id
+from raftfleet.domain.state.settings_state import Difference, State, causes_text
 from raftfleet.journal.run_order import RunTime
-from raftfleet.judge.analysis.settings_state import Difference, State, causes_text
 
 from .identity import Identity
 from .samples import Sample, duration_text, factor_text, timing_name

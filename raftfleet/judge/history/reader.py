@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 from msgspec.json import Decoder, decode
 from msgspec.structs import replace
 
-from raftfleet.judge.analysis.settings_state import State, causes
+from raftfleet.domain.state.settings_state import State, causes
 
 from .database import transaction
 from .detection import Detector

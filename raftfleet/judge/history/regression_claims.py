@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.domain.claims import Evidence, Holds, Unknown, Violated, decide, unknowns
+from raftfleet.journal.claims import Evidence, Holds, Unknown, Violated, decide, unknowns
 
 from .detection import RUNS_TO_COMPARE
 
 if TYPE_CHECKING:
-    from raftfleet.domain.claims import Claim
+    from raftfleet.journal.claims import Claim
 
     from .model import History, Run, Series
 

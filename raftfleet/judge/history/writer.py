@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Final
 from msgspec.json import decode, encode
 from msgspec.structs import replace
 
+from raftfleet.domain.state.settings_state import State
 from raftfleet.journal.run_order import BY_DATE, STEP, Arrival, RunTime
-from raftfleet.judge.analysis.settings_state import State
 
 from .database import transaction
 from .detection import Detector, Reading

@@ -8,7 +8,7 @@ from statistics import median
 from textwrap import shorten
 from typing import TYPE_CHECKING
 
-from raftfleet.domain.claims import Unknown
+from raftfleet.journal.claims import Unknown
 from raftfleet.judge.history import read_history
 from raftfleet.judge.history.regression_claims import series_claims
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, TypeAlias
 
+from raftfleet.domain.state.settings_state import causes
 from raftfleet.errors import JournalError
 from raftfleet.journal import read_journal, runs_of
 from raftfleet.journal.history_events import REGRESSION_CHECK
 from raftfleet.journal.run_folder import is_validation
-from raftfleet.judge.analysis.settings_state import causes
 from raftfleet.judge.checks import Finding, Severity, Verdict, judge
 from raftfleet.judge.checks.parallel import can_fork, in_parallel
 from raftfleet.judge.history.comparison import CRITERIA, by_name, compare_timings

@@ -23,7 +23,7 @@ from .text import cells, one_line, seconds
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from raftfleet.playbook.recap import Recap
+    from raftfleet.domain.recap import Recap
 
 __all__ = ["ClusterLines", "LiveConsole", "recap_lines"]
 
@@ -48,7 +48,7 @@ class LiveConsole:
     def __init__(
         self, terminal: Terminal | None = None, *, verbose: int = 0, nodes: bool = False
     ) -> None:
-        from raftfleet.playbook.recap import Recap  # noqa: PLC0415 - `report` needs no engine
+        from raftfleet.domain.recap import Recap  # noqa: PLC0415 - `report` needs no engine
 
         self._terminal = terminal or Terminal()
         self._verbose = verbose

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any, Final, TextIO
 import msgspec
 from msgspec.structs import asdict
 
-from raftfleet.domain.claims import Unknown
 from raftfleet.domain.drill_names import listed_name
+from raftfleet.journal.claims import Unknown
 from raftfleet.judge.history import Status
 from raftfleet.judge.history.detection import RUNS_TO_COMPARE
 from raftfleet.judge.history.regression_claims import (
@@ -26,7 +26,7 @@ from .text import aligned, one_line
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.domain.claims import Claim
+    from raftfleet.journal.claims import Claim
     from raftfleet.judge.history import Change, History, Series
 
 __all__ = ["history_json", "history_lines", "write_csv"]

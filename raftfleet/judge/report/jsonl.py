@@ -13,9 +13,9 @@ from raftfleet.journal.events import RunError
 from raftfleet.journal.masking import masked_event
 
 if TYPE_CHECKING:
+    from raftfleet.domain.recap import Recap
     from raftfleet.errors import ExitCode
     from raftfleet.journal.events import Event
-    from raftfleet.playbook.recap import Recap
 
 __all__ = ["JsonLines"]
 
@@ -29,7 +29,7 @@ class JsonLines:
     """
 
     def __init__(self, file: IO[str] | None = None) -> None:
-        from raftfleet.playbook.recap import Recap  # noqa: PLC0415 - `report` needs no engine
+        from raftfleet.domain.recap import Recap  # noqa: PLC0415 - `report` needs no engine
 
         self._file = file or sys.stdout
         self._recap: Recap = Recap()

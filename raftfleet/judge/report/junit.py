@@ -19,8 +19,8 @@ from xml.etree import ElementTree as ET
 from msgspec import field
 from msgspec.structs import replace
 
-from raftfleet.domain.claims import Unknown, Violated, unknowns
 from raftfleet.journal import events as ev
+from raftfleet.journal.claims import Unknown, Violated, unknowns
 from raftfleet.judge.checks import Severity, Verdict, cause_first, judge
 from raftfleet.util.record import Record
 
@@ -35,8 +35,8 @@ from .verdict_summary import summarize_drill
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from raftfleet.domain.claims import Claim
     from raftfleet.journal import Journal
+    from raftfleet.journal.claims import Claim
     from raftfleet.judge.checks import DrillJudgement, Finding, Judgement
     from raftfleet.judge.checks.series import Series
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import shlex
 from typing import TYPE_CHECKING
 
-from raftfleet.domain.claims import unknowns
 from raftfleet.domain.drill_names import listed_name
+from raftfleet.journal.claims import unknowns
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.exits import describe_status
 from raftfleet.judge.checks import Outcome, Severity, Verdict, cause_first

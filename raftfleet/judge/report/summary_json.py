@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 from msgspec import UNSET
 
-from raftfleet.domain.claims import Holds, Violated
+from raftfleet.journal.claims import Holds, Violated
 from raftfleet.judge.analysis.failovers import Outcome
 from raftfleet.judge.checks.evidence import adds_up
 from raftfleet.judge.checks.finding import Severity
@@ -18,7 +18,7 @@ from .json_values import to_json
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-    from raftfleet.domain.claims import Claim
+    from raftfleet.journal.claims import Claim
     from raftfleet.judge.analysis.failovers import Failover
     from raftfleet.judge.checks.series import Series
     from raftfleet.judge.checks.verdict import DrillJudgement, Judgement

@@ -6,15 +6,15 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from raftfleet.domain.claims import unknowns
 from raftfleet.domain.drill_names import listed_name
+from raftfleet.journal.claims import unknowns
 
 from .text import one_line
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from raftfleet.domain.claims import Unknown
+    from raftfleet.journal.claims import Unknown
     from raftfleet.judge.checks import DrillJudgement
 
 __all__ = ["UNKNOWN", "by_reason", "describe_unknowns", "unknowns_of_drills"]

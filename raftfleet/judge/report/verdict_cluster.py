@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.domain.claims import Unknown, Violated
+from raftfleet.journal.claims import Unknown, Violated
 from raftfleet.journal.events import DrillStarted, RunStarted
 from raftfleet.journal.fault_names import describe_fault
 from raftfleet.journal.history_events import REGRESSION_CHECK

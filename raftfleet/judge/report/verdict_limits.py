@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.domain.claims import Holds, Violated
+from raftfleet.journal.claims import Holds, Violated
 from raftfleet.judge.analysis.limits import limit_amount
 from raftfleet.judge.checks import Verdict
 

@@ -6,8 +6,8 @@ import math
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from raftfleet.domain.claims import Violated, unknowns
 from raftfleet.domain.drill_names import listed_name, verdict_suffix
+from raftfleet.journal.claims import Violated, unknowns
 from raftfleet.journal.product_terms import is_whole_cluster
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.operations import MAINTENANCE, SWITCHOVER

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.domain.claims import Holds, Unknown, Violated, unknowns
+from raftfleet.journal.claims import Holds, Unknown, Violated, unknowns
 from raftfleet.journal.events import (
     ClusterDescribed,
     DrillEnded,
@@ -33,8 +33,8 @@ from .verdict_load import lowest_write_rate
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from raftfleet.domain.claims import Claim
     from raftfleet.journal import Journal
+    from raftfleet.journal.claims import Claim
     from raftfleet.journal.values import Interval
     from raftfleet.judge.analysis.operations import Operation
     from raftfleet.judge.analysis.write_rate import WriteRate

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 from typing import TYPE_CHECKING
 
-from raftfleet.domain.claims import Holds
+from raftfleet.journal.claims import Holds
 from raftfleet.journal.events import DrillStarted
 from raftfleet.journal.history_events import HistoryUnavailable, RegressionOpen, TimingsCompared
 from raftfleet.journal.run_order import Arrival

@@ -23,11 +23,11 @@ from .variables import Variables
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
+    from raftfleet.domain.recap import Recap
     from raftfleet.errors import ExitCode
     from raftfleet.inventory import Inventory
     from raftfleet.journal.events import Event
     from raftfleet.playbook.extension import PlayExtension
-    from raftfleet.playbook.recap import Recap
     from raftfleet.playbook.syntax.playbook import Playbook
     from raftfleet.util.clock import Clock
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 from typing import TYPE_CHECKING, Any
 
+from raftfleet.domain.recap import Recap
 from raftfleet.journal.events import (
     PlayEnded,
     PlayStarted,
@@ -13,7 +14,6 @@ from raftfleet.journal.events import (
     TaskResult,
     TaskStarted,
 )
-from raftfleet.playbook.recap import Recap
 from raftfleet.util.redaction import mask_concealed
 
 if TYPE_CHECKING:

@@ -8,9 +8,9 @@ import msgspec
 import pytest
 
 from raftfleet.audit.replica_sampling import sample_replicas
-from raftfleet.domain.claims import Holds, Unknown, Violated
+from raftfleet.domain.state.replica_comparison import compare_replicas, divergences
+from raftfleet.journal.claims import Holds, Unknown, Violated
 from raftfleet.journal.replicas import ReplicaReadings
-from raftfleet.judge.analysis.replica_comparison import compare_replicas, divergences
 from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.util.clock import FakeClock
 from tests.audit.replicas import entry, readings_of

@@ -11,9 +11,10 @@ import yaml
 from msgspec.structs import replace
 
 from raftfleet.audit.user_data import merged
+from raftfleet.domain.state.data_changes import Effect
 from raftfleet.errors import TaskError
 from raftfleet.features.state import participant
-from raftfleet.features.state.comparison import changes_between
+from raftfleet.features.state.domain import changes_between
 from raftfleet.features.state.evidence import logged_deletions
 from raftfleet.features.state.exceptions import unmatched
 from raftfleet.features.state.reader import StateReader
@@ -27,14 +28,13 @@ from raftfleet.journal.deletions import (
 )
 from raftfleet.journal.history_events import Moment, StateRecorded
 from raftfleet.journal.run_kinds import DRILL, OBSERVATION
-from raftfleet.judge.analysis.data_changes import Effect
 from raftfleet.judge.checks import Severity, Verdict
 from raftfleet.products.galera import state as galera
 from raftfleet.products.kafka.state import _DELETION_LINES
 from raftfleet.products.vault import state as vault
 from raftfleet.project.accepted_failures import parse_acceptances
+from tests.domain.state.test_data_changes import DENIED, NODES, damage, state, table
 from tests.features.state.test_gate import Drill
-from tests.judge.analysis.test_data_changes import DENIED, NODES, damage, state, table
 
 LOG = ReplicatedLog(kinds=("table", "role", "sequence"))
 ORDERS = ("table", "shop.orders")

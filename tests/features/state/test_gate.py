@@ -10,7 +10,7 @@ import pytest
 from raftfleet.drills.declaration import Declaration
 from raftfleet.errors import TaskError
 from raftfleet.features.state import participant
-from raftfleet.features.state.comparison import new_findings
+from raftfleet.features.state.domain import new_findings
 from raftfleet.features.state.settings import StateSettings
 from raftfleet.journal import fold
 from raftfleet.journal.audit import AuditFinding
@@ -22,7 +22,7 @@ from raftfleet.judge.report.verdict_lines import result_rows, table_cells
 from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story
 from tests.audit.replicas import entry, readings_of
-from tests.judge.analysis.test_data_changes import DENIED, NODES, state, table
+from tests.domain.state.test_data_changes import DENIED, NODES, state, table
 
 HEALTHY = state(table())
 UNHEALTHY = state(table(), n1=("the table could not be loaded", []))

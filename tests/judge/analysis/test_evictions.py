@@ -18,7 +18,7 @@ from raftfleet.judge.analysis.takeovers import Takeover
 from raftfleet.judge.checks import Severity, judge
 from raftfleet.products.redis.state import eviction_counters
 from raftfleet.testing.journal import Story
-from tests.judge.analysis.test_data_changes import NODES, damage, state
+from tests.domain.state.test_data_changes import NODES, damage, state
 
 FULL = EvictionCounters(policy="allkeys-lfu", process="a", evicted=100, keys=1000)
 

@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.domain.claims import Holds
 from raftfleet.features.alerts.events import AlertPolled
 from raftfleet.features.messaging import events as messaging
 from raftfleet.features.watches.events import WatchReceived
 from raftfleet.journal import events as ev
+from raftfleet.journal.claims import Holds
 from raftfleet.journal.reader import parse_journal
 from raftfleet.journal.values import RetentionLimit, Role
 from raftfleet.judge.checks import CHECKS, Verdict, judge

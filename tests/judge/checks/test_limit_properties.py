@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.domain.claims import Holds, Unknown, Violated
 from raftfleet.features.alerts.events import AlertPolled
 from raftfleet.features.endpoints.events import EndpointReadBack, EndpointWrite
 from raftfleet.features.kubernetes.events import ApiClientsStarted
@@ -20,6 +19,7 @@ from raftfleet.features.messaging.events import MessageSent
 from raftfleet.features.probes.events import ProbeEnded, ProbeStarted
 from raftfleet.features.topics.events import TopicsListed
 from raftfleet.journal import events as ev
+from raftfleet.journal.claims import Holds, Unknown, Violated
 from raftfleet.journal.values import Interval, NodeReturn, Role
 from raftfleet.judge.checks import Severity, Verdict, judge
 from raftfleet.judge.report.verdict_lines import result_rows

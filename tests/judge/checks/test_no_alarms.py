@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.domain.claims import Holds, Unknown, Violated
+from raftfleet.journal.claims import Holds, Unknown, Violated
 from raftfleet.judge.checks import Severity, Verdict, judge
 from raftfleet.testing.journal import Story
 

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.domain.claims import unknowns
 from raftfleet.journal import events as ev
+from raftfleet.journal.claims import unknowns
 from raftfleet.judge.checks import Severity, judge
 from raftfleet.judge.report.verdict_lines import result_rows
 from raftfleet.judge.report.verdict_summary import summarize_verdict

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.domain.claims import Unknown
 from raftfleet.journal import events as ev
+from raftfleet.journal.claims import Unknown
 from raftfleet.journal.values import Incarnation, MissingKeys, Role
 from raftfleet.judge.analysis.drill import drills_of
 from raftfleet.judge.analysis.run import Run

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from raftfleet.domain.claims import Holds, Unknown
 from raftfleet.journal import events as ev
+from raftfleet.journal.claims import Holds, Unknown
 from raftfleet.journal.values import Role
 from raftfleet.judge.checks import Outcome, judge
 from raftfleet.judge.report.verdict_lines import result_rows

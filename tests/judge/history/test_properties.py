@@ -10,7 +10,7 @@ from click.testing import CliRunner
 from msgspec.structs import replace
 
 from raftfleet.cli.history import command
-from raftfleet.domain.claims import Holds, Unknown, Violated
+from raftfleet.journal.claims import Holds, Unknown, Violated
 from raftfleet.journal.run_order import Arrival
 from raftfleet.judge.history import Acceptance, read_history
 from raftfleet.judge.history.regression_claims import regression_claims, regressions_text

@@ -12,8 +12,8 @@ import pytest
 from msgspec.structs import replace
 
 from raftfleet.cli import run
-from raftfleet.domain.claims import Holds
 from raftfleet.journal import read_journal
+from raftfleet.journal.claims import Holds
 from raftfleet.journal.values import Interval
 from raftfleet.judge.checks import Verdict, judge
 from raftfleet.judge.history import read_history

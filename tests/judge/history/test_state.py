@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.cluster.hosts.host_shell import Reply
+from raftfleet.domain.state.settings_state import causes, causes_text, difference
 from raftfleet.features.state.read_state import host_sections, recordable
-from raftfleet.judge.analysis.settings_state import causes, causes_text, difference
 
 if TYPE_CHECKING:
-    from raftfleet.judge.analysis.settings_state import State
+    from raftfleet.domain.state.settings_state import State
 
 
 @pytest.mark.parametrize(

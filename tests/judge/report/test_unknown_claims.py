@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.domain.claims import Unknown
 from raftfleet.features.messaging.events import MessageReceived
 from raftfleet.journal import events as ev
+from raftfleet.journal.claims import Unknown
 from raftfleet.judge.checks import Verdict, judge
 from raftfleet.judge.metrics import run_metrics
 from raftfleet.judge.report import junit_xml

@@ -15,7 +15,7 @@ from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.audit import functions
 from tests.audit.given_facts import GivenNode
 from tests.audit.helpers import check_rule
-from tests.judge.analysis.test_data_changes import damage, state
+from tests.domain.state.test_data_changes import damage, state
 from tests.products.start_faults import values
 
 QUORUM = {"pc.ignore_sb": False, "pc.ignore_quorum": False, "pc.recovery": True}

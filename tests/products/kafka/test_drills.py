@@ -8,10 +8,10 @@ import pytest
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
+from raftfleet.domain.state.data_changes import Circumstances, Effect, compare_data
 from raftfleet.errors import ExitCode
 from raftfleet.features.messaging.events import MessagingDescribed
 from raftfleet.journal import read_journal
-from raftfleet.judge.analysis.data_changes import Circumstances, Effect, compare_data
 from tests.e2e.clean_drills import check_clean_drills
 from tests.products.kafka.cluster import (
     USER_TOPIC,

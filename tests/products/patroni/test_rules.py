@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from raftfleet.audit.user_data import merged
-from raftfleet.judge.analysis.data_changes import Circumstances, Effect, compare_data
+from raftfleet.domain.state.data_changes import Circumstances, Effect, compare_data
 from raftfleet.playbook.templating import TemplatingError
 from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.audit.functions import patroni

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from raftfleet.domain.state.data_changes import Circumstances, Effect, compare_data
 from raftfleet.features.messaging.events import RetentionLimited
 from raftfleet.journal import read_journal
-from raftfleet.judge.analysis.data_changes import Circumstances, Effect, compare_data
 from tests.e2e.clean_drills import check_clean_drills
 from tests.products.rabbitmq.cluster import ONE_NODE, QUORUM, Cluster, command_line
 from tests.products.waiting import eventually

@@ -11,7 +11,7 @@ from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.audit.functions import rabbitmq
 from tests.audit.given_facts import GivenNode, finding_on
 from tests.audit.helpers import check_rule, cluster_facts, rules_of
-from tests.judge.analysis import test_data_changes as compared
+from tests.domain.state import test_data_changes as compared
 
 GB = 10**9
 BROKER: dict[str, Any] = {

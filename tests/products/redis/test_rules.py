@@ -11,7 +11,7 @@ from raftfleet.audit.definitions import merged_definitions
 from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.audit.functions import redis
 from tests.audit.given_facts import GivenNode, finding_on
-from tests.judge.analysis.test_definition_changes import effects
+from tests.domain.state.test_definition_changes import effects
 
 FILE = "/etc/redis/redis.conf"
 CONFIG = 'appendonly yes\nrequirepass "made up"\nmasterauth "made up"\n'

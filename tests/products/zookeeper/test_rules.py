@@ -10,7 +10,7 @@ import pytest
 
 from raftfleet.audit import evaluate
 from raftfleet.audit.user_data import merged
-from raftfleet.judge.analysis.data_changes import Circumstances, Effect, compare_data
+from raftfleet.domain.state.data_changes import Circumstances, Effect, compare_data
 from raftfleet.systems.facts.unknown import UnknownFactError
 from tests.audit import functions
 from tests.audit.given_facts import GivenNode, finding_on

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.domain.claims import Violated
+from raftfleet.journal.claims import Violated
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.limits import limit_amount
 from raftfleet.judge.report.marks import Lane, Mark

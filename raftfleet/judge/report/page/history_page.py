@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
-from raftfleet.domain.claims import unknowns
 from raftfleet.domain.drill_names import listed_name
+from raftfleet.journal.claims import unknowns
 from raftfleet.journal.run_folder import REPORT, write_file
 from raftfleet.judge.checks.finding import count_of
 from raftfleet.judge.history import MEASURES, Status

@@ -8,8 +8,8 @@ from pathlib import PurePath
 from typing import TYPE_CHECKING, Final
 from urllib.parse import quote
 
-from raftfleet.domain.claims import Holds, Violated
 from raftfleet.journal import events as ev
+from raftfleet.journal.claims import Holds, Violated
 from raftfleet.judge.checks import Severity, cause_first
 from raftfleet.judge.report.feature_report import feature_reports
 from raftfleet.judge.report.many_failovers import describe_dynamic
@@ -25,7 +25,7 @@ from .timeline import timeline
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.domain.claims import Claim
+    from raftfleet.journal.claims import Claim
     from raftfleet.journal.reader import Journal
     from raftfleet.judge.checks import Finding, Judgement
 

@@ -14,7 +14,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from raftfleet.journal.audit import ClusterFacts, Facts
-    from raftfleet.judge.analysis.settings_state import State
+
+    from .settings_state import State
 
 __all__ = ["state_of"]
 

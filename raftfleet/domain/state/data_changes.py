@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from raftfleet.domain.claims import Evidence, Holds, Unknown, Violated
+from raftfleet.journal.claims import Evidence, Holds, Unknown, Violated
 from raftfleet.journal.user_data import TOTAL, plural, with_totals
 from raftfleet.util.record import Record
 
@@ -21,7 +21,7 @@ from .data_rotation import oldest_by_date, rotated_out
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Sequence
 
-    from raftfleet.domain.claims import Claim
+    from raftfleet.journal.claims import Claim
     from raftfleet.journal.deletions import Key
     from raftfleet.journal.user_data import Activity, DataObject, DataState
 

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.features.state.result import first_and_last
 from raftfleet.journal.audit import Trigger
 from raftfleet.journal.history_events import RisksFound
 from raftfleet.journal.values import Role
 from raftfleet.judge.checks.finding import Finding, Severity
-
-from .result import first_and_last
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

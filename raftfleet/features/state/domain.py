@@ -6,25 +6,25 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from raftfleet.domain.claims import Violated
-from raftfleet.journal.history_events import Moment
-from raftfleet.judge.analysis.attribution import Attribution
-from raftfleet.judge.analysis.data_activity import name_pattern
-from raftfleet.judge.analysis.data_changes import (
+from raftfleet.domain.state.attribution import Attribution
+from raftfleet.domain.state.data_activity import name_pattern
+from raftfleet.domain.state.data_changes import (
     HEALTH,
     Circumstances,
     DataChange,
     Effect,
     compare_with_claims,
 )
-from raftfleet.judge.analysis.definition_changes import compare_definitions
-from raftfleet.judge.analysis.renames import new_names, with_names
+from raftfleet.domain.state.definition_changes import compare_definitions
+from raftfleet.domain.state.renames import new_names, with_names
+from raftfleet.journal.claims import Violated
+from raftfleet.journal.history_events import Moment
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.domain.claims import Claim
     from raftfleet.journal.audit import AuditFinding
+    from raftfleet.journal.claims import Claim
     from raftfleet.journal.deletions import Key
     from raftfleet.journal.history_events import StateRecorded
     from raftfleet.journal.run_kinds import RunKind

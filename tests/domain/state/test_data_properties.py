@@ -8,9 +8,10 @@ from collections import Counter
 import pytest
 
 from raftfleet.audit.user_data import merged
-from raftfleet.domain.claims import Holds, Unknown, Violated, worst
-from raftfleet.judge.analysis.data_changes import Circumstances, compare_with_claims
-from tests.judge.analysis.test_data_changes import DENIED, NODES, state, table
+from raftfleet.domain.state.data_changes import Circumstances, compare_with_claims
+from raftfleet.journal.claims import Holds, Unknown, Violated, worst
+
+from .test_data_changes import DENIED, NODES, state, table
 
 RANKS = (Holds, Unknown, Violated)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftfleet.judge.analysis.log_wording import names_root_cause, reports_failure
+from raftfleet.domain.log_wording import names_root_cause, reports_failure
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from itertools import permutations
 import msgspec
 import pytest
 
-from raftfleet.domain.claims import (
+from raftfleet.journal.claims import (
     Claim,
     Evidence,
     Holds,

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from raftfleet.domain.claims import Evidence, Holds, Violated
+from raftfleet.journal.claims import Evidence, Holds, Violated
 from raftfleet.journal.definitions import ACCOUNTS, LISTS, SEQUENCES, TABLES, Definitions
 
 from .data_activity import is_named_temporary, name_pattern
@@ -17,7 +17,7 @@ from .data_changes import DataChange, Effect, attributed, matches, not_compared
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.domain.claims import Claim
+    from raftfleet.journal.claims import Claim
     from raftfleet.journal.definitions import Account, SqlSequence
     from raftfleet.journal.deletions import Key
 

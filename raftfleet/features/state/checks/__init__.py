@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from raftfleet.judge.analysis.data_changes import HEALTH, Effect
+from raftfleet.domain.state.data_changes import HEALTH, Effect
+from raftfleet.features.state.domain import new_findings
+from raftfleet.features.state.result import WHOLE_STATE, StateChanges, first_and_last, in_one_line
 from raftfleet.judge.checks.accepted import suggested_entry
 from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
 from raftfleet.judge.checks.selection import enforced_checks
 
-from .comparison import new_findings
-from .result import WHOLE_STATE, StateChanges, first_and_last, in_one_line
 from .triggered import triggered_findings
 
 if TYPE_CHECKING:

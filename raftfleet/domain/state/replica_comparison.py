@@ -7,7 +7,7 @@ from collections import defaultdict
 from itertools import combinations
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.domain.claims import Claim, Evidence, Unknown, decide
+from raftfleet.journal.claims import Claim, Evidence, Unknown, decide
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:

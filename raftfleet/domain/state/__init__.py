@@ -1,0 +1,1 @@
+"""The comparison of two states of a cluster, and of its replicas with one another."""
