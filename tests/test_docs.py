@@ -10,7 +10,8 @@ import click
 import pytest
 
 from raftfleet.cli import root
-from raftfleet.judge.checks import ALIASES, CHECKS
+from raftfleet.domain.check_names import ALIASES
+from raftfleet.judge.checks import CHECKS
 
 REPOSITORY = Path(__file__).parents[1]
 README = REPOSITORY / "README.md"

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from raftfleet.domain.state.data_changes import matches
+from raftfleet.domain.suggested_entries import suggested_entry
 from raftfleet.errors import nearest_hint
-from raftfleet.judge.checks.accepted import suggested_entry
 
 if TYPE_CHECKING:
     import datetime as dt

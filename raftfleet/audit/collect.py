@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 import msgspec
 
 from raftfleet.cluster.inspection.tunable_settings import tunable_settings
+from raftfleet.domain.recommendations import from_configuration
 from raftfleet.journal.audit import ClusterFacts, Facts
 from raftfleet.journal.definitions import Definitions
 from raftfleet.journal.masking import masked_value
 from raftfleet.journal.values import GroupStatus, Role
-from raftfleet.judge.checks.recommendations import from_configuration
 from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.util.clock import Deadline
 from raftfleet.util.record import Record

@@ -12,7 +12,7 @@ from raftfleet.errors import ExitCode, UsageError
 from raftfleet.judge.history.audit_comparison import Topic, compare_audits
 from raftfleet.judge.history.audit_pairs import pair_clusters
 from raftfleet.judge.report.audit_file import read_audits
-from raftfleet.judge.report.text import one_line
+from raftfleet.util.redaction import one_line
 
 from .json_option import print_json, wants_json
 

@@ -25,9 +25,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from raftfleet.cluster import RaftView
+    from raftfleet.domain.limits import PercentileLimit
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.journal.audit import Audit
-    from raftfleet.judge.checks.series import PercentileLimit
     from raftfleet.playbook import Playbook
     from raftfleet.project.shipped_drills import Step
     from raftfleet.session import ExportOptions, RunOptions, Session
@@ -266,7 +266,7 @@ def _show_notes(notes: Sequence[str], *, wrap: bool) -> None:
 def _finding_lines(audit: Audit) -> Iterator[str]:
     """Yield a line for each finding of an audit, and one for its unchecked rules."""
     from raftfleet.judge.report.audit import finding_line, unchecked_line
-    from raftfleet.judge.report.text import one_line
+    from raftfleet.util.redaction import one_line
 
     for finding in audit.findings:
         fix = "" if finding.accepted else f". Fix: {one_line(finding.short_fix)}"

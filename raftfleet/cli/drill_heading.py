@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING
 from raftfleet.domain.drill_names import listed_name
 from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.journal.events import ClusterDescribed, DrillsRequested
-from raftfleet.judge.report.text import WIDTH, labelled, one_line, wrapped
+from raftfleet.judge.report.text import WIDTH, labelled, wrapped
 from raftfleet.project.playbook_kinds import drill_ids
 from raftfleet.project.shipped_drills import accepted_names, playbook_of, risk_of
+from raftfleet.util.redaction import one_line
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -10,9 +10,10 @@ from raftfleet.commands.applicability import assess
 from raftfleet.domain.drill_names import DRILL_ALIASES, drill_id, listed_name
 from raftfleet.errors import ExitCode
 from raftfleet.judge.report import Terminal
-from raftfleet.judge.report.text import one_line, wrapped
+from raftfleet.judge.report.text import wrapped
 from raftfleet.project.shipped_drills import SEQUENCES, UPGRADE, drills, playbook_of, risks
 from raftfleet.session import Session, Step
+from raftfleet.util.redaction import one_line
 
 from .json_option import print_json
 

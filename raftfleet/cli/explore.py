@@ -61,7 +61,8 @@ def _kinds(_: click.Context, option: click.Parameter, value: str | None) -> tupl
 
 
 def _checks(_: click.Context, option: click.Parameter, value: str | None) -> tuple[str, ...]:
-    from raftfleet.judge.checks.all_checks import ALIASES, CHECKS, canonical_names
+    from raftfleet.domain.check_names import ALIASES, canonical_names
+    from raftfleet.judge.checks.all_checks import CHECKS
 
     return canonical_names(_named(value, [*CHECKS, *ALIASES], f"{option.opts[0]}: unknown check"))
 

@@ -140,7 +140,7 @@ def accept(
     A further slowdown of the same timing is reported as a new regression.
     """
     from raftfleet.judge.history import Acceptance, history_path, writer
-    from raftfleet.judge.report.text import one_line
+    from raftfleet.util.redaction import one_line
 
     if not reason.strip():
         raise UsageError("--reason is empty", hint="state why the slower timing is acceptable")

@@ -307,7 +307,7 @@ def destination_options(function: Callable[..., int]) -> Callable[..., int]:
 
     @functools.wraps(function)
     def command(*arguments: Any, **values: Any) -> int:
-        from raftfleet.project.options import ExportOptions
+        from raftfleet.domain.export_options import ExportOptions
 
         names = values.keys() & ExportOptions.__struct_fields__
         exports = ExportOptions(**{name: values.pop(name) for name in names})

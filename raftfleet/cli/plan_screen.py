@@ -9,20 +9,14 @@ from dataclasses import asdict
 from typing import TYPE_CHECKING
 
 from raftfleet.domain.drill_names import listed_name
+from raftfleet.domain.limits import LOST_WRITES
 from raftfleet.drills.plan.impact import impact_of
 from raftfleet.drills.plan.outline import outline
-from raftfleet.judge.analysis.limits import LOST_WRITES, limit_amount, limit_name
+from raftfleet.judge.analysis.limits import limit_amount, limit_name
 from raftfleet.judge.checks.finding import count_of
-from raftfleet.judge.report.text import (
-    WIDTH,
-    aligned,
-    labelled,
-    one_line,
-    plain,
-    shortened,
-    wrapped,
-)
+from raftfleet.judge.report.text import WIDTH, aligned, labelled, plain, shortened, wrapped
 from raftfleet.project.shipped_drills import risk_of
+from raftfleet.util.redaction import one_line
 from raftfleet.util.suggestions import runnable
 
 if TYPE_CHECKING:

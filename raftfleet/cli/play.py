@@ -132,9 +132,9 @@ def _explain(playbooks: Sequence[Path]) -> int:
     """Print which modules raftfleet runs itself, which Ansible runs, and which tasks cannot run."""
     from collections import Counter
 
-    from raftfleet.judge.report.text import one_line
     from raftfleet.project.ansible_cfg import ansible_settings
     from raftfleet.session.playbooks import explain
+    from raftfleet.util.redaction import one_line
 
     counts: dict[str, Counter[str]] = {}
     for by, subject in explain(playbooks, ansible_settings()):
@@ -172,9 +172,9 @@ def _show_listing(
 
     With `--output jsonl`, one object is printed for each play.
     """
-    from raftfleet.judge.report.text import one_line
     from raftfleet.playbook import list_plays
     from raftfleet.session import Session
+    from raftfleet.util.redaction import one_line
 
     session = Session(options)
     tags, skip_tags = options.play.tags, options.play.skip_tags
@@ -219,7 +219,8 @@ def _as_text(number: int, play: PlayListing, shown: Collection[str]) -> Iterator
 
     The format must not differ, because users' scripts may parse it.
     """
-    from raftfleet.judge.report.text import one_line, plain
+    from raftfleet.judge.report.text import plain
+    from raftfleet.util.redaction import one_line
 
     title = f"play #{number} ({','.join(play.patterns)}): {play.name}"
     yield f"\n  {one_line(title)}\tTAGS: [{','.join(play.tags)}]"

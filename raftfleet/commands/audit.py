@@ -14,11 +14,11 @@ from raftfleet.audit.client_probes import ClientHosts
 from raftfleet.audit.declared import declared_facts, finds_single_points
 from raftfleet.cluster.inspection.tunable_settings import tunable_settings
 from raftfleet.cluster.membership.unlisted import unlisted_members
+from raftfleet.domain.export_options import ExportOptions
+from raftfleet.domain.recommendations import from_configuration
 from raftfleet.drills.declaration import Declaration, with_limits
-from raftfleet.judge.checks.recommendations import from_configuration
 from raftfleet.project.audit_settings import accepted_findings, application_hosts
 from raftfleet.project.fleet import offline_fleet
-from raftfleet.project.options import ExportOptions
 from raftfleet.project.secret_variables import system_folders
 from raftfleet.project.unused_settings import warn_about_unused_settings, warn_once
 from raftfleet.session.session import Session

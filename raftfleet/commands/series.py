@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
+from raftfleet.domain.limits import PercentileLimit
 from raftfleet.errors import ExitCode, JournalError, UsageError
 from raftfleet.journal import (
     is_series,
@@ -36,7 +37,7 @@ from raftfleet.judge.checks import Severity, Verdict, judge
 from raftfleet.judge.checks.accepted import recorded_entries
 from raftfleet.judge.checks.drill_outcomes import not_passed
 from raftfleet.judge.checks.parallel import can_fork, in_parallel
-from raftfleet.judge.checks.series import PercentileLimit, Series, SeriesRun
+from raftfleet.judge.checks.series import Series, SeriesRun
 from raftfleet.judge.results.exports import write_index, write_series_page
 from raftfleet.util.redaction import same_without_secrets
 

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.audit.declared import declared_facts, finds_single_points
 from raftfleet.audit.derived import with_derived
+from raftfleet.domain.export_options import ExportOptions
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.values import majority
 from raftfleet.project.fleet import offline_fleet
-from raftfleet.project.options import ExportOptions
 from raftfleet.session.session import Session
 from raftfleet.util.record import Record
 

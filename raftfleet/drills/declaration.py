@@ -8,16 +8,23 @@ from typing import TYPE_CHECKING, Any
 from msgspec import field
 from msgspec.structs import replace
 
+from raftfleet.domain.check_names import (
+    ALIASES,
+    OF_DATA,
+    STANDARD_CHECKS,
+    canonical_names,
+    check_names,
+    counter_names,
+    protects_data,
+    topic_of,
+)
+from raftfleet.domain.limits import LOST_WRITES
 from raftfleet.errors import SourceError, UsageError
+from raftfleet.features import Topic
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.booleans import as_boolean
 from raftfleet.inventory.settings_reader import SettingsReader
 from raftfleet.journal.run_kinds import RunKind, run_kind
-from raftfleet.judge.checks import ALIASES, CHECKS, EVIDENCE, canonical_names
-from raftfleet.judge.checks.data_loss_limit import LOST_WRITES
-from raftfleet.judge.checks.finding import Topic
-from raftfleet.judge.checks.selection import OF_DATA, STANDARD
-from raftfleet.judge.checks.weighing import protects_data
 from raftfleet.playbook import has_template
 from raftfleet.util.clock import seconds_in
 from raftfleet.util.record import Record
@@ -212,12 +219,12 @@ def _suite(drill: SettingsReader) -> Suite:
 
 
 def _checks(drill: SettingsReader, key: str, *sets: str) -> tuple[str, ...]:
-    return canonical_names(drill.words(key, sorted([*CHECKS, *ALIASES, *sets])))
+    return canonical_names(drill.words(key, sorted([*check_names(), *ALIASES, *sets])))
 
 
 def _disables(drill: SettingsReader, listed: Collection[str]) -> tuple[str, ...]:
     names, mark = _checks(drill, "disables"), drill.at("disables")
-    allowed = [name for name, check in CHECKS.items() if name in STANDARD or protects_data(check)]
+    allowed = [name for name in check_names() if name in STANDARD_CHECKS or protects_data(name)]
     for name in names:
         if name in listed:
             raise SourceError(
@@ -229,14 +236,14 @@ def _disables(drill: SettingsReader, listed: Collection[str]) -> tuple[str, ...]
             raise SourceError(
                 f"the check {name} cannot be switched off with `disables`",
                 mark,
-                hint=f"only these checks can: {', '.join(sorted(allowed))}",
+                hint=f"only these checks can: {', '.join(allowed)}",
             )
     return names
 
 
 def _evidence(drill: SettingsReader, least: int) -> dict[str, Any]:
     evidence = drill.mapping("evidence", "{acknowledged_writes: 10}")
-    SettingsReader(evidence, "`evidence`").allow(sorted(EVIDENCE))
+    SettingsReader(evidence, "`evidence`").allow(counter_names())
     for key, count in evidence.items():
         if not has_template(count) and _count(count) < least:
             raise SourceError(
@@ -405,6 +412,6 @@ def with_limits(
         disables = tuple(
             name
             for name in disables
-            if name != "writes-survive" and CHECKS[name].topic is not Topic.DURABILITY
+            if name != "writes-survive" and topic_of(name) is not Topic.DURABILITY
         )
     return replace(declaration, budget=budget, stated=stated, disables=disables)

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from raftfleet.domain.limits import PERIODS_SEEN, SHORTEST_SEEN
 from raftfleet.errors import UsageError
-from raftfleet.judge.checks import PERIODS_SEEN, SHORTEST_SEEN
 from raftfleet.workload.gap_writes import REFERENCE_NODES
 
 if TYPE_CHECKING:

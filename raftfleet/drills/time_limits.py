@@ -15,7 +15,7 @@ from raftfleet.errors import UsageError
 from raftfleet.util.clock import seconds_in
 
 if TYPE_CHECKING:
-    from raftfleet.judge.checks.series import PercentileLimit
+    from raftfleet.domain.limits import PercentileLimit
 
 __all__ = [
     "EXAMPLES",
@@ -108,7 +108,7 @@ def percentile_limit(what: str, value: str, source: str) -> PercentileLimit | No
     match = _PERCENTILE.fullmatch(value.strip())
     if match is None:
         return None
-    from raftfleet.judge.checks.series import PercentileLimit  # noqa: PLC0415 - slow, and few set one
+    from raftfleet.domain.limits import PercentileLimit  # noqa: PLC0415 - slow, and few set one
 
     percent = float(match[1])
     if not 1 <= percent <= 99.99:

@@ -4,7 +4,7 @@ A feature is one directory. The core never imports it by name: it calls `provide
 one file of each listed feature when that part is first needed. Every file is optional, and lists
 what it provides in ``__all__``:
 
-    __init__.py   a `Feature`: inventory variables, tasks and the features that it imports
+    __init__.py   a `Feature`: its variables, tasks and checks, and the features that it imports
     events.py     subclasses of `raftfleet.journal.events.Event`
     run.py        a subclass of `raftfleet.session.feature_run.FeatureRun`
     result.py     a subclass of `raftfleet.judge.analysis.feature_results.FeatureResult`
@@ -12,11 +12,13 @@ what it provides in ``__all__``:
     report.py     a subclass of `raftfleet.judge.report.feature_report.FeatureReport`
     metrics.py    a `raftfleet.judge.metrics.definition.FeatureMetrics`
 
-`run.py` acts on the cluster and records events. The files after it only read the journal.
+`run.py` acts on the cluster and records events. The files after it, and `analysis.py`, only read
+the journal. These two halves do not import each other. Code that both need is in `domain.py`.
 """
 
 from __future__ import annotations
 
+import enum
 from functools import cache
 from importlib import import_module
 from importlib.util import find_spec
@@ -27,7 +29,7 @@ from raftfleet.util.record import Record
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["FEATURES", "Feature", "declarations", "provided", "provided_classes"]
+__all__ = ["FEATURES", "Feature", "Topic", "declarations", "provided", "provided_classes"]
 
 FEATURES: Final = (
     "upgrades",
@@ -55,6 +57,17 @@ FEATURES: Final = (
 T = TypeVar("T")
 
 
+class Topic(enum.Enum):
+    """What a feature's check examines. It decides where its findings stand among the core's."""
+
+    ACTIONS = enum.auto()
+    APPLICATION = enum.auto()
+    AVAILABILITY = enum.auto()
+    DURABILITY = enum.auto()
+    CONSISTENCY = enum.auto()
+    PERFORMANCE = enum.auto()
+
+
 class Feature(Record, frozen=True, kw_only=True):
     """What a feature adds to inventories and playbooks.
 
@@ -62,11 +75,15 @@ class Feature(Record, frozen=True, kw_only=True):
         variables: The default and the description of each inventory variable, by name. They are
             read before any play starts, so playbooks are not allowed to set them.
         tasks: The class of each task module as ``package.file:Class``, by the task's name.
+        checks: The topic of each check in `checks.py`, by the check's name.
+        counters: The names of the counters in `checks.py`, for a drill's `evidence:`.
         requires: The features whose code this feature imports.
     """
 
     variables: Mapping[str, tuple[str, str]] = {}
     tasks: Mapping[str, str] = {}
+    checks: Mapping[str, Topic] = {}
+    counters: tuple[str, ...] = ()
     requires: tuple[str, ...] = ()
 
 

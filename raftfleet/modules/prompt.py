@@ -10,9 +10,9 @@ from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import InterruptedRun, TaskError
-from raftfleet.judge.report.text import one_line
 from raftfleet.util.clock import Deadline
 from raftfleet.util.record import Record
+from raftfleet.util.redaction import one_line
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

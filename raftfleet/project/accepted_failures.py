@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
+from raftfleet.domain.check_names import ALIASES, canonical_names, check_names
 from raftfleet.domain.drill_names import DRILL_ALIASES, drill_id
 from raftfleet.errors import SourceError, UsageError, nearest_hint
 from raftfleet.inventory import mark_of
 from raftfleet.journal.events import DrillStarted, FailuresAccepted
 from raftfleet.journal.events.drills import Acceptance
-from raftfleet.judge.checks import ALIASES, CHECKS, canonical_names
 
 from .acceptances import AcceptanceList, names_in
 from .playbook_kinds import drill_ids
@@ -82,7 +82,7 @@ def parse_acceptances(
     it is. ``mark`` is the file position to show in an error if ``entries`` carries no position.
     """
     choices = ({"drill": [*drills, *DRILL_ALIASES, _ALL_DRILLS]} if drills else {}) | {
-        "check": [*CHECKS, *ALIASES]
+        "check": [*check_names(), *ALIASES]
     }
     for entry in _FAILURES.entries(entries, choices, mark):
         name = str(entry["drill"])

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from raftfleet.domain.export_options import ExportOptions
 from raftfleet.playbook import Options
-from raftfleet.util.record import Record
 
 from .ansible_cfg import AnsibleSettings, ansible_settings
 from .passwords import Passwords, read_passwords
@@ -17,31 +17,16 @@ from .raftfleet_toml import default_inventories
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from raftfleet.domain.limits import PercentileLimit
     from raftfleet.drills.time_limits import TimeLimit
-    from raftfleet.judge.checks.series import PercentileLimit
     from raftfleet.transport import Transport
 
-__all__ = ["PROJECT", "ExportOptions", "RunOptions"]
+__all__ = ["PROJECT", "RunOptions"]
 
 PROJECT = Path(".raftfleet")
 """The directory for state that persists between runs: known host keys and cumulative metrics."""
 
 _FORKS = 20
-
-
-class ExportOptions(Record, frozen=True, kw_only=True):
-    """The destinations for metrics, in addition to the files in the run directory."""
-
-    textfile_dir: Path | None = None
-    push_gateway: str | None = None
-    grafana_url: str | None = None
-    metrics_port: int | None = None
-    compact_metrics: bool = False
-    """Whether to export only the series that the bundled dashboards and alerts use."""
-    stale_after: float | None = None
-    """The seconds after which a drill or audit is overdue, or 0 for never."""
-    report_url: str | None = None
-    """The URL of a run's report, in which `{run}` stands for the run's name."""
 
 
 @dataclass(kw_only=True)

@@ -14,9 +14,10 @@ This is equivalent to `raftfleet drill stop-node -i hosts.yml -e victim=leader`.
 
 from __future__ import annotations
 
+from raftfleet.domain.export_options import ExportOptions
 from raftfleet.project.clusters import InventoryCluster
 from raftfleet.project.fleet import list_clusters
-from raftfleet.project.options import ExportOptions, RunOptions
+from raftfleet.project.options import RunOptions
 from raftfleet.project.passwords import Passwords, VaultPassword
 from raftfleet.project.shipped_drills import Step
 

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from raftfleet.cluster import Control
+    from raftfleet.domain.violations import FindViolations
     from raftfleet.drills.declaration import Declaration
     from raftfleet.drills.plan.dry_run import DryRun
     from raftfleet.drills.plan.dry_run_cluster import DryRunCluster
@@ -48,6 +49,7 @@ class RunContext(Record, frozen=True):
     signals: SignalHandler
     recorder: Recorder
     clock: Clock
+    find_violations: FindViolations
     limits: tuple[Mapping[str, TimeLimit], Mapping[str, TimeLimit]] = ({}, {})
     _rules: dict[str, RuleSet] = field(default_factory=dict)
 

@@ -84,10 +84,12 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import Control, MissingPrivilege, TaskControl
     from raftfleet.cluster.inspection.watchdogs import Watchdog
+    from raftfleet.domain.violations import Violation
     from raftfleet.drills.misspelt_variables import MisnamedLimits
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Host
     from raftfleet.journal import ClusterState, Journal
+    from raftfleet.journal.events import LogTally
     from raftfleet.judge.checks import Judgement
     from raftfleet.playbook import Playbook, PlayExtension
     from raftfleet.playbook.module import Module
@@ -105,6 +107,12 @@ def _library_versions() -> dict[str, str]:
     from importlib.metadata import version  # noqa: PLC0415 - slow to import
 
     return {name: version(name) for name in ("fabric", "paramiko", "jinja2", "msgspec", "pyyaml")}
+
+
+def _find_violations(journal: Journal, uncollected: Sequence[LogTally]) -> Sequence[Violation]:
+    from raftfleet.judge.checks.certain import certain_violations  # noqa: PLC0415 - slow to import
+
+    return certain_violations(journal, uncollected)
 
 
 class Session:
@@ -582,19 +590,22 @@ class Session:
     def features(self) -> FeatureRuns:
         """The optional features of drills, such as client endpoints and messaging."""
         from .feature_run import FeatureRuns, RunContext  # noqa: PLC0415 - only for a cluster
+        from .history_marker import HistoryRun  # noqa: PLC0415
 
-        return FeatureRuns(
-            RunContext(
-                self.fleet,
-                self.related,
-                self.connections,
-                self.options,
-                self.signals,
-                self.recorder,
-                self.clock,
-                self.limits,
-            )
+        context = RunContext(
+            self.fleet,
+            self.related,
+            self.connections,
+            self.options,
+            self.signals,
+            self.recorder,
+            self.clock,
+            _find_violations,
+            self.limits,
         )
+        features = FeatureRuns(context)
+        features.append(HistoryRun(context))
+        return features
 
     # --- reading playbooks ---------------------------------------------------------------------
 

@@ -40,6 +40,7 @@ __all__ = [
     "mask_concealed",
     "mask_log",
     "mask_source_line",
+    "one_line",
     "redact",
     "register_secrets",
     "same_without_secrets",
@@ -344,6 +345,11 @@ def _mask_spans(text: str, spans: Iterable[tuple[int, int]]) -> str:
 def escape_controls(text: str) -> str:
     r"""Make text safe for a terminal by escaping control characters, such as ESC to ``\x1b``."""
     return _CONTROL.sub(_escaped, text.replace("\r\n", "\n"))
+
+
+def one_line(text: str) -> str:
+    """Escape control characters and collapse all whitespace, including newlines, to single spaces."""
+    return " ".join(escape_controls(text).split())
 
 
 def _escaped(match: re.Match[str]) -> str:

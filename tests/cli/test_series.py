@@ -21,10 +21,10 @@ from raftfleet.commands.series import (
     make_runs,
     read_series,
 )
+from raftfleet.domain.limits import PercentileLimit
 from raftfleet.errors import ExitCode, UsageError
 from raftfleet.journal import find_run, read_journal
 from raftfleet.judge.checks import Finding, Severity, judge
-from raftfleet.judge.checks.series import PercentileLimit
 from raftfleet.session import RunResult
 from raftfleet.util.clock import SystemClock
 

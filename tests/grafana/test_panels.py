@@ -15,6 +15,7 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from raftfleet.commands.serve.past_drills import PastDrills
 from raftfleet.domain.drill_names import listed_name
+from raftfleet.domain.export_options import ExportOptions
 from raftfleet.features.messaging.events import DrainEnded
 from raftfleet.journal.events import ClusterDescribed, ReturnAwaited
 from raftfleet.journal.values import NodeReturn, Role
@@ -25,7 +26,6 @@ from raftfleet.judge.metrics.backfill import write_openmetrics
 from raftfleet.judge.metrics.compact import compacted
 from raftfleet.judge.metrics.http_server import MetricsServer
 from raftfleet.judge.results.exports import Exports
-from raftfleet.project.options import ExportOptions
 from raftfleet.testing.journal import Story
 from tests.bench.tsdb_block import write_day
 from tests.features.alerts.story import with_alert

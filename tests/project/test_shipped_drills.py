@@ -9,10 +9,9 @@ import pytest
 import yaml
 
 from raftfleet.cli import run
+from raftfleet.domain.check_names import SAFETY, canonical_names
 from raftfleet.domain.drill_names import listed_name
 from raftfleet.errors import UsageError
-from raftfleet.judge.checks import canonical_names
-from raftfleet.judge.checks.selection import SAFETY
 from raftfleet.project.shipped_drills import drills, full_run, playbook_of, risks, steps_of
 from raftfleet.session.playbooks import check_syntax
 from raftfleet.shipped import shipped

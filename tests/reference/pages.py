@@ -15,18 +15,19 @@ import click
 import yaml
 
 from raftfleet import errors
-from raftfleet.cli import ALIASES as COMMAND_ALIASES
 from raftfleet.cli import root
 from raftfleet.cli.examples import example_lines
 from raftfleet.cli.option_sections import by_section
+from raftfleet.domain.check_names import ALIASES, SAFETY
+from raftfleet.domain.check_names import ALIASES as COMMAND_ALIASES
 from raftfleet.domain.drill_names import listed_name
 from raftfleet.drills import known_variables
 from raftfleet.drills.declaration import parse_declaration
 from raftfleet.features import provided
 from raftfleet.inventory import load_yaml
-from raftfleet.judge.checks import ALIASES, CHECKS, EVIDENCE, evidence
+from raftfleet.judge.checks import CHECKS, EVIDENCE, evidence
 from raftfleet.judge.checks.finding import Counter
-from raftfleet.judge.checks.selection import SAFETY, STANDARD
+from raftfleet.judge.checks.selection import STANDARD
 from raftfleet.judge.metrics import TABLE
 from raftfleet.judge.metrics.names import LABELS
 from raftfleet.judge.report.finding_labels import check_name

@@ -15,10 +15,10 @@ from raftfleet.cluster import is_setup_missing, without_status
 from raftfleet.commands.applicability import assess, refusal_of, unsupported_requirements
 from raftfleet.commands.audit import audit
 from raftfleet.commands.heal import heal, nodes_left_down
+from raftfleet.domain.recommendations import Recommendation, from_configuration
 from raftfleet.errors import ExitCode, RaftfleetError, TaskError, UnreachableError, UsageError
 from raftfleet.journal.events import DrillStarted
 from raftfleet.judge.analysis.roles import DATA_LEADER, FOLLOWER, LEADER, LEARNER
-from raftfleet.judge.checks.recommendations import Recommendation, from_configuration
 from raftfleet.judge.report import LiveConsole, Terminal
 from raftfleet.judge.report.event_warnings import warning_of
 from raftfleet.project.accepted_failures import accepted_failures

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, TypeAlias
 import msgspec
 
 from raftfleet.domain.drill_names import listed_name
+from raftfleet.domain.recommendations import Recommendation
 from raftfleet.domain.state.settings_state import State
 from raftfleet.errors import ExitCode
 from raftfleet.journal.audit import Audit
 from raftfleet.journal.events.drills import Acceptance
 from raftfleet.judge.analysis.scope import MessagingScope
 from raftfleet.judge.checks import Severity, Verdict
-from raftfleet.judge.checks.recommendations import Recommendation
 from raftfleet.judge.history.samples import Sample
 
 if TYPE_CHECKING:

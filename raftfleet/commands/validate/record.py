@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from raftfleet.domain.recommendations import Recommendation
 from raftfleet.errors import JournalError, UsageError
 from raftfleet.journal import list_runs, write_file
 from raftfleet.journal.audit import Audit
 from raftfleet.journal.run_folder import VALIDATION, is_validation
-from raftfleet.judge.checks.recommendations import Recommendation
 from raftfleet.util.redaction import same_without_secrets
 
 from .outcomes import Acceptance, Result

@@ -7,6 +7,7 @@ import math
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.domain.drill_names import listed_name
+from raftfleet.domain.recommendations import distinct
 from raftfleet.errors import ExitCode, JournalError
 from raftfleet.journal import read_journal
 from raftfleet.journal.claims import Holds
@@ -16,7 +17,6 @@ from raftfleet.judge.analysis.roles import SERVING
 from raftfleet.judge.analysis.scope import combined_scope
 from raftfleet.judge.checks import Severity, Verdict, judge
 from raftfleet.judge.checks.drill_outcomes import offered_entries
-from raftfleet.judge.checks.recommendations import distinct
 from raftfleet.judge.history.extract import entries_of
 from raftfleet.judge.report.verdict_lines import result_rows
 from raftfleet.judge.report.verdict_summary import summarize_verdict

@@ -14,8 +14,9 @@ from raftfleet.judge.report.audit import (
     show_restart_advice,
     unchecked_line,
 )
-from raftfleet.judge.report.text import aligned, one_line, wrapped
+from raftfleet.judge.report.text import aligned, wrapped
 from raftfleet.util.messages import say
+from raftfleet.util.redaction import one_line
 
 from .baseline import REGRESSED
 from .outcomes import Outcome
@@ -30,8 +31,8 @@ from .wording import (
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
+    from raftfleet.domain.recommendations import Recommendation
     from raftfleet.journal.audit import Audit, AuditFinding
-    from raftfleet.judge.checks.recommendations import Recommendation
     from raftfleet.judge.report import JsonLines, Terminal
 
     from .outcomes import AttemptResult

@@ -6,11 +6,11 @@ import math
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.domain.drill_names import listed_name
+from raftfleet.domain.limits import LOST_WRITES
 from raftfleet.journal.history_events import REGRESSION_CHECK
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.scope import MessagingScope, Scope, combined_scope
 from raftfleet.judge.checks import Severity, Verdict
-from raftfleet.judge.checks.data_loss_limit import LOST_WRITES
 from raftfleet.judge.checks.finding import count_of
 from raftfleet.judge.report.scope_text import scope_text
 from raftfleet.judge.report.text import duration_range, precise_range
@@ -22,8 +22,8 @@ from .outcomes import Outcome, tally
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from raftfleet.domain.recommendations import Recommendation
     from raftfleet.journal.audit import AuditFinding
-    from raftfleet.judge.checks.recommendations import Recommendation
 
     from .outcomes import (
         AttemptResult,

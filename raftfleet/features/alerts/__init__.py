@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from raftfleet.features import Feature
+from raftfleet.features import Feature, Topic
 
 FEATURE = Feature(
+    checks={"alerts": Topic.APPLICATION},
     variables={
         "raft_alerts": (
             "",

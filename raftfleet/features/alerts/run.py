@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 from raftfleet.domain.drill_names import DRILL_ALIASES, listed_name
 from raftfleet.errors import ExitCode, nearest
-from raftfleet.judge.report.text import one_line
 from raftfleet.session.feature_run import FeatureRun
 from raftfleet.shipped import shipped
+from raftfleet.util.redaction import one_line
 
 from .plan import PlannedAlerts
 from .settings import VARIABLE, read_alerts

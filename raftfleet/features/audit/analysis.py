@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.domain.failover_causes import SWITCHOVER
 from raftfleet.journal.values import Role
-from raftfleet.judge.analysis.operations import SWITCHOVER
 
 if TYPE_CHECKING:
     from raftfleet.judge.analysis.drill import DrillFacts

@@ -17,6 +17,7 @@ from raftfleet.judge.analysis.spans import TimeSpan, joined, longest_of, total, 
 from raftfleet.util.record import Record
 
 from . import events as ev
+from .domain import works_since
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -28,23 +29,16 @@ if TYPE_CHECKING:
     from raftfleet.judge.analysis.window import Window
 
 __all__ = [
-    "IN_A_ROW",
     "EndpointOutage",
     "EndpointResult",
     "FailedRecovery",
     "endpoint_results",
     "lags_behind",
     "via_host_down",
-    "works_since",
 ]
 
 E = TypeVar("E", bound="Event")
 
-IN_A_ROW: Final = 10
-"""An endpoint works once this many consecutive operations of each of its writers have succeeded.
-
-A single success proves little, because a load balancer may still use a bad server for some requests.
-"""
 _STILL_FAILING: Final = 50
 """This many failed writes in a row show that an endpoint is down, despite earlier observation gaps."""
 _SHORTEST: Final = 0.3
@@ -174,23 +168,6 @@ def lags_behind(endpoint: EndpointResult, on_nodes: Interval | None) -> bool:
     """Return whether an endpoint's outage was much longer than the outage on the nodes."""
     nodes = on_nodes.hi if on_nodes else 0.0
     return endpoint.outage is not None and endpoint.outage.lo > max(1.5 * nodes, nodes + _LAG)
-
-
-def works_since(reads: Iterable[ev.EndpointRead], since: float) -> bool:
-    """Return whether a test client succeeded 10 times in a row after the time ``since``.
-
-    The client writes a numbered key and reads it back once the write is acknowledged. ``reads`` are
-    those reads, so consecutive key numbers show that no write failed in between.
-    """
-    numbers = sorted(
-        int(read.key.rpartition("-")[2])
-        for read in reads
-        if read.sent >= since and read.outcome != "failed"
-    )
-    return any(
-        last - first == IN_A_ROW - 1
-        for first, last in zip(numbers, numbers[IN_A_ROW - 1 :], strict=False)
-    )
 
 
 def via_host_down(window: Window, endpoint: str) -> list[TimeSpan]:

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from raftfleet.judge.analysis.limits import meets
 from raftfleet.judge.analysis.outages import longest_bounds
 from raftfleet.judge.checks.data_loss_limit import exceeded_loss_limit, has_loss_limit
-from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 from raftfleet.judge.checks.selection import enforced_checks, required_checks
 
 from .analysis import lags_behind
@@ -246,7 +246,6 @@ ENDPOINTS = Check(
     _NAME,
     _judge,
     hint=_HINT_PROXY,
-    topic=Topic.AVAILABILITY,
     examines=Examines(
         "recovered endpoint",
         lambda window: sum(bool(each.recovered) for each in window.result(Endpoints).clients),

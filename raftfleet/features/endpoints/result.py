@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TYPE_CHECKING, Final, Self
+from typing import TYPE_CHECKING, Self
 
 from msgspec.structs import replace
 
@@ -23,6 +23,7 @@ from raftfleet.judge.analysis.write_paths import (
 
 from . import events as ev
 from .analysis import EndpointResult, endpoint_results, via_host_down
+from .domain import HINT_NOT_RUN
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -30,9 +31,7 @@ if TYPE_CHECKING:
     from raftfleet.judge.analysis.drill import DrillFacts
     from raftfleet.judge.analysis.spans import TimeSpan
 
-__all__ = ["HINT_NOT_RUN", "Endpoints"]
-
-HINT_NOT_RUN: Final = "install the client's library or fix its connection. To check the limit only on the nodes, set `raft_standard_client: false`"
+__all__ = ["Endpoints"]
 
 
 class Endpoints(WorkloadResult, frozen=True):

@@ -117,7 +117,7 @@ class EndpointsRun(FeatureRun):
 
     def _warn_of_unchecked_limit(self, drill: Declaration, reason: str) -> None:
         """Warn that the configured standard client cannot run, if a limit applies to its outage."""
-        from .result import HINT_NOT_RUN  # noqa: PLC0415 - only for endpoints
+        from .domain import HINT_NOT_RUN  # noqa: PLC0415 - only for endpoints
 
         if "outage" in {*drill.stated, *(limit.what for limit in self.run.options.percentiles)}:
             warn_once(

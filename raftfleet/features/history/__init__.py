@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from raftfleet.features import Feature
+from raftfleet.features import Feature, Topic
 
 FEATURE = Feature(
+    checks={"no-regression": Topic.PERFORMANCE},
     variables={
         "raft_fail_on_regression": (
             "`false`",

@@ -18,7 +18,7 @@ from raftfleet.journal.history_events import (
     StateRecorded,
     TimingsCompared,
 )
-from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -56,7 +56,6 @@ NO_REGRESSION = Check(
     REGRESSION_CHECK,
     _judge,
     hint="run `raftfleet history` for the trend",
-    topic=Topic.PERFORMANCE,
     examines=Examines(
         "timing",
         _compared,

@@ -1,1 +1,7 @@
 """Kubernetes: writes through the API servers of a control plane whose datastore is drilled."""
+
+from __future__ import annotations
+
+from raftfleet.features import Feature, Topic
+
+FEATURE = Feature(checks={"api-servers": Topic.APPLICATION})

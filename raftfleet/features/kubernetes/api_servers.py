@@ -23,8 +23,8 @@ from raftfleet.systems.protocol import AccessError
 from raftfleet.util.record import Record
 from raftfleet.workload.participants import Participant
 
+from .domain import PERIOD
 from .events import ApiClientsStarted
-from .result import PERIOD
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, Final, Self
+from typing import TYPE_CHECKING, Self
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.claims import Evidence, Unknown
@@ -15,6 +15,7 @@ from raftfleet.judge.analysis.spans import longest_of, within
 from raftfleet.judge.analysis.write_paths import unobserved_periods
 from raftfleet.util.record import Record
 
+from .domain import PERIOD
 from .events import ApiClientsStarted
 
 if TYPE_CHECKING:
@@ -23,10 +24,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.values import Interval
     from raftfleet.judge.analysis.drill import DrillFacts
 
-__all__ = ["PERIOD", "ApiServers", "AppliedChanges"]
-
-PERIOD: Final = 0.5
-"""The most seconds between the starts of two requests of one client."""
+__all__ = ["ApiServers", "AppliedChanges"]
 
 
 class AppliedChanges(Record, frozen=True):

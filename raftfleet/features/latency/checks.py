@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.judge.analysis.limits import meets
 from raftfleet.judge.analysis.write_paths import MESSAGES, path_name
-from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 from raftfleet.judge.checks.missing_evidence import HINT_GAP
 
 from .analysis import P99_NEEDS
@@ -85,5 +85,4 @@ LATENCY = Check(
         absent="no latency limit is set",
         action="set `max_latency`",
     ),
-    topic=Topic.PERFORMANCE,
 )

@@ -2,9 +2,19 @@
 
 from __future__ import annotations
 
-from raftfleet.features import Feature
+from raftfleet.features import Feature, Topic
 
 FEATURE = Feature(
+    checks={
+        "message-flow": Topic.AVAILABILITY,
+        "delivery-sample": Topic.AVAILABILITY,
+        "replicas-in-sync": Topic.AVAILABILITY,
+        "messages-delivered": Topic.DURABILITY,
+        "message-offsets": Topic.DURABILITY,
+        "no-phantom-messages": Topic.DURABILITY,
+        "no-duplicate-messages": Topic.DURABILITY,
+        "message-order": Topic.DURABILITY,
+    },
     variables={
         "raft_messaging": (
             "",

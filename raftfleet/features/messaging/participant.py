@@ -12,7 +12,7 @@ from raftfleet.journal.values import RetentionLimit
 from raftfleet.systems.protocol import AccessError
 from raftfleet.workload.participants import Producer
 
-from .analysis.workloads import label_of
+from .domain import label_of
 from .events import MessagingOmitted, RetentionLimited
 from .workload.sample import sample_delivery
 from .workload.traffic import MessagingTraffic

@@ -9,8 +9,8 @@ from urllib.parse import urlsplit
 
 from raftfleet.errors import ExitCode, UsageError
 from raftfleet.journal import events as ev
-from raftfleet.judge.report.text import one_line
 from raftfleet.session.feature_run import FeatureRun
+from raftfleet.util.redaction import one_line
 
 from .participant import DrillProbes
 from .plan import PlannedProbes

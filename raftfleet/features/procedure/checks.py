@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.claims import Unknown
-from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 from raftfleet.judge.checks.statuses import STATUSES
 from raftfleet.util.reasons import Cause
 
@@ -114,7 +114,6 @@ PROCEDURE_SUCCEEDS = Check(
     "procedure-succeeds",
     _succeeds,
     hint="read the procedure's output above, or in report.html",
-    topic=Topic.ACTIONS,
     examines=_observed("completed procedure", lambda drill: len(drill.of(ev.ProcedureEnded))),
 )
 """`procedure-succeeds`: a command that `raftfleet observe` runs must exit with status 0."""
@@ -123,7 +122,6 @@ ENDS_HEALTHY = Check(
     "ends-healthy",
     _ends_healthy,
     hint="raftfleet repaired nothing: see `raftfleet status`. If a node needs more time, raise `--recovery-timeout`. If it was removed for good, pass `--retire NODE`",
-    topic=Topic.ACTIONS,
     examines=_observed(
         "member", lambda drill: sum(len(e.members) for e in drill.of(ev.RecoveryAwaited))
     ),
@@ -138,7 +136,6 @@ SAFETY_MARGIN = Check(
     "safety-margin",
     _margin,
     hint="wait until each node has rejoined and caught up before the procedure stops the next",
-    topic=Topic.AVAILABILITY,
     examines=replace(
         _observed(STATUSES.noun, STATUSES.count), continuous=True, parts=_not_of_restores
     ),

@@ -17,7 +17,7 @@ from raftfleet.judge.report.json_values import (
 )
 from raftfleet.judge.report.marks import Lane, Mark, in_rows
 from raftfleet.judge.report.rows import ResultRow
-from raftfleet.judge.report.text import one_line
+from raftfleet.util.redaction import one_line
 from raftfleet.util.suggestions import program
 
 from .checks import SAFETY_MARGIN

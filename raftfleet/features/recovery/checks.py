@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.judge.analysis.limits import meets
-from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 from raftfleet.judge.checks.missing_evidence import HINT_RERUN
 
 from .result import Recovery
@@ -82,7 +82,6 @@ RETURNS_UNASSISTED = Check(
     _NAME,
     _judge,
     hint="run `raftfleet audit`, which checks restart policies and what starts at boot",
-    topic=Topic.ACTIONS,
     examines=Examines(
         "returned node",
         lambda window: sum(len(each.awaited.nodes) for each in window.result(Recovery).incidents),

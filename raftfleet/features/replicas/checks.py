@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.domain.state.replica_comparison import divergences
 from raftfleet.journal.claims import Holds
-from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 
 from .events import ReplicasSampled
 from .result import ReplicaAgreement
@@ -49,7 +49,6 @@ REPLICAS_AGREE = Check(
         configured=lambda drill: drill.of(ReplicasSampled),
         parts=lambda drill: drill.result(ReplicaAgreement).claims,
     ),
-    topic=Topic.DURABILITY,
     halts=True,
     lasting=True,
 )

@@ -11,10 +11,10 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.domain.limits import LOST_WRITES
 from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.judge.analysis.limits import meets
-from raftfleet.judge.checks.data_loss_limit import LOST_WRITES
-from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic, count_of
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, count_of
 
 from .result import Restores
 
@@ -89,7 +89,6 @@ RESTORES = Check(
     _NAME,
     _judge,
     hint="check that the backup is a consistent snapshot, and that all its parts were restored",
-    topic=Topic.DURABILITY,
     examines=Examines(
         "restored write",
         lambda drill: sum(each.restored for each in drill.result(Restores).measured),

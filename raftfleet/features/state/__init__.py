@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
-from raftfleet.features import Feature
+from raftfleet.features import Feature, Topic
 
 FEATURE = Feature(
+    checks={
+        "cluster-restored": Topic.ACTIONS,
+        "user-data-survives": Topic.ACTIONS,
+        "no-new-findings": Topic.APPLICATION,
+    },
     variables={
         "raft_compare_state": (
             "`true`",

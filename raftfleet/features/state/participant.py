@@ -13,7 +13,6 @@ from raftfleet.domain.state.data_changes import Effect
 from raftfleet.domain.state.replica_comparison import divergences
 from raftfleet.errors import TaskError
 from raftfleet.faults import injected
-from raftfleet.features.replicas.checks import REPLICAS_AGREE
 from raftfleet.features.replicas.events import ReplicasSampled
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
@@ -251,7 +250,7 @@ class StateGate(Participant):
 
     def _compare_replicas(self, *, is_final: bool) -> str:
         """Return a persistent difference, or "". The comparison that ends the drill is recorded."""
-        if REPLICAS_AGREE.name in self._drill.disables or not (readings := self._reader.replicas()):
+        if "replicas-agree" in self._drill.disables or not (readings := self._reader.replicas()):
             return ""
         expected = self._running - {*self._absent}
         excused = () if self._restored_keys else readings.unread.keys() - expected

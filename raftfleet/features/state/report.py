@@ -9,7 +9,8 @@ from raftfleet.journal.claims import Holds
 from raftfleet.judge.checks import Verdict
 from raftfleet.judge.report.feature_report import FeatureReport
 from raftfleet.judge.report.rows import ResultRow
-from raftfleet.judge.report.text import one_line, shortened
+from raftfleet.judge.report.text import shortened
+from raftfleet.util.redaction import one_line
 
 from .result import StateChanges, in_one_line
 

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
-from raftfleet.features import Feature
+from raftfleet.features import Feature, Topic
 
-FEATURE = Feature(tasks={"raft_data_leader": f"{__name__}.tasks:RaftDataLeader"})
+FEATURE = Feature(
+    checks={"topics-available": Topic.AVAILABILITY},
+    tasks={"raft_data_leader": f"{__name__}.tasks:RaftDataLeader"},
+)

@@ -10,10 +10,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.domain.limits import SHORTEST_SEEN
 from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.judge.analysis.limits import meets
-from raftfleet.judge.analysis.outages import SHORTEST_SEEN
-from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 from raftfleet.judge.checks.missing_evidence import HINT_GAP
 from raftfleet.judge.checks.progress import outage_budget
 
@@ -89,7 +89,6 @@ TOPICS_AVAILABLE = Check(
     _NAME,
     _judge,
     hint=_HINT_REPLICAS,
-    topic=Topic.AVAILABILITY,
     examines=Examines(
         "topic",
         lambda drill: len(drill.result(Topics).observed),

@@ -9,7 +9,8 @@ from raftfleet.judge.checks import Verdict
 from raftfleet.judge.report.feature_report import FeatureReport
 from raftfleet.judge.report.json_values import From, to_json
 from raftfleet.judge.report.rows import ResultRow
-from raftfleet.judge.report.text import duration_range, one_line
+from raftfleet.judge.report.text import duration_range
+from raftfleet.util.redaction import one_line
 
 from .checks import TOPICS_AVAILABLE
 from .result import Topics, merged

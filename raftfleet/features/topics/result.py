@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, Self
 
 from msgspec.structs import replace
 
+from raftfleet.domain.limits import SHORTEST_SEEN
 from raftfleet.journal.claims import Evidence, Unknown
 from raftfleet.journal.cluster_state import SETTLES
 from raftfleet.journal.dynamic_groups import needed_to_write, newest_status, some_of
@@ -17,7 +18,7 @@ from raftfleet.judge.analysis.client_outages import excluded_in
 from raftfleet.judge.analysis.feature_results import FeatureResult
 from raftfleet.judge.analysis.limits import Measurement
 from raftfleet.judge.analysis.outage_meter import OutageMeter, Pause
-from raftfleet.judge.analysis.outages import SHORTEST_SEEN, outage_cause
+from raftfleet.judge.analysis.outages import outage_cause
 from raftfleet.judge.analysis.roles import DATA_LEADER
 from raftfleet.judge.analysis.spans import joined, longest_of, within, without
 from raftfleet.util.record import Record

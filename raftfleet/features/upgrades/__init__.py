@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
-from raftfleet.features import Feature
+from raftfleet.features import Feature, Topic
 
-FEATURE = Feature(tasks={"raft_upgrade": f"{__name__}.tasks:RaftUpgrade"})
+FEATURE = Feature(
+    checks={"upgraded": Topic.ACTIONS},
+    counters=("upgrades", "version_changes"),
+    tasks={"raft_upgrade": f"{__name__}.tasks:RaftUpgrade"},
+)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.journal.cluster_state import ProcessState
-from raftfleet.judge.checks.finding import Check, Counter, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.finding import Check, Counter, Examines, Finding, Severity
 
 from .result import Upgrades
 
@@ -60,7 +60,6 @@ UPGRADED = Check(
     _NAME,
     _judge,
     hint="upgrade no other node. Look up the node's error in the upgrade notes of the new version, and check the supported upgrade path",
-    topic=Topic.ACTIONS,
     examines=Examines(
         "upgrade",
         lambda window: len(window.result(Upgrades).steps),

@@ -14,7 +14,8 @@ from raftfleet.judge.report.json_values import (
     to_json,
 )
 from raftfleet.judge.report.rows import ResultRow
-from raftfleet.judge.report.text import duration_range, one_line
+from raftfleet.judge.report.text import duration_range
+from raftfleet.util.redaction import one_line
 
 from . import result
 

@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import ExitCode, InterruptedRun
 from raftfleet.journal import events as ev
-from raftfleet.judge.checks.certain import certain_violations
 from raftfleet.util.reasons import Cause, Reason
 from raftfleet.workload.participants import Participant
 
@@ -23,7 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from raftfleet.cluster.cluster import Cluster
-    from raftfleet.judge.checks import Finding
+    from raftfleet.domain.violations import FindViolations, Violation
     from raftfleet.session.ctrl_c import SignalHandler
 
 __all__ = ["FailedFast", "ViolationWatcher"]
@@ -48,9 +47,16 @@ class FailedFast(InterruptedRun):
 class ViolationWatcher(Participant):
     """Records the first violation of each check, and marks the nodes that cannot recover."""
 
-    def __init__(self, cluster: Cluster, signals: SignalHandler, *, fails_fast: bool) -> None:
+    def __init__(
+        self,
+        cluster: Cluster,
+        signals: SignalHandler,
+        find_violations: FindViolations,
+        *,
+        fails_fast: bool,
+    ) -> None:
         self._cluster, self._recorder, self._signals = cluster, cluster.recorder, signals
-        self._fails_fast = fails_fast
+        self._find_violations, self._fails_fast = find_violations, fails_fast
         self._reason = ""
         self._reported: set[tuple[str, str]] = set()
         self._lines: list[ev.LogTally] = []
@@ -151,21 +157,21 @@ class ViolationWatcher(Participant):
 
     def evaluate(self) -> None:
         """Report the violations that have become certain, and halt the run with `--fail-fast`."""
-        for finding in certain_violations(self._recorder.journal(), self._lines):
-            self._mark_broken(finding)
-            if (kind := (finding.check, finding.known_defect)) not in self._reported:
+        for violation in self._find_violations(self._recorder.journal(), self._lines):
+            self._mark_broken(violation)
+            if (kind := (violation.check, violation.known_defect)) not in self._reported:
                 self._reported.add(kind)
                 self._recorder.record(
-                    ev.ViolationSeen(check=finding.check, message=finding.message)
+                    ev.ViolationSeen(check=violation.check, message=violation.message)
                 )
-            if self._fails_fast and not (self._reason or finding.known_defect):
+            if self._fails_fast and not (self._reason or violation.known_defect):
                 self._reason = Reason("--fail-fast ended the run", Cause.FAILED_FAST)
                 self._signals.halt()
 
-    def _mark_broken(self, finding: Finding) -> None:
+    def _mark_broken(self, violation: Violation) -> None:
         broken = self._cluster.broken_nodes
-        for node in finding.broken:
-            if not finding.rule:
+        for node in violation.broken:
+            if not violation.rule:
                 broken.left(node)
-            elif finding.t is not None:
-                broken.failed(node, finding.t)
+            elif violation.t is not None:
+                broken.failed(node, violation.t)

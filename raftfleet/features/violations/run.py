@@ -45,7 +45,10 @@ class ViolationsRun(FeatureRun):
         if not drill.run_kind.controls_faults:
             return None
         self._latest = ViolationWatcher(
-            control.cluster, self.run.signals, fails_fast=self._fails_fast()
+            control.cluster,
+            self.run.signals,
+            self.run.find_violations,
+            fails_fast=self._fails_fast(),
         )
         return self._latest
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
-from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 
 from .events import WatchClosed, WatchOpened
 from .result import Watches, check_watches
@@ -93,7 +93,6 @@ WATCHES_COMPLETE = Check(
     _judge,
     hint="clients that rely on watches can end up with wrong data: report it to the system's maintainers with the `watch.received` events of journal.jsonl",
     gap_hint="the `watch.closed` events of journal.jsonl in the run directory show why the watches failed",
-    topic=Topic.CONSISTENCY,
     examines=Examines(
         "watch event",
         lambda window: sum(watches.received for watches in window.result(Watches).drills),

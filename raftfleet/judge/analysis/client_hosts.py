@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.domain.failover_causes import HOST_LOSS
 from raftfleet.journal.events import FaultAcrossClusters
 
 from .fault_periods import fault_periods
-from .observed_absences import HOST_LOSS
 from .spans import joined
 
 if TYPE_CHECKING:

@@ -6,10 +6,11 @@ import math
 from bisect import bisect_left
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from raftfleet.domain.limits import PERIODS_SEEN, SHORTEST_SEEN
 from raftfleet.journal.values import Interval
 from raftfleet.util.record import Record
 
-from .outage_meter import PERIODS_SEEN, SHORTEST_SEEN, OutageMeter, Successes
+from .outage_meter import OutageMeter, Successes
 from .spans import joined, total, within
 
 if TYPE_CHECKING:

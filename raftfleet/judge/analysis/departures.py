@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 
 from msgspec import field
 
+from raftfleet.domain.failover_causes import SWITCHOVER
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval, MemberState
 from raftfleet.util.record import Record
 
 from .absences import cause_of_loss
 from .exits import plain_signal
-from .operations import SWITCHOVER
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -15,16 +15,20 @@ from typing import TYPE_CHECKING
 from msgspec import field
 from msgspec.structs import replace
 
+from raftfleet.domain.failover_causes import (
+    HOST_LOSS,
+    LOST,
+    PROCESS_KILL,
+    SWITCHOVER,
+)
 from raftfleet.journal import events as ev
-from raftfleet.journal.cluster_state import FREEZING, ISOLATING, ProcessState
+from raftfleet.journal.cluster_state import FREEZING, ProcessState
 from raftfleet.journal.dynamic_groups import DYNAMIC, can_elect, has_no_successor, is_changing
 from raftfleet.journal.values import Interval, Role, reaction_of
 from raftfleet.util.record import Record
 
 from .departures import Departure, departures
 from .host_timing import failover_seconds
-from .observed_absences import HOST_LOSS, UNAVAILABILITY
-from .operations import SWITCHOVER
 from .spans import overlapping, within
 
 if TYPE_CHECKING:
@@ -37,9 +41,7 @@ if TYPE_CHECKING:
     from .window import Window
 
 __all__ = [
-    "CAUSES",
     "DCS_LEADERLESS",
-    "LOST",
     "Deposed",
     "Failover",
     "LeadershipChanges",
@@ -52,26 +54,6 @@ __all__ = [
 
 
 DCS_LEADERLESS = "the DCS itself had no leader shortly before"
-LOST = "loss of contact"
-"""The cause of a failover in which the old leader was unresponsive for an unknown reason."""
-
-PROCESS_KILL = "kill-process"
-"""The name of the fault that kills only one of a node's processes."""
-
-CAUSES = (
-    "stop",
-    "kill",
-    PROCESS_KILL,
-    "removal",
-    SWITCHOVER,
-    "crash",
-    "gone",
-    HOST_LOSS,
-    UNAVAILABILITY,
-    LOST,
-    *sorted(ISOLATING),
-)
-"""All possible values of `Failover.cause`."""
 
 
 class Outcome(enum.StrEnum):

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.domain.failover_causes import SWITCHOVER
 from raftfleet.util.record import Record
-
-from .operations import SWITCHOVER
 
 if TYPE_CHECKING:
     from .absences import Absence

@@ -4,16 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.domain.limits import LOST_WRITES
 from raftfleet.journal.values import Interval
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from raftfleet.journal.claims import Evidence
 
-__all__ = ["LOST_WRITES", "Measurement", "limit_amount", "limit_name", "loss_measurements", "meets"]
+__all__ = ["Measurement", "limit_amount", "limit_name", "loss_measurements", "meets"]
 
-LOST_WRITES: Final = "data_loss_writes"
-"""The key of `max_data_loss` among a drill's limits, if it is a number of writes."""
 _SINGLE_WRITE: Final = 1e-6
 """The seconds that a single lost write counts for, so that it exceeds a limit of 0."""
 

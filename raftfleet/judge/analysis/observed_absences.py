@@ -11,6 +11,10 @@ import math
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final, Protocol, TypeVar
 
+from raftfleet.domain.failover_causes import (
+    HOST_LOSS,
+    UNAVAILABILITY,
+)
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval, Role
 from raftfleet.util.portability import LinuxSignal
@@ -26,11 +30,8 @@ if TYPE_CHECKING:
 
     from .processes import NodeProcess
 
-__all__ = ["HOST_LOSS", "UNAVAILABILITY", "ObservedAbsence", "observed_absences"]
+__all__ = ["ObservedAbsence", "observed_absences"]
 
-HOST_LOSS: Final = "host loss"
-UNAVAILABILITY: Final = "unavailability"
-"""The cause of an absence in which the node's process and host kept running."""
 
 _SIGKILL: Final = LinuxSignal["SIGKILL"]
 _SLACK: Final = 1.0

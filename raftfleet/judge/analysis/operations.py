@@ -13,9 +13,8 @@ from raftfleet.util.record import Record
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = ["MAINTENANCE", "SWITCHOVER", "Operation", "operations_in"]
+__all__ = ["MAINTENANCE", "Operation", "operations_in"]
 
-SWITCHOVER: Final = "switchover"
 MAINTENANCE: Final = "maintenance"
 
 

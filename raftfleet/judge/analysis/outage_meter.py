@@ -12,6 +12,7 @@ from itertools import accumulate
 from operator import itemgetter
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
+from raftfleet.domain.limits import SHORTEST_SEEN
 from raftfleet.journal.values import Interval
 from raftfleet.util.record import Record
 
@@ -23,8 +24,6 @@ if TYPE_CHECKING:
     from .spans import TimeSpan
 
 __all__ = [
-    "PERIODS_SEEN",
-    "SHORTEST_SEEN",
     "Excluded",
     "OutageMeter",
     "Pause",
@@ -35,14 +34,6 @@ __all__ = [
 Excluded: TypeAlias = "Callable[[float, float], Interval]"
 """A function that returns how many seconds between two times do not count against limits."""
 
-PERIODS_SEEN: Final = 2
-"""A cluster-wide outage is detectable if it lasts this many intervals between test writes.
-
-A single interval is not enough, because a slow write can cause a pause of that length when only one
-node is left.
-"""
-SHORTEST_SEEN: Final = 0.25
-"""The shortest detectable outage in seconds. Any write may be this late on a busy machine."""
 
 _NOTHING: Final = Interval(0.0, 0.0)
 _INSTANT: Final = 0.001

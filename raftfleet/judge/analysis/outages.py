@@ -23,13 +23,14 @@ from typing import TYPE_CHECKING, Self
 
 from msgspec.structs import replace
 
+from raftfleet.domain.failover_causes import SWITCHOVER
+from raftfleet.domain.limits import PERIODS_SEEN, SHORTEST_SEEN
 from raftfleet.journal import events as ev
 from raftfleet.journal.timing_events import GapWritesStarted, GapWritesStopped
 from raftfleet.journal.values import Interval
 from raftfleet.util.record import Record
 
-from .operations import SWITCHOVER
-from .outage_meter import PERIODS_SEEN, SHORTEST_SEEN, OutageMeter, Successes, Unavailability
+from .outage_meter import OutageMeter, Successes, Unavailability
 from .spans import longest_of, total, within, without
 
 if TYPE_CHECKING:

@@ -12,13 +12,13 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from raftfleet.domain.failover_causes import SWITCHOVER
 from raftfleet.journal.cluster_state import FREEZING
 from raftfleet.journal.events import NodeStarted
 from raftfleet.journal.values import Chooser, Interval, Role, reaction_of
 from raftfleet.util.record import Record
 
 from .failovers import Outcome
-from .operations import SWITCHOVER
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -10,11 +10,12 @@ from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
+from raftfleet.domain.limits import SHORTEST_SEEN
 from raftfleet.journal import events as ev
 from raftfleet.journal.load_events import LoadSampled, bucket_limit
 from raftfleet.util.record import Record
 
-from .outages import SHORTEST_SEEN, writing
+from .outages import writing
 from .spans import joined, without
 
 if TYPE_CHECKING:

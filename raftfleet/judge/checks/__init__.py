@@ -4,23 +4,19 @@ from __future__ import annotations
 
 from raftfleet.judge.analysis.exits import Exit, ExitClass
 from raftfleet.judge.analysis.failover_timelines import GroupMoved, Timeline
-from raftfleet.judge.analysis.failovers import CAUSES, Failover, Outcome
-from raftfleet.judge.analysis.outages import PERIODS_SEEN, SHORTEST_SEEN, Outage
+from raftfleet.judge.analysis.failovers import Failover, Outcome
+from raftfleet.judge.analysis.outages import Outage
 from raftfleet.judge.analysis.rejoins import Rejoin
 
-from .all_checks import ALIASES, CHECKS, canonical_names, halting_checks
+from .all_checks import CHECKS, halting_checks
 from .causes import cause_first
 from .evidence import EVIDENCE, adds_up
 from .finding import Check, Finding, Severity
 from .verdict import DrillJudgement, Judgement, Verdict, judge
 
 __all__ = [
-    "ALIASES",
-    "CAUSES",
     "CHECKS",
     "EVIDENCE",
-    "PERIODS_SEEN",
-    "SHORTEST_SEEN",
     "Check",
     "DrillJudgement",
     "Exit",
@@ -36,7 +32,6 @@ __all__ = [
     "Timeline",
     "Verdict",
     "adds_up",
-    "canonical_names",
     "cause_first",
     "halting_checks",
     "judge",

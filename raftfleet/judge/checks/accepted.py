@@ -1,11 +1,9 @@
-"""Decides whether `accepted_failures` covers a failure, and formats the entries that reports offer."""
+"""Decides whether `accepted_failures` covers a failure."""
 
 from __future__ import annotations
 
 import datetime as dt
-import json
-import re
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from raftfleet.journal.events import FailuresAccepted
 
@@ -20,27 +18,7 @@ if TYPE_CHECKING:
     from .finding import Finding
     from .verdict import DrillJudgement
 
-__all__ = ["accepted_until", "covered_until", "recorded_entries", "suggested_entry"]
-
-_MOST_ITEMS: Final = 30
-_VALIDITY: Final = dt.timedelta(days=90)
-
-
-def suggested_entry(now: float, **keys: str | bool | tuple[str, ...]) -> str:
-    """Return an entry for `accepted_failures` or `accepted_findings` as YAML, or "" if it is too long."""
-    if any(isinstance(value, tuple) and value[_MOST_ITEMS:] for value in keys.values()):
-        return ""
-    pairs = ", ".join(f"{key}: {_yaml(value)}" for key, value in keys.items() if value)
-    expires = dt.datetime.fromtimestamp(now, dt.UTC).date() + _VALIDITY
-    return f"{{{pairs}, reason: WHY, expires: {expires}}}"
-
-
-def _yaml(value: object) -> str:
-    if isinstance(value, tuple):
-        return f"[{', '.join(map(_yaml, value))}]"
-    text = json.dumps(value, ensure_ascii=False)
-    # An inventory would evaluate a template in the name of an object.
-    return f"!unsafe {text}" if re.search(r"\{[{%#]", text) else text
+__all__ = ["accepted_until", "covered_until", "recorded_entries"]
 
 
 def recorded_entries(journal: Journal) -> tuple[Acceptance, ...]:

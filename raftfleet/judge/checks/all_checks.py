@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.features import provided
+from raftfleet.features import Topic, provided
 from raftfleet.util.lazy_mapping import LazyMapping
 
 from .acknowledged_by_majority import ACKNOWLEDGED_BY_MAJORITY
@@ -13,7 +13,7 @@ from .cache_agrees import CACHE_AGREES
 from .converges import CONVERGES
 from .exits_graceful import EXITS_GRACEFUL
 from .failover_in_interval import FAILOVER_IN_INTERVAL
-from .finding import Check, Topic
+from .finding import Check
 from .leader_moves import LEADER_MOVES
 from .leader_steps_down import LEADER_STEPS_DOWN
 from .leader_undisturbed import LEADER_UNDISTURBED
@@ -37,10 +37,10 @@ from .starts import STARTS
 from .writes_survive import WRITES_SURVIVE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Mapping
 
 
-__all__ = ["ALIASES", "CHECKS", "OF_OWN_ACTIONS", "canonical_names", "halting_checks"]
+__all__ = ["CHECKS", "OF_OWN_ACTIONS", "halting_checks"]
 
 
 def _of_features(topic: Topic) -> list[Check]:
@@ -109,25 +109,6 @@ OF_OWN_ACTIONS = frozenset(
     )
 )
 """The checks that assume that raftfleet causes every change. `raftfleet observe` skips them."""
-
-ALIASES: Mapping[str, str] = {
-    "election-safety": ONE_LEADER_PER_TERM.name,
-    "failover-time": FAILOVER_IN_INTERVAL.name,
-    "linearizable": "reads-and-writes-in-order",
-    "mutual-exclusion": "locks-hold",
-    "no-lost-writes": WRITES_SURVIVE.name,
-    "no-stale-reads": READS_CURRENT.name,
-    "no-unexpected-exits": BYSTANDERS_ALIVE.name,
-    "replicas-equal": STORES_EQUAL.name,
-    "stable-leader": LEADER_UNDISTURBED.name,
-    "write-availability": PROGRESS.name,
-}
-"""Conventional names that input may use for checks. Output always uses the names in `CHECKS`."""
-
-
-def canonical_names(names: Iterable[str]) -> tuple[str, ...]:
-    """Return the check names with aliases resolved and duplicates removed, in order."""
-    return tuple(dict.fromkeys(ALIASES.get(name, name) for name in names))
 
 
 def halting_checks() -> set[str]:

@@ -13,9 +13,11 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from raftfleet.domain.check_names import topic_of
+from raftfleet.features import Topic
+
 from .affected_nodes import OF_ONE_PROCESS
-from .all_checks import CHECKS
-from .finding import Finding, Severity, Topic
+from .finding import Finding, Severity
 from .logs_clean import LOGS_CLEAN
 
 if TYPE_CHECKING:
@@ -167,7 +169,7 @@ def _explains(cause: Finding, effect: Finding) -> bool:
 def _place(finding: Finding) -> tuple[_Stage, int]:
     if finding.check == LOGS_CLEAN.name and finding.has_cause:
         return _Stage.LOGGED_DEFECT, 0
-    topic = CHECKS[finding.check].topic if finding.check in CHECKS else Topic.APPLICATION
+    topic = topic_of(finding.check)
     return _PLACES.get(finding.check, (_OF_TOPIC.get(topic, _Stage.CLIENTS), len(_PLACES)))
 
 

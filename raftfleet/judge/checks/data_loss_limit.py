@@ -5,10 +5,11 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
+from raftfleet.domain.limits import LOST_WRITES
 from raftfleet.journal.claims import Evidence
 from raftfleet.journal.events import RestoreAwaited
 from raftfleet.journal.values import Interval
-from raftfleet.judge.analysis.limits import LOST_WRITES, Measurement, loss_measurements
+from raftfleet.judge.analysis.limits import Measurement, loss_measurements
 
 if TYPE_CHECKING:
     from raftfleet.journal.events import DrillStarted

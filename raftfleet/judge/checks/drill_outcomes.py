@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .accepted import accepted_until, suggested_entry
+from raftfleet.domain.suggested_entries import suggested_entry
+
+from .accepted import accepted_until
 from .all_checks import CHECKS
 from .verdict import Verdict
 

@@ -11,6 +11,7 @@ from functools import partial
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
+from raftfleet.domain.failover_causes import SWITCHOVER
 from raftfleet.features import provided
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
@@ -22,7 +23,7 @@ from raftfleet.judge.analysis.failovers import Outcome
 from raftfleet.judge.analysis.lock_lapses import LOCK_SILENCE
 from raftfleet.judge.analysis.member_changes import replacements
 from raftfleet.judge.analysis.observation_gaps import TICKS_LATE
-from raftfleet.judge.analysis.operations import MAINTENANCE, SWITCHOVER
+from raftfleet.judge.analysis.operations import MAINTENANCE
 from raftfleet.judge.analysis.spans import within
 from raftfleet.util.lazy_mapping import LazyMapping
 

@@ -5,15 +5,17 @@ from __future__ import annotations
 import enum
 from typing import TYPE_CHECKING
 
+from raftfleet.domain.check_names import topic_of
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
+    from raftfleet.features import Topic
     from raftfleet.journal.claims import Claim
     from raftfleet.judge.analysis.drill import DrillFacts
 
-__all__ = ["Check", "Counter", "Examines", "Finding", "Severity", "Topic", "count_of"]
+__all__ = ["Check", "Counter", "Examines", "Finding", "Severity", "count_of"]
 
 
 class Severity(enum.StrEnum):
@@ -93,17 +95,6 @@ class Finding(Record, frozen=True):
         return name if kind == wanted else ""
 
 
-class Topic(enum.Enum):
-    """What a feature's check examines. It decides where its findings stand among the core's."""
-
-    ACTIONS = enum.auto()
-    APPLICATION = enum.auto()
-    AVAILABILITY = enum.auto()
-    DURABILITY = enum.auto()
-    CONSISTENCY = enum.auto()
-    PERFORMANCE = enum.auto()
-
-
 class Examines(Record, frozen=True):
     """The evidence that a check examines. Its claim holds only if ``count`` is at least 1.
 
@@ -149,9 +140,13 @@ class Check(Record, frozen=True):
     hint: str
     examines: Examines
     gap_hint: str = ""
-    topic: Topic = Topic.APPLICATION
     halts: bool = False
     lasting: bool = False
+
+    @property
+    def topic(self) -> Topic:
+        """What the check examines, as its feature declares."""
+        return topic_of(self.name)
 
     def findings(self, drill: DrillFacts) -> tuple[Finding, ...]:
         """Return the findings before the drill's settings are applied. They are computed once."""

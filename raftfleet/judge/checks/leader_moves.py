@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from raftfleet.domain.failover_causes import LOST, SWITCHOVER
 from raftfleet.journal.values import describe_group, reaction_of
-from raftfleet.judge.analysis.failovers import DCS_LEADERLESS, LOST, Failover, Move, Outcome
-from raftfleet.judge.analysis.operations import SWITCHOVER
+from raftfleet.judge.analysis.failovers import DCS_LEADERLESS, Failover, Move, Outcome
 
 from .finding import Check, Examines, Finding, Severity
 from .host_loss import host_loss_findings

@@ -9,15 +9,10 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.domain.limits import LOST_WRITES
 from raftfleet.journal.claims import Claim, Evidence, Holds, Unknown, Violated, worst
 from raftfleet.journal.values import Interval
-from raftfleet.judge.analysis.limits import (
-    LOST_WRITES,
-    Measurement,
-    limit_amount,
-    limit_name,
-    meets,
-)
+from raftfleet.judge.analysis.limits import Measurement, limit_amount, limit_name, meets
 from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.judge.analysis.unchanged_leaders import unchanged_leaders
 from raftfleet.util.record import Record

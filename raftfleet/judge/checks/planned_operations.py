@@ -8,9 +8,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.domain.failover_causes import SWITCHOVER
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import describe_group, reaction_of
-from raftfleet.judge.analysis.operations import MAINTENANCE, SWITCHOVER
+from raftfleet.judge.analysis.operations import MAINTENANCE
 from raftfleet.judge.analysis.spans import overlapping, within
 from raftfleet.util.reasons import Cause
 

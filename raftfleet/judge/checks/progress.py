@@ -23,13 +23,13 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
+from raftfleet.domain.limits import SHORTEST_SEEN
 from raftfleet.journal import events as ev
 from raftfleet.journal.claims import Evidence
 from raftfleet.journal.values import Interval, reaction_of
 from raftfleet.judge.analysis.client_outages import excluded_in
 from raftfleet.judge.analysis.failovers import Outcome
 from raftfleet.judge.analysis.limits import Measurement
-from raftfleet.judge.analysis.outage_meter import SHORTEST_SEEN
 from raftfleet.judge.analysis.outages import shortest_always_detectable, writing
 from raftfleet.judge.analysis.spans import overlapping, within
 

@@ -1,12 +1,10 @@
-"""Derives recommended changes of a product's settings from a journal. They affect no verdict."""
+"""Derives recommended changes of a product's settings from a drill. They affect no verdict."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-import msgspec
-
-from raftfleet.domain.drill_names import listed_name
+from raftfleet.domain.recommendations import Recommendation, distinct, proposals, recommend
 from raftfleet.journal.tuning import Figure
 from raftfleet.judge.analysis.failovers import Outcome
 
@@ -15,76 +13,16 @@ from .finding import Severity
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from raftfleet.journal.tuning import Proposal, Setting, Symptom
+    from raftfleet.journal.tuning import Symptom
     from raftfleet.judge.analysis.drill import DrillFacts
 
     from .finding import Finding
 
-__all__ = ["Recommendation", "distinct", "from_configuration", "from_drill"]
+__all__ = ["from_drill"]
 
 _DCS_LOSS = "lose-store"
 _BLACKOUT = "power-off-all"
 """The name that rules use for a power failure of all nodes, after which no replica can help."""
-
-
-class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
-    """Advice to change a product's setting, such as an election timeout, to a better value.
-
-    Attributes:
-        name: The name of the recommendation rule that gives this advice.
-        nodes: The nodes on which the setting has the value ``current``.
-        evidence: The result of a drill, or the known risk, that justifies the change.
-        how: How to apply the change, or "" if the rule does not say.
-        drill: The drill that gave the evidence, or "" if it follows from the configuration alone.
-    """
-
-    name: str
-    setting: str
-    current: str
-    proposed: str
-    nodes: tuple[str, ...]
-    evidence: str
-    trade_off: str
-    how: str = ""
-    drill: str = ""
-
-    @property
-    def change(self) -> str:
-        """The recommendation as an instruction, such as "change `ttl` from 30 to 20"."""
-        return f"change `{self.setting}` from {self.current} to {self.proposed}"
-
-    @property
-    def details(self) -> list[tuple[str, str]]:
-        """The (label, text) rows that explain this recommended change of a setting in a report.
-
-        The labels are "evidence", "trade-off", "how" and "nodes". Empty rows are omitted.
-        """
-        evidence = f"{self.evidence} ({listed_name(self.drill)})" if self.drill else self.evidence
-        rows = [("evidence", evidence), ("trade-off", self.trade_off), ("how", self.how)]
-        return [row for row in [*rows, ("nodes", ", ".join(self.nodes))] if row[1]]
-
-    @property
-    def sentence(self) -> str:
-        """The whole recommendation as one line of text."""
-        details = " ".join(f"{label.capitalize()}: {text}." for label, text in self.details)
-        return f"recommended: {self.change}. {details}"
-
-
-def distinct(recommendations: Iterable[Recommendation]) -> tuple[Recommendation, ...]:
-    """Drop repeated recommendations for the same setting and current value, keeping the first."""
-    first: dict[tuple[str, str], Recommendation] = {}
-    for recommendation in recommendations:
-        first.setdefault((recommendation.setting, recommendation.current), recommendation)
-    return tuple(first.values())
-
-
-def from_configuration(settings: Iterable[Setting]) -> tuple[Recommendation, ...]:
-    """Return the recommendations that follow from a cluster's settings, without any drill."""
-    return distinct(
-        _recommendation(setting, proposal, proposal.risk)
-        for setting, proposal in _proposals(settings)
-        if proposal.risk
-    )
 
 
 def from_drill(window: DrillFacts, findings: Sequence[Finding]) -> tuple[Recommendation, ...]:
@@ -92,29 +30,9 @@ def from_drill(window: DrillFacts, findings: Sequence[Finding]) -> tuple[Recomme
     if window.holes or window.cluster is None:
         return ()
     return distinct(
-        _recommendation(setting, proposal, evidence, window.drill.drill)
-        for setting, proposal in _proposals(window.cluster.settings)
+        recommend(setting, proposal, evidence, window.drill.drill)
+        for setting, proposal in proposals(window.cluster.settings)
         if proposal.symptom and (evidence := _evidence(window, findings, proposal.symptom))
-    )
-
-
-def _proposals(settings: Iterable[Setting]) -> list[tuple[Setting, Proposal]]:
-    return [(setting, setting.proposal) for setting in settings if setting.proposal]
-
-
-def _recommendation(
-    setting: Setting, proposal: Proposal, evidence: str, drill: str = ""
-) -> Recommendation:
-    return Recommendation(
-        name=setting.rule,
-        setting=setting.name,
-        current=setting.value,
-        proposed=proposal.value,
-        nodes=setting.nodes,
-        evidence=evidence,
-        trade_off=proposal.trade_off,
-        how=proposal.how,
-        drill=drill,
     )
 
 

@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from raftfleet.domain.check_names import OF_DATA, SAFETY
+from raftfleet.domain.failover_causes import SWITCHOVER
 from raftfleet.journal import events as ev
 from raftfleet.judge.analysis.data_resets import was_member
-from raftfleet.judge.analysis.operations import SWITCHOVER
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping
@@ -17,8 +18,6 @@ if TYPE_CHECKING:
     from raftfleet.judge.analysis.drill import DrillFacts
 
 __all__ = [
-    "OF_DATA",
-    "SAFETY",
     "STANDARD",
     "WITH_RANDOM_FAULTS",
     "enforced_checks",
@@ -31,17 +30,6 @@ __all__ = [
     "verifies_writes",
 ]
 
-OF_DATA: Final = ("writes-survive", "stores-equal")
-"""The checks for which every drill writes and reads back data."""
-SAFETY: Final = (
-    *OF_DATA,
-    "one-leader-per-term",
-    "split-brain",
-    "terms-monotonic",
-    "applied-monotonic",
-    "applied-within-log",
-)
-"""The checks whose violations fail every drill that does not switch them off."""
 
 _IO_ERRORS: Final = ("fill-disk", "failing-disk", "power-off")
 _WITHOUT_RELIABLE_LOGS: Final = frozenset(
@@ -253,7 +241,7 @@ STANDARD: Final[Mapping[str, Standard]] = {
     "delivery-sample": _after_task("raft_deliver"),
     "replicas-in-sync": _after_task("raft_replicas"),
 }
-"""The checks of a drill that has no `expects:`, or that lists `standard` there."""
+"""When each of `STANDARD_CHECKS` counts."""
 WITH_RANDOM_FAULTS: Final = tuple(
     name
     for name, standard in STANDARD.items()

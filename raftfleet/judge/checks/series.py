@@ -26,13 +26,14 @@ from .verdict import Judgement, Verdict
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from raftfleet.domain.limits import PercentileLimit
     from raftfleet.journal.events import ClusterDescribed
     from raftfleet.journal.events.drills import Acceptance
     from raftfleet.journal.values import Interval
 
     from .verdict import DrillJudgement
 
-__all__ = ["PercentileLimit", "Series", "SeriesRun", "kind_of"]
+__all__ = ["Series", "SeriesRun", "kind_of"]
 
 _PERCENTS = (50, 95, 99)
 _CHECKS = {
@@ -40,18 +41,6 @@ _CHECKS = {
     "outage": PROGRESS.name,
     "exit": EXITS_GRACEFUL.name,
 }
-
-
-class PercentileLimit(Record, frozen=True):
-    """A limit, in seconds, on a percentile of one duration of a repeated drill.
-
-    ``what`` is ``failover``, ``outage`` or ``exit``. ``source`` describes where it was set.
-    """
-
-    what: str
-    percent: float
-    seconds: float
-    source: str
 
 
 class SeriesRun(Record, frozen=True):

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 from msgspec import field
 from msgspec.structs import replace
 
+from raftfleet.domain.recommendations import Recommendation, distinct
 from raftfleet.errors import ExitCode, worst
 from raftfleet.journal.events import ClusterDescribed, DrillsRequested
 from raftfleet.journal.product_terms import in_product_terms
@@ -46,7 +47,7 @@ from .limits import LimitResult, judge_limits, limit_findings, misnamed_limits, 
 from .log_hints import log_hints
 from .parallel import can_fork, in_parallel
 from .progress import longest_outage
-from .recommendations import Recommendation, distinct, from_drill
+from .recommendations import from_drill
 from .released_attributes import OfOneDrill
 from .request import REQUEST, NotRun, drills_not_run, request_findings
 from .required_evidence import required_evidence

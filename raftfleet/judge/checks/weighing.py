@@ -6,17 +6,19 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from raftfleet.domain.check_names import OF_DATA, protects_data
+from raftfleet.features import Topic
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import SETTLES
 
 from .all_checks import CHECKS, OF_OWN_ACTIONS
 from .evidence import inapplicable
-from .finding import Finding, Severity, Topic
+from .finding import Finding, Severity
 from .incomplete_runs import discounted_for_damage
 from .interference import discounted_for_interference
 from .known_defects import with_known_defects
 from .missing_evidence import HINT_VERSION
-from .selection import OF_DATA, SAFETY, enforced_checks, has_fault, is_unassisted, required_checks
+from .selection import enforced_checks, has_fault, is_unassisted, required_checks
 from .unconfirmed_faults import discounted_for_unconfirmed_faults
 from .unlisted_members import discounted_for_unlisted_members
 from .unseen_paths import discounted_for_leaks
@@ -28,12 +30,7 @@ if TYPE_CHECKING:
 
     from .finding import Check
 
-__all__ = ["protects_data", "run_checks", "untested_checks"]
-
-
-def protects_data(check: Check) -> bool:
-    """Return whether a check is a safety check, or a feature's check of durability or consistency."""
-    return check.name in SAFETY or check.topic in {Topic.DURABILITY, Topic.CONSISTENCY}
+__all__ = ["run_checks", "untested_checks"]
 
 
 def untested_checks(window: DrillFacts) -> dict[str, str]:
@@ -96,7 +93,7 @@ def _weighed(window: DrillFacts, check: Check, finding: Finding) -> Iterator[Fin
         hint=finding.hint or gap_hint or check.hint,
         stated=finding.stated and not _is_optional(window, check, finding),
     )
-    if _is_of_added_topic(window, finding) and not protects_data(check):
+    if _is_of_added_topic(window, finding) and not protects_data(check.name):
         if finding.severity in {Severity.VIOLATION, Severity.WARNING}:
             yield replace(finding, severity=Severity.WARNING)
     elif finding.severity is Severity.WARNING:
@@ -125,9 +122,9 @@ def _is_optional(window: DrillFacts, check: Check, finding: Finding) -> bool:
 
     Writes that the drill did not request can fail it only by showing damaged data.
     """
-    if protects_data(check) and check.name in window.derived(_waived):
+    if protects_data(check.name) and check.name in window.derived(_waived):
         return True
-    if protects_data(check) and finding.severity is not Severity.GAP:
+    if protects_data(check.name) and finding.severity is not Severity.GAP:
         return False
     return any(
         finding.client == added.client and (added.client or check.topic is Topic.CONSISTENCY)

@@ -5,11 +5,11 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.domain.failover_causes import LOST
 from raftfleet.journal import events as ev
 from raftfleet.journal.events.cluster import short_checksum
 from raftfleet.journal.history_events import Moment, StateRecorded
 from raftfleet.journal.run_folder import is_validation
-from raftfleet.judge.analysis.failovers import LOST
 from raftfleet.judge.checks import Outcome, Severity, Verdict
 from raftfleet.judge.checks.accepted import accepted_until
 

@@ -12,14 +12,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.domain.failover_causes import CAUSES, LOST, PROCESS_KILL, SWITCHOVER, UNAVAILABILITY
 from raftfleet.errors import ExitCode
 from raftfleet.journal.cluster_state import ISOLATING
 from raftfleet.journal.dynamic_groups import DYNAMIC
 from raftfleet.journal.log_rules import LogVerdict
-from raftfleet.judge.analysis.failovers import LOST, PROCESS_KILL
-from raftfleet.judge.analysis.observed_absences import UNAVAILABILITY
-from raftfleet.judge.analysis.operations import SWITCHOVER
-from raftfleet.judge.checks import CAUSES, CHECKS, EVIDENCE, ExitClass, Verdict, adds_up
+from raftfleet.judge.checks import CHECKS, EVIDENCE, ExitClass, Verdict, adds_up
 
 from .definition import Sample
 from .drill_samples import COUNTED, LEVELS, WRITES

@@ -6,11 +6,13 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from raftfleet.util.redaction import one_line
+
 from .audit_file import audit_json, read_audits
 from .junit import Suite, suites_xml
 from .junit_cases import Case
 from .markdown import escaped
-from .text import one_line, wrapped
+from .text import wrapped
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 from raftfleet.domain.drill_names import listed_name
 from raftfleet.journal import events as ev
+from raftfleet.util.redaction import one_line
 
 from .quiet_console import QuietConsole
-from .text import one_line
 
 if TYPE_CHECKING:
     from .terminal import Terminal

@@ -16,8 +16,7 @@ from raftfleet.judge.history.extract import drill_entries
 from raftfleet.judge.history.samples import median_text
 from raftfleet.judge.history.significance import Outcome
 from raftfleet.util.record import Record
-
-from .text import one_line
+from raftfleet.util.redaction import one_line
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

@@ -11,6 +11,7 @@ from raftfleet.journal.feature_events import Alert
 from raftfleet.journal.product_terms import is_whole_cluster
 from raftfleet.journal.values import REBOOT, Role
 from raftfleet.judge.analysis.exits import describe_status
+from raftfleet.util.redaction import one_line
 from raftfleet.util.suggestions import runnable
 
 from .diffs import diff_lines
@@ -18,7 +19,7 @@ from .event_warnings import warning_of
 from .live_nodes import LiveNodes
 from .results import STYLES, failure_handling_lines, outcome, result_lines
 from .terminal import Terminal
-from .text import cells, one_line, seconds
+from .text import cells, seconds
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -7,7 +7,7 @@ import json
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from .text import one_line
+from raftfleet.util.redaction import one_line
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -11,13 +11,14 @@ from raftfleet.journal.fault_names import describe_fault
 from raftfleet.journal.fold import advance
 from raftfleet.journal.values import REBOOT, MemberState
 from raftfleet.util.reasons import LAST_LINES, Cause
+from raftfleet.util.redaction import one_line
 from raftfleet.util.suggestions import runnable
 
 from .console import ClusterLines
 from .event_warnings import warning_of
 from .live_nodes import LiveNodes, OpenWaits
 from .results import failure_details
-from .text import labelled, one_line
+from .text import labelled
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -5,8 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from raftfleet.judge.checks import Finding, Severity
-
-from .text import one_line
+from raftfleet.util.redaction import one_line
 
 __all__ = ["FINDING_LABELS", "check_name", "check_tag"]
 

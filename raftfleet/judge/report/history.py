@@ -20,8 +20,9 @@ from raftfleet.judge.history.regression_claims import (
     series_claims,
 )
 from raftfleet.judge.history.samples import factor_text, median_text
+from raftfleet.util.redaction import one_line
 
-from .text import aligned, one_line
+from .text import aligned
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -23,12 +23,13 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.claims import Unknown, Violated, unknowns
 from raftfleet.judge.checks import Severity, Verdict, cause_first, judge
 from raftfleet.util.record import Record
+from raftfleet.util.redaction import one_line
 
 from .feature_report import feature_reports
 from .junit_cases import NOT_PASSED, Case, unverified_cases
 from .results import outcome, result_lines
 from .series_results import run_rows, series_rows
-from .text import one_line, plain
+from .text import plain
 from .verdict_lines import format_verdict
 from .verdict_summary import summarize_drill
 

@@ -9,8 +9,9 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ClusterState, ProcessState
 from raftfleet.journal.fold import advance
 from raftfleet.journal.values import Role
+from raftfleet.util.redaction import one_line
 
-from .text import aligned, one_line
+from .text import aligned
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

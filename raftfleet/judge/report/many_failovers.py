@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.judge.checks import Outcome
+from raftfleet.util.redaction import one_line
 
-from .text import one_line, seconds
+from .text import seconds
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

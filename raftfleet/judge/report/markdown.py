@@ -7,10 +7,10 @@ import shlex
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.judge.checks import Verdict
+from raftfleet.util.redaction import one_line
 from raftfleet.util.suggestions import runnable
 
 from .finding_labels import check_name
-from .text import one_line
 from .verdict_lines import headline, result_rows, wide_table_cells
 
 if TYPE_CHECKING:

@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.feature_events import Alert
+from raftfleet.util.redaction import one_line
 
 from .console import ClusterLines
 from .event_warnings import warning_of
-from .text import one_line
 
 if TYPE_CHECKING:
     from .terminal import Terminal

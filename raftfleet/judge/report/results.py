@@ -9,7 +9,7 @@ import functools
 import json
 from typing import TYPE_CHECKING, Any, Final
 
-from .text import one_line
+from raftfleet.util.redaction import one_line
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

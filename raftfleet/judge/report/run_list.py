@@ -13,9 +13,10 @@ from raftfleet.journal import has_drill, list_runs
 from raftfleet.journal.run_folder import SUMMARY, is_validation
 from raftfleet.journal.values import Interval
 from raftfleet.util.record import Record
+from raftfleet.util.redaction import one_line
 
 from .json_values import json_interval
-from .text import aligned, one_line, precise_range, seconds
+from .text import aligned, precise_range, seconds
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -11,10 +11,11 @@ from raftfleet.judge.analysis.percentiles import CERTAINTY, values_needed
 from raftfleet.judge.checks import Severity, Verdict
 from raftfleet.judge.checks.series import kind_of
 from raftfleet.util.record import Record
+from raftfleet.util.redaction import one_line
 
 from .finding_labels import FINDING_LABELS, check_tag
 from .series_results import series_rows
-from .text import aligned, one_line, seconds, wrapped
+from .text import aligned, seconds, wrapped
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -15,6 +15,7 @@ from raftfleet.judge.checks.drill_outcomes import offered_entries
 from raftfleet.judge.checks.finding import count_of
 from raftfleet.shipped import shipped
 from raftfleet.util.reasons import Cause
+from raftfleet.util.redaction import one_line
 from raftfleet.util.suggestions import program, runnable
 
 from .feature_report import feature_reports, time_origin
@@ -23,7 +24,7 @@ from .many_failovers import describe_dynamic, notable
 from .scope_text import scope_text
 from .summary_footer import show_closing
 from .terminal import Terminal
-from .text import aligned, duration_range, one_line, seconds
+from .text import aligned, duration_range, seconds
 from .unknown_claims import by_reason, describe_unknowns
 from .verdict_lines import format_verdict
 from .verdict_summary import summarize_verdict

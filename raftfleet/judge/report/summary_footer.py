@@ -6,8 +6,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.journal.events import ClusterDescribed, RunStarted
 from raftfleet.judge.analysis.overhead import overhead
-
-from .text import one_line
+from raftfleet.util.redaction import one_line
 
 if TYPE_CHECKING:
     from pathlib import Path

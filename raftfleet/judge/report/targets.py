@@ -5,8 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.journal.events import ClusterDescribed, FaultConfirmed, FaultIntent, NodeStopIntent
-
-from .text import one_line
+from raftfleet.util.redaction import one_line
 
 if TYPE_CHECKING:
     from raftfleet.journal import Journal

@@ -21,7 +21,6 @@ __all__ = [
     "cut",
     "duration_range",
     "labelled",
-    "one_line",
     "plain",
     "precise_range",
     "seconds",
@@ -134,11 +133,6 @@ def command_lines(words: Sequence[str], width: int) -> list[str]:
         else:
             lines[-1] += f" {part}"
     return lines
-
-
-def one_line(text: str) -> str:
-    """Escape control characters and collapse all whitespace, including newlines, to single spaces."""
-    return " ".join(plain(text).split())
 
 
 def seconds(interval: Interval | None) -> str:

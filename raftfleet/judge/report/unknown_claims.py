@@ -8,8 +8,7 @@ from msgspec.structs import replace
 
 from raftfleet.domain.drill_names import listed_name
 from raftfleet.journal.claims import unknowns
-
-from .text import one_line
+from raftfleet.util.redaction import one_line
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence

@@ -10,10 +10,11 @@ from raftfleet.journal.fault_names import describe_fault
 from raftfleet.journal.history_events import REGRESSION_CHECK
 from raftfleet.judge.analysis.final_state import final_state
 from raftfleet.judge.checks import Severity, Verdict
+from raftfleet.util.redaction import one_line
 from raftfleet.util.suggestions import runnable
 
 from .rows import ResultRow
-from .text import one_line, shortened
+from .text import shortened
 
 if TYPE_CHECKING:
     from raftfleet.journal import Journal

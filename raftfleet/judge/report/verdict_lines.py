@@ -7,20 +7,22 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from raftfleet.domain.drill_names import listed_name, verdict_suffix
+from raftfleet.domain.failover_causes import SWITCHOVER
 from raftfleet.journal.claims import Violated, unknowns
 from raftfleet.journal.product_terms import is_whole_cluster
 from raftfleet.journal.values import Interval
-from raftfleet.judge.analysis.operations import MAINTENANCE, SWITCHOVER
+from raftfleet.judge.analysis.operations import MAINTENANCE
 from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.judge.checks import ExitClass, Outcome, Severity, Verdict
 from raftfleet.judge.checks.finding import count_of
 from raftfleet.judge.checks.request import ERRORS
+from raftfleet.util.redaction import one_line
 
 from .feature_report import feature_reports
 from .many_failovers import describe_groups
 from .rows import ResultRow, Rows, is_much_longer, with_limit
 from .scope_text import scope_text
-from .text import duration_range, one_line, precise_range, seconds
+from .text import duration_range, precise_range, seconds
 from .unknown_claims import UNKNOWN, describe_unknowns
 from .verdict_limits import limit_rows
 from .verdict_load import describe_write_rate

@@ -18,6 +18,7 @@ from raftfleet.journal.events import RunError
 from raftfleet.judge.checks import Severity, Verdict
 from raftfleet.judge.checks.logs_clean import LOGS_CLEAN
 from raftfleet.judge.checks.request import REQUEST
+from raftfleet.util.redaction import one_line
 from raftfleet.util.suggestions import program, runnable
 
 from .feature_report import feature_reports
@@ -26,7 +27,7 @@ from .rows import ResultRow
 from .summary import show_judgement
 from .targets import without_role
 from .terminal import Terminal
-from .text import aligned, cells, command_lines, one_line, shortened, wrapped
+from .text import aligned, cells, command_lines, shortened, wrapped
 from .unknown_claims import UNKNOWN
 from .verdict_cluster import CLUSTER, cluster_rows
 from .verdict_lines import headline, not_run_rows, outage_owner, result_rows, table_cells
@@ -36,9 +37,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from pathlib import Path
 
+    from raftfleet.domain.recommendations import Recommendation
     from raftfleet.journal import Journal
     from raftfleet.judge.checks import Finding, Judgement
-    from raftfleet.judge.checks.recommendations import Recommendation
 
     from .verdict_summary import DrillSummary, VerdictSummary
 

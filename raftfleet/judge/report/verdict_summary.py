@@ -33,6 +33,7 @@ from .verdict_load import lowest_write_rate
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+    from raftfleet.domain.recommendations import Recommendation
     from raftfleet.journal import Journal
     from raftfleet.journal.claims import Claim
     from raftfleet.journal.values import Interval
@@ -40,7 +41,6 @@ if TYPE_CHECKING:
     from raftfleet.judge.analysis.write_rate import WriteRate
     from raftfleet.judge.checks import DrillJudgement, Exit, Failover, Judgement, Outage
     from raftfleet.judge.checks.limits import LimitResult
-    from raftfleet.judge.checks.recommendations import Recommendation
     from raftfleet.judge.checks.request import NotRun
 
 __all__ = [

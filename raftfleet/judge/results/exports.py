@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
+    from raftfleet.domain.export_options import ExportOptions
     from raftfleet.journal import Journal, Recorder
     from raftfleet.journal.audit import Audit
     from raftfleet.journal.events import ClusterDescribed, Event
@@ -27,7 +28,6 @@ if TYPE_CHECKING:
     from raftfleet.judge.metrics.grafana import Grafana
     from raftfleet.judge.metrics.pushgateway import Pushgateway
     from raftfleet.judge.metrics.request_verdicts import RequestVerdicts
-    from raftfleet.project.options import ExportOptions
     from raftfleet.util.clock import Clock
 
 __all__ = [

@@ -9,11 +9,11 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING, Any, Final
 
+from raftfleet.domain.check_names import ALIASES, check_names
+from raftfleet.domain.failover_causes import CAUSES
 from raftfleet.errors import SourceError
 from raftfleet.inventory import load_yaml, mark_of
 from raftfleet.journal.tuning import Figure, Proposal, Setting, Symptom
-from raftfleet.judge.analysis.failovers import CAUSES
-from raftfleet.judge.checks import ALIASES, CHECKS
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.products import product_file
 
@@ -47,7 +47,7 @@ class _Symptom(Keys, heading="`recommendations.NAME.symptom`"):
     @parsed_key()
     def check(self) -> str:
         """The name of a check that reported a violation or a warning."""
-        check = self.section.word("check", [*CHECKS, *ALIASES])
+        check = self.section.word("check", [*check_names(), *ALIASES])
         return ALIASES.get(check, check)
 
     @parsed_key()

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
+from raftfleet.domain.recommendations import from_configuration
 from raftfleet.journal.events import ClusterDescribed
-from raftfleet.judge.checks.recommendations import from_configuration
 from raftfleet.testing.journal import with_changes
 from tests.commands.validate import conftest
 from tests.judge.checks.test_recommendations import SLOW, setting

@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.domain.limits import PercentileLimit
 from raftfleet.drills.plan.dry_run import dry_run
 from raftfleet.errors import UsageError
 from raftfleet.features.endpoints.run import EndpointsRun
 from raftfleet.features.endpoints.standard_client import StandardClient
-from raftfleet.judge.checks.series import PercentileLimit
 from raftfleet.project.shipped_drills import Step
 from raftfleet.project.unused_settings import warn_once
 from raftfleet.session import RunOptions, Session

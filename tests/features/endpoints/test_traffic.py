@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from raftfleet.features.endpoints import events as ev
-from raftfleet.features.endpoints.analysis import works_since
+from raftfleet.features.endpoints.domain import works_since
 from raftfleet.features.endpoints.settings import Endpoint
 from raftfleet.features.endpoints.workload import traffic
 from raftfleet.features.endpoints.workload.connection import Connection

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
-from raftfleet.features import Feature
+from raftfleet.features import Feature, Topic
 
-FEATURE = Feature(variables={"raft_heartbeats": ("`1`", "The heartbeats that a drill needs.")})
+FEATURE = Feature(
+    checks={"heartbeats": Topic.APPLICATION},
+    variables={"raft_heartbeats": ("`1`", "The heartbeats that a drill needs.")},
+)

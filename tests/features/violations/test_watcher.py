@@ -12,6 +12,7 @@ from raftfleet.errors import InterruptedRun
 from raftfleet.features.violations.participant import FailedFast, ViolationWatcher
 from raftfleet.journal import events as ev
 from raftfleet.judge.checks import Verdict, judge
+from raftfleet.judge.checks.certain import certain_violations
 from raftfleet.session.ctrl_c import SignalHandler
 from raftfleet.testing.journal import Story, with_changes
 from raftfleet.util.reasons import Cause
@@ -30,7 +31,9 @@ class Drill:
         self.subscribe, self.unsubscribe = self.listeners.append, self.listeners.remove
         self.clock = SimpleNamespace(monotonic=lambda: self.story.now)
         self.signals = SignalHandler(self)
-        self.watcher = ViolationWatcher(self, self.signals, fails_fast=fails_fast)
+        self.watcher = ViolationWatcher(
+            self, self.signals, certain_violations, fails_fast=fails_fast
+        )
 
     def journal(self):
         return self.story.journal(ended=False)

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from raftfleet.domain.check_names import ALIASES
 from raftfleet.drills.declaration import parse_declaration
 from raftfleet.errors import SourceError
-from raftfleet.judge.checks import ALIASES, CHECKS
+from raftfleet.judge.checks import CHECKS
 
 
 @pytest.mark.parametrize(("alias", "check"), ALIASES.items())

@@ -10,8 +10,9 @@ import pytest
 from raftfleet.commands.validate.record import Attempt
 from raftfleet.commands.validate.result import attempt_result
 from raftfleet.commands.validate.wording import figures
+from raftfleet.domain.limits import PercentileLimit
 from raftfleet.judge.checks import ExitClass, Severity, judge
-from raftfleet.judge.checks.series import PercentileLimit, Series, SeriesRun
+from raftfleet.judge.checks.series import Series, SeriesRun
 from raftfleet.judge.report.run_list import run_rows
 from raftfleet.judge.report.summary_json import judgement_json
 from raftfleet.judge.report.verdict_lines import result_rows, table_cells

@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from msgspec.structs import replace
 
+from raftfleet.domain.check_names import OF_DATA
 from raftfleet.journal import events as ev
 from raftfleet.journal.claims import Unknown
 from raftfleet.journal.values import Incarnation, MissingKeys, Role
 from raftfleet.judge.analysis.drill import drills_of
 from raftfleet.judge.analysis.run import Run
 from raftfleet.judge.checks import CHECKS, DrillJudgement, Finding, Severity, Verdict, judge
-from raftfleet.judge.checks.selection import OF_DATA, STANDARD
+from raftfleet.judge.checks.selection import STANDARD
 from raftfleet.judge.checks.weighing import run_checks
 from raftfleet.testing.journal import Story
 

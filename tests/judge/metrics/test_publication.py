@@ -15,6 +15,7 @@ from raftfleet.cli.export import command as export_command
 from raftfleet.commands.serve.past_drills import PastDrills
 from raftfleet.commands.serve.serve_yml import GRACE, Schedule
 from raftfleet.commands.serve.timetable import Cron
+from raftfleet.domain.export_options import ExportOptions
 from raftfleet.errors import UsageError
 from raftfleet.journal import events as ev
 from raftfleet.journal.audit import Facts
@@ -37,7 +38,6 @@ from raftfleet.judge.metrics.compact import REQUIRED, compacted
 from raftfleet.judge.metrics.due_times import DUE, LAST_START
 from raftfleet.judge.metrics.history_samples import history_metrics
 from raftfleet.judge.results.exports import Exports
-from raftfleet.project.options import ExportOptions
 from raftfleet.testing.history import DAY, make_history, nightly, noisy
 from raftfleet.testing.journal import Story, with_changes
 from tests.judge.metrics.servers import fetch

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.domain.export_options import ExportOptions
 from raftfleet.errors import UsageError
 from raftfleet.journal import events as ev
 from raftfleet.judge.checks import judge
@@ -20,7 +21,6 @@ from raftfleet.judge.metrics import MetricsState, state_path
 from raftfleet.judge.metrics.pushgateway import Pushgateway
 from raftfleet.judge.metrics.state import single_run
 from raftfleet.judge.results.exports import Exports
-from raftfleet.project.options import ExportOptions
 from raftfleet.testing.journal import Story
 from tests.judge.metrics.servers import fetch, running, tool, until
 from tests.judge.metrics.test_state import renamed

@@ -9,10 +9,11 @@ from xml.etree import ElementTree as ET
 import pytest
 from msgspec.structs import replace
 
+from raftfleet.domain.limits import PercentileLimit
 from raftfleet.journal import read_journal
 from raftfleet.journal.values import Interval
 from raftfleet.judge.checks import Finding, Severity, Verdict, judge
-from raftfleet.judge.checks.series import PercentileLimit, Series, SeriesRun
+from raftfleet.judge.checks.series import Series, SeriesRun
 from raftfleet.judge.report.junit import series_junit_xml
 from raftfleet.judge.report.series import show_run_of_series, show_series
 from raftfleet.judge.report.series_results import series_rows

@@ -10,7 +10,8 @@ import unicodedata
 import pytest
 
 from raftfleet.journal.values import Interval
-from raftfleet.judge.report.text import aligned, one_line, plain, seconds, wrapped
+from raftfleet.judge.report.text import aligned, plain, seconds, wrapped
+from raftfleet.util.redaction import one_line
 
 
 @pytest.mark.parametrize(

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from msgspec.structs import replace
 
+from raftfleet.domain.recommendations import Recommendation
 from raftfleet.journal import Journal
 from raftfleet.journal.events import Event, RunEnded, RunStarted
 from raftfleet.journal.values import Interval
 from raftfleet.judge.checks import Finding, Severity, judge
-from raftfleet.judge.checks.recommendations import Recommendation
 from raftfleet.judge.report import show_end
 from raftfleet.judge.report.text import cells, duration_range
 from raftfleet.judge.report.verdict_lines import result_rows

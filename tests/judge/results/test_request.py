@@ -22,13 +22,14 @@ from raftfleet.commands.series import Request, begin_series, read_series
 from raftfleet.commands.validate import reports
 from raftfleet.commands.validate.record import Attempt, ClusterPlan, PlannedDrill, Validation
 from raftfleet.commands.validate.result import Attempts, result_of
+from raftfleet.domain.export_options import ExportOptions
+from raftfleet.domain.limits import PercentileLimit
 from raftfleet.errors import ExitCode, TaskError
 from raftfleet.journal import Journal, read_journal
 from raftfleet.journal import events as ev
 from raftfleet.journal.codec import encode
 from raftfleet.journal.events.drills import Acceptance
 from raftfleet.judge.checks import Verdict, judge
-from raftfleet.judge.checks.series import PercentileLimit
 from raftfleet.judge.metrics import run_metrics
 from raftfleet.judge.report import Terminal, junit_xml, show_end
 from raftfleet.judge.report.junit import series_junit_xml
@@ -41,7 +42,6 @@ from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.results.exports import Exports
 from raftfleet.judge.results.outcome import write_results
 from raftfleet.project.accepted_failures import parse_acceptances
-from raftfleet.project.options import ExportOptions
 from raftfleet.session import RunOptions, Session
 from raftfleet.util.clock import SystemClock
 

@@ -19,7 +19,7 @@ from raftfleet.features.contention.analysis import (
     first_unexplained,
 )
 from raftfleet.journal import events as ev
-from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -147,7 +147,6 @@ READS_AND_WRITES_IN_ORDER = Check(
     _judge,
     hint="locks and counters on this system are unsafe: report it to its maintainers with the `client.key` events of journal.jsonl",
     gap_hint="run the drill again. The `client.key` events of journal.jsonl show which requests timed out or failed",
-    topic=Topic.CONSISTENCY,
     examines=Examines(
         "operation",
         lambda window: sum(use.outcome in {"ok", "differs"} for use in window.of(ev.SharedKeyUsed)),

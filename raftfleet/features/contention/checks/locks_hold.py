@@ -12,7 +12,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
-from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
@@ -117,7 +117,6 @@ LOCKS_HOLD = Check(
     _NAME,
     _judge,
     hint="the lock does not guarantee mutual exclusion: report it to the system's maintainers with the `client.lock` events of journal.jsonl",
-    topic=Topic.CONSISTENCY,
     examines=Examines(
         "granted lock",
         lambda window: sum(

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.features.endpoints.checks import CONNECTION_WORDS
 from raftfleet.judge.analysis.limits import meets
 from raftfleet.judge.report.rows import limit_phrase
-from raftfleet.judge.report.text import duration_range, one_line
+from raftfleet.judge.report.text import duration_range
+from raftfleet.util.redaction import one_line
 
 if TYPE_CHECKING:
     from raftfleet.features.endpoints.analysis import EndpointResult

@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.features.endpoints import events as ev
-from raftfleet.features.endpoints.analysis import IN_A_ROW, works_since
+from raftfleet.features.endpoints.domain import IN_A_ROW, works_since
 from raftfleet.util.clock import Deadline
 from raftfleet.workload.connection import ClientError, Connector
 from raftfleet.workload.connection_hints import ENDPOINT_SETTINGS, connection_hint, is_rejection

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.features.latency.analysis import Recovery
 from raftfleet.judge.analysis.write_paths import MESSAGES, path_name
 from raftfleet.judge.checks.finding import count_of
-from raftfleet.judge.report.text import aligned, one_line
+from raftfleet.judge.report.text import aligned
+from raftfleet.util.redaction import one_line
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

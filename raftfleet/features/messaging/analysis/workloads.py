@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from raftfleet.features.messaging import events as ev
+from raftfleet.features.messaging.domain import label_of
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.spans import longest_of, total, within
 from raftfleet.util.record import Record
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
     from .latency import EndToEnd
     from .stalls import Side, Stall
 
-__all__ = ["FailedWait", "MessagingResult", "PartitionResult", "analyse_messaging", "label_of"]
+__all__ = ["FailedWait", "MessagingResult", "PartitionResult", "analyse_messaging"]
 
 
 class PartitionResult(Record, frozen=True):
@@ -134,11 +135,6 @@ class MessagingResult(Record, frozen=True):
         lost, allowed = self.losses.lost, self.losses.as_configured
         seconds = max(lost.seconds, allowed.seconds)
         return Interval(seconds, seconds if self.is_verified and not lost.count else math.inf)
-
-
-def label_of(workload: str) -> str:
-    """Return the name of a messaging workload in findings and JUnit reports."""
-    return f"messages {workload}"
 
 
 def analyse_messaging(

@@ -13,7 +13,7 @@ from raftfleet.features.messaging.events import DeliverySampled, ReplicasAwaited
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.percentiles import percentile
 from raftfleet.judge.analysis.spans import overlapping, within
-from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 from raftfleet.judge.checks.logs_clean import about_lines
 from raftfleet.judge.checks.missing_evidence import HINT_GAP
 
@@ -83,7 +83,6 @@ REPLICAS_IN_SYNC = Check(
     _REPLICAS,
     _judge_replicas,
     hint="read the logs of the partition's replicas in logs/",
-    topic=Topic.AVAILABILITY,
     examines=Examines(
         "replica set",
         lambda window: len(window.of(ReplicasAwaited)),
@@ -100,7 +99,6 @@ DELIVERY_SAMPLE = Check(
     _SAMPLE,
     _judge_samples,
     hint="read the node's log in logs/",
-    topic=Topic.AVAILABILITY,
     examines=Examines(
         "delivered message",
         lambda window: sum(len(sample.latencies) for sample in window.of(DeliverySampled)),

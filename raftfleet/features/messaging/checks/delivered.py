@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.features.messaging.events import MessageSent, RetentionLimited
 from raftfleet.features.messaging.result import Messaging
 from raftfleet.judge.checks.data_loss_limit import exceeded_loss_limit
-from raftfleet.judge.checks.finding import Check, Severity, Topic, count_of
+from raftfleet.judge.checks.finding import Check, Severity, count_of
 
 from .findings import DELIVERED_MESSAGES, messaging_finding
 
@@ -133,6 +133,4 @@ def _undelivered(window: DrillFacts, result: MessagingResult) -> Finding:
     return messaging_finding(_NAME, result, severity, text, hint, untested=why)
 
 
-MESSAGES_DELIVERED = Check(
-    _NAME, _judge, hint=_HINT, topic=Topic.DURABILITY, examines=DELIVERED_MESSAGES
-)
+MESSAGES_DELIVERED = Check(_NAME, _judge, hint=_HINT, examines=DELIVERED_MESSAGES)

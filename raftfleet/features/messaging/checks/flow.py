@@ -13,7 +13,7 @@ from raftfleet.features.messaging.analysis.workloads import label_of
 from raftfleet.features.messaging.events import MessagingOmitted, MessagingRemoved
 from raftfleet.features.messaging.result import Messaging
 from raftfleet.judge.analysis.limits import meets
-from raftfleet.judge.checks.finding import Check, Finding, Severity, Topic
+from raftfleet.judge.checks.finding import Check, Finding, Severity
 from raftfleet.judge.checks.missing_evidence import HINT_GAP
 
 from .findings import DELIVERED_MESSAGES, HINT_BROKEN_BEFORE, messaging_finding
@@ -140,6 +140,4 @@ def _residue(window: DrillFacts) -> Iterator[Finding]:
             )
 
 
-MESSAGE_FLOW = Check(
-    _NAME, _judge, hint=_HINT, topic=Topic.AVAILABILITY, examines=DELIVERED_MESSAGES
-)
+MESSAGE_FLOW = Check(_NAME, _judge, hint=_HINT, examines=DELIVERED_MESSAGES)

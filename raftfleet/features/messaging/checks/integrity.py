@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.features.messaging.result import Messaging
-from raftfleet.judge.checks.finding import Check, Severity, Topic, count_of
+from raftfleet.judge.checks.finding import Check, Severity, count_of
 
 from .findings import DELIVERED_MESSAGES, messaging_finding
 
@@ -94,7 +94,6 @@ NO_PHANTOM_MESSAGES = Check(
     "no-phantom-messages",
     _phantoms,
     hint=f"check that no other client uses the drill's topics. If none does, {_HINT_REPORT}",
-    topic=Topic.DURABILITY,
     examines=DELIVERED_MESSAGES,
 )
 """`no-phantom-messages`: a consumer must receive only messages that could have been stored.
@@ -107,7 +106,6 @@ NO_DUPLICATE_MESSAGES = Check(
     "no-duplicate-messages",
     _duplicates,
     hint=_HINT_REPORT,
-    topic=Topic.DURABILITY,
     examines=DELIVERED_MESSAGES,
 )
 """`no-duplicate-messages`: a message of an idempotent producer must not be stored twice.
@@ -116,9 +114,7 @@ Duplicates of other producers and repeated deliveries of one stored message are 
 check applies to every drill that sends messages.
 """
 
-MESSAGE_ORDER = Check(
-    "message-order", _order, hint=_HINT_REPORT, topic=Topic.DURABILITY, examines=DELIVERED_MESSAGES
-)
+MESSAGE_ORDER = Check("message-order", _order, hint=_HINT_REPORT, examines=DELIVERED_MESSAGES)
 """`message-order`: a producer's messages must be stored and first delivered in their order.
 
 The order is checked within each partition. If the client's settings do not guarantee it, a
@@ -129,7 +125,6 @@ MESSAGE_OFFSETS = Check(
     "message-offsets",
     _offsets,
     hint="search the nodes' logs for truncation, and check whether an out-of-sync replica can be elected",
-    topic=Topic.DURABILITY,
     examines=DELIVERED_MESSAGES,
 )
 """`message-offsets`: two messages must not be acknowledged or delivered at the same offset.

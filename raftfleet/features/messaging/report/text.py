@@ -14,7 +14,8 @@ from raftfleet.judge.analysis.limits import meets
 from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.judge.checks import Verdict
 from raftfleet.judge.report.rows import limit_phrase
-from raftfleet.judge.report.text import aligned, duration_range, one_line
+from raftfleet.judge.report.text import aligned, duration_range
+from raftfleet.util.redaction import one_line
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence

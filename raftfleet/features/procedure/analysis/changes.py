@@ -6,10 +6,10 @@ import math
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.domain.failover_causes import HOST_LOSS
 from raftfleet.journal import events as ev
 from raftfleet.journal.membership import has_explicit_members, listed_members, never_started
 from raftfleet.journal.values import Interval, MemberState
-from raftfleet.judge.analysis.observed_absences import HOST_LOSS
 from raftfleet.util.record import Record
 
 from .lag import certain_absences, lagging_periods

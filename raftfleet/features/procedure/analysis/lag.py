@@ -5,9 +5,9 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
+from raftfleet.domain.limits import SHORTEST_SEEN
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import behind, group_disagreements, watermarks
-from raftfleet.judge.analysis.outages import SHORTEST_SEEN
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -6,11 +6,11 @@ from bisect import bisect_left, bisect_right
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.domain.failover_causes import UNAVAILABILITY
 from raftfleet.journal import events as ev
 from raftfleet.journal.dynamic_groups import is_fragile, needed_to_write, some_of
 from raftfleet.journal.membership import has_explicit_members, never_started
 from raftfleet.journal.values import MemberState
-from raftfleet.judge.analysis.observed_absences import UNAVAILABILITY
 from raftfleet.judge.analysis.spans import joined, total
 from raftfleet.util.record import Record
 

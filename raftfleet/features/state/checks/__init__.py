@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from raftfleet.domain.state.data_changes import HEALTH, Effect
+from raftfleet.domain.suggested_entries import suggested_entry
 from raftfleet.features.state.domain import new_findings
 from raftfleet.features.state.result import WHOLE_STATE, StateChanges, first_and_last, in_one_line
-from raftfleet.judge.checks.accepted import suggested_entry
-from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity, Topic
+from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 from raftfleet.judge.checks.selection import enforced_checks
 
 from .triggered import triggered_findings
@@ -115,7 +115,6 @@ CLUSTER_RESTORED = Check(
     _restored,
     hint="stop no other node until this is repaired. If the cluster only needs more time, raise `raft_state_timeout`",
     gap_hint="check the nodes with `raftfleet status` before you stop any of them",
-    topic=Topic.ACTIONS,
     halts=True,
     lasting=True,
     examines=Examines(
@@ -139,7 +138,6 @@ USER_DATA_SURVIVES = Check(
     "user-data-survives",
     _survives,
     hint="restore the data from a backup. If your application has deleted it, add it to `accepted_failures`",
-    topic=Topic.ACTIONS,
     halts=True,
     lasting=True,
     examines=Examines(

@@ -5,11 +5,12 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
+from raftfleet.domain.failover_causes import SWITCHOVER
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.absences import fault_spans
 from raftfleet.judge.analysis.exits import describe_status, plain_signal
-from raftfleet.judge.analysis.operations import SWITCHOVER, operations_in
+from raftfleet.judge.analysis.operations import operations_in
 from raftfleet.judge.analysis.processes import processes_of
 from raftfleet.judge.analysis.rejoins import ready_at
 from raftfleet.judge.report.marks import Mark, in_rows

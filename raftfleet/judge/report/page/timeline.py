@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from raftfleet.domain.drill_names import listed_name
+from raftfleet.domain.failover_causes import SWITCHOVER
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
-from raftfleet.judge.analysis.operations import SWITCHOVER
 from raftfleet.judge.checks import Outcome
 from raftfleet.judge.report.feature_report import feature_reports, time_origin
 from raftfleet.judge.report.marks import Curve, Lane, Mark, in_rows

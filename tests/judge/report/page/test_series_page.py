@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from raftfleet.domain.limits import PercentileLimit
 from raftfleet.journal import read_journal
 from raftfleet.journal.values import Interval
 from raftfleet.judge.checks import Finding, Severity, judge
-from raftfleet.judge.checks.series import PercentileLimit, Series, SeriesRun
+from raftfleet.judge.checks.series import Series, SeriesRun
 from raftfleet.judge.report.page import series_page
 
 if TYPE_CHECKING:

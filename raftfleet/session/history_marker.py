@@ -6,9 +6,10 @@ from concurrent.futures import wait
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from raftfleet.session.feature_run import FeatureRun
 from raftfleet.util.threads import ThreadPool
 from raftfleet.workload.participants import Participant
+
+from .feature_run import FeatureRun
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

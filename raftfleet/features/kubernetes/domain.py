@@ -1,0 +1,10 @@
+"""The schedule of the requests to the API servers, from which their outage is measured."""
+
+from __future__ import annotations
+
+from typing import Final
+
+__all__ = ["PERIOD"]
+
+PERIOD: Final = 0.5
+"""The most seconds between the starts of two requests of one client."""
