@@ -88,7 +88,7 @@ def test_every_package_is_described_in_the_architecture() -> None:
     text = (REPOSITORY / "docs" / "architecture.md").read_text()
     table = text.partition("| package |")[2].partition("\n\n")[0]
     folders = {path.parent.name for path in (REPOSITORY / "raftfleet").glob("*/__init__.py")}
-    assert set(re.findall(r"`(\w+)/`", table)) == folders
+    assert set(re.findall(r"`(\w+)/(?:\w+/)?`", table)) == folders
 
 
 def test_every_page_that_the_source_refers_to_exists() -> None:

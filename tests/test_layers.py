@@ -1,4 +1,4 @@
-"""A package imports only from the layers below its own."""
+"""A package imports only from the layers below its own, and the two halves not from each other."""
 
 from __future__ import annotations
 
@@ -21,21 +21,27 @@ if TYPE_CHECKING:
 
 PACKAGE = Path(raftfleet.__file__).parent
 
-LAYERS = (
-    ("secret_syntax", "dates", "disk_cache", "drill_names", "threads", "util", "domain", "judge"),
-    ("claims", "record", "portability", "reasons", "redaction", "suggestions"),
+SHARED = (
+    ("secret_syntax", "dates", "disk_cache", "threads", "util"),
+    ("record", "portability", "reasons", "redaction", "suggestions"),
     ("errors", "clock", "encodings", "lazy_mapping", "features", "products"),
     ("debug_log", "messages", "unavailable"),
-    ("transport", "inventory", "journal", "sandbox", "shipped", "entry_points"),
-    ("playbook", "analysis"),
-    ("checks",),
-    ("systems", "history"),
-    ("workload", "report", "metrics"),
+    ("inventory", "journal", "shipped", "entry_points"),
+    ("domain",),
+)
+JUDGING = (("judge", "analysis"), ("checks",), ("history",), ("report", "metrics"), ("results",))
+ACTING = (
+    ("transport", "sandbox"),
+    ("playbook",),
+    ("systems",),
+    ("workload",),
     ("cluster",),
     ("faults", "audit"),
     ("drills", "modules"),
     ("plan", "project"),
-    ("preflight", "results"),
+    ("preflight",),
+)
+ENTRY = (
     ("session",),
     ("commands", "observe"),
     ("api", "serve", "explore", "validate"),
@@ -43,11 +49,13 @@ LAYERS = (
     ("cli",),
     ("__main__",),
 )
-"""From the lowest to the highest."""
+LAYERS = (*SHARED, *JUDGING, *ACTING, *ENTRY)
+"""From the lowest to the highest. The two halves are side by side, which `crossings` enforces."""
 LAYER_OF = {package: index for index, layer in enumerate(LAYERS) for package in layer}
 LAYER_OF_FILE = {
     "__init__": "features",
     "events": "journal",
+    "domain": "domain",
     "analysis": "analysis",
     "result": "analysis",
     "checks": "checks",
@@ -55,6 +63,8 @@ LAYER_OF_FILE = {
     "metrics": "metrics",
 }
 """The highest package that a feature's file or subdirectory can import. For others it is `session`."""
+USED_BY_FEATURES = {"feature_run", "connections", "ctrl_c", "related"}
+"""The modules of `session` that belong to the acting half, because features import them."""
 APART = {"simulator", "testing"}
 PRODUCTS = {name.partition("-")[0] for name in system_names()}
 INTERNALS = (
@@ -83,7 +93,7 @@ def package_of(path: Path) -> str:
 
 def layered(parts: Sequence[str]) -> str:
     """Return the name under which `LAYERS` lists a module."""
-    is_grouped = parts[0] in {"judge", "util", "domain", "drills", "commands"} and len(parts) > 1
+    is_grouped = parts[0] in {"judge", "util", "drills", "commands"} and len(parts) > 1
     return parts[1] if is_grouped and parts[1] in LAYER_OF.keys() - {"audit"} else parts[0]
 
 
@@ -163,6 +173,57 @@ def test_a_package_imports_only_from_layers_below() -> None:
 )
 def test_a_planted_breach_is_seen(where: str, text: str) -> None:
     assert breaches(PACKAGE / where, text)
+
+
+def half_of(parts: Sequence[str]) -> tuple[tuple[str, ...], ...]:
+    """Return `SHARED`, `JUDGING`, `ACTING` or `ENTRY` for a dotted name below `raftfleet`."""
+    match parts:
+        case ["features", feature, file, *_] if feature in FEATURES:
+            package = LAYER_OF_FILE.get(file, "drills")
+        case ["products", _, _, *_]:
+            package = "systems"
+        case ["session", module, *_] if module in USED_BY_FEATURES:
+            package = "drills"
+        case _:
+            package = layered(parts)
+    if package in APART:
+        return ENTRY if package == "testing" else ACTING
+    halves = (JUDGING, ACTING, ENTRY)
+    return next((half for half in halves if any(package in layer for layer in half)), SHARED)
+
+
+def crossings(path: Path, text: str) -> list[str]:
+    """Return the imports that lead out of a module's half, other than to the shared code."""
+    own = half_of(path.relative_to(PACKAGE).with_suffix("").parts)
+    names = (name for name in imported_names(path, text) if name[0] == "raftfleet" and name[1:])
+    return [".".join(n) for n in names if own != ENTRY and half_of(n[1:]) not in {own, SHARED}]
+
+
+def test_the_halves_do_not_import_each_other() -> None:
+    assert {p: imports for p in modules() if (imports := crossings(p, p.read_text()))} == {}
+
+
+@pytest.mark.parametrize(
+    ("where", "text"),
+    [
+        ("drills/run.py", "from raftfleet.judge.checks import judge"),
+        ("drills/run.py", "from raftfleet import judge"),
+        ("products/nats/state.py", "from raftfleet.judge.analysis import spans"),
+        ("judge/report/console.py", "from raftfleet.playbook import Engine"),
+        ("domain/limits.py", "from raftfleet.judge.analysis import limits"),
+        ("features/state/participant.py", "from .result import StateChanges"),
+        ("features/state/result.py", "from .reader import StateReader"),
+        ("features/state/domain.py", "from .checks import CLUSTER_RESTORED"),
+        ("features/state/run.py", "from raftfleet.session import Session"),
+        ("session/feature_run.py", "from raftfleet.judge.checks.certain import certain_violations"),
+    ],
+)
+def test_a_planted_crossing_is_seen(where: str, text: str) -> None:
+    assert crossings(PACKAGE / where, text)
+
+
+def test_the_top_level_has_at_most_30_entries() -> None:
+    assert len([path for path in PACKAGE.iterdir() if path.name != "__pycache__"]) <= 30
 
 
 RE_EXPORTS = {"judge/checks/released_attributes.py"}
@@ -248,7 +309,7 @@ NAMES_PRODUCTS = {
     "systems/drivers/settings.py": "the URL schemes that imply TLS",
     "systems/facts/replicas.py": "the name of a fact in the audits that 1.2 stored",
     "util/redaction.py": "ordinary words, which are not masked",
-    "judge/analysis/data_rotation.py": "`tenant` as a word in the names of users' objects",
+    "domain/state/data_rotation.py": "`tenant` as a word in the names of users' objects",
     "inventory/vault.py": "Ansible Vault",
     "modules/ansible_library/installed_ansible.py": "the names of Ansible's modules",
 }
@@ -337,10 +398,10 @@ def test_the_files_of_a_package_do_not_import_each_other_in_a_cycle(package: str
 
 
 def test_a_planted_cycle_is_seen() -> None:
-    first, other = PACKAGE / "playbook/recap.py", PACKAGE / "playbook/listing.py"
+    first, other = PACKAGE / "playbook/chain.py", PACKAGE / "playbook/listing.py"
     graph = {
         first: imported_files(first, "from .listing import PlayListing"),
-        other: imported_files(other, "from . import recap"),
+        other: imported_files(other, "from . import chain"),
     }
     with pytest.raises(graphlib.CycleError):
         graphlib.TopologicalSorter(graph).prepare()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -10,27 +9,23 @@ from typing import TYPE_CHECKING
 import click
 from msgspec.structs import replace
 
-from raftfleet.domain.drill_names import drill_id, listed_name
-from raftfleet.errors import ExitCode, JournalError, TaskError, UsageError, worst
+from raftfleet.domain.drill_names import drill_id
+from raftfleet.errors import UsageError
 
 from .audit_options import ignore_finding_option, no_audit_option
 from .completion import drill_names
 from .failure_options import FAIL_FAST, fail_fast_option, regression_option
-from .json_option import json_option, print_json
+from .json_option import json_option
 from .messaging_options import DrillCommand, messaging_options
 from .options import export_options, limit_options, shared_options
 from .output import output_options
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Mapping
 
-    from raftfleet.cluster import RaftView
     from raftfleet.domain.limits import PercentileLimit
     from raftfleet.drills.time_limits import TimeLimit
-    from raftfleet.journal.audit import Audit
-    from raftfleet.playbook import Playbook
-    from raftfleet.project.shipped_drills import Step
-    from raftfleet.session import ExportOptions, RunOptions, Session
+    from raftfleet.session import ExportOptions
 
     from .options import SharedOptions
     from .output import OutputOptions
@@ -151,10 +146,12 @@ def command(
     options.percentiles = percentiles
     steps = steps_of(names, rounds, clean=clean, given=options.extra_vars)
     if plan:
-        return _show_plan(options, steps, rehearse=live)
+        from .show_plan import show_plan
+
+        return show_plan(options, steps, rehearse=live)
     check_free_space(options.runs)  # a full disk has no room even for the run directory
     if repeat or resume:
-        from raftfleet.commands.series import Request
+        from raftfleet.commands.series import Request, series_options
 
         from .repeat_and_show import repeat_and_show
 
@@ -166,191 +163,3 @@ def command(
         request = Request(drills=name, times=repeat or 0, words=words, limits=percentiles)
         return repeat_and_show(options, steps, output, request, resume=resume)
     return run_and_show(options, steps, replace(output, timed_events=True))
-
-
-def series_options(options: RunOptions) -> dict[str, str]:
-    """Return the values of the options that must not change when repeated runs are resumed.
-
-    The result is keyed by option name, such as `-i`. `--continue` compares it with the stored
-    values. Secrets in `-e` values are masked.
-    """
-    from raftfleet.inventory import load_inventory
-    from raftfleet.project.secret_variables import register_secret_variables
-    from raftfleet.util.redaction import without_secrets
-
-    if options.extra_vars:  # the products in the inventory declare which variables are secret
-        inventory = load_inventory(options.inventories, merge=options.ansible.merge)
-        register_secret_variables(options, inventory)
-    variables = [f"{name}={value}" for name, value in sorted(options.extra_vars.items())]
-    return {
-        "-i": " ".join(map(str, options.inventories)),
-        **({"--cluster": options.cluster} if options.cluster else {}),
-        "-e": " ".join(without_secrets(variables)),
-        "--limit": options.limit or "",
-        **{f"--{name.replace('_', '-')}": limit.argument for name, limit in options.limits.items()},
-    }
-
-
-# --- `--plan` ----------------------------------------------------------------------------------
-
-
-def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) -> int:
-    from raftfleet.drills.plan.dry_run import dry_run, inspect_cluster, query_settings
-    from raftfleet.drills.preflight.privileges import by_reason
-    from raftfleet.judge.report import Terminal
-    from raftfleet.session import Session
-
-    from .drill_heading import run_title, show_heading
-    from .plan_screen import audit_lines, plan_json, step_table, summary_lines
-
-    printed: list[str] = []
-    say = printed.append
-
-    show_notes = partial(_show_notes, printed, wrap=not options.verbose)
-    with Session(options) as session, ExitStack() as after_error:
-        after_error.callback(show_notes)
-        prepared = session.prepare(steps)
-        steps, playbooks = zip(*prepared, strict=True)
-        view, codes, seen = None, [ExitCode.PASSED], None
-        if rehearse:
-            view, codes = inspect_cluster(session, say)
-        try:
-            seen = session.check_failover(playbooks)
-        except TaskError as error:
-            say(f"blocker: {error}")
-            codes.append(ExitCode.TASK_FAILED)
-        if not rehearse:
-            if seen and all(session.control().view.leaders.values()):
-                view = session.control().view
-            say(_initial_state(session, view))
-            for warning in query_settings(session):
-                say(f"warning: {warning}")
-        codes += session.features.describe(say, rehearse=rehearse)
-        codes += _report_privileges(session, playbooks, say)
-        for refusal in session.refusals() if rehearse or session.fleet.externally_managed else ():
-            say(f"blocker: {refusal}")
-            codes.append(refusal.exit_code)
-        unavailable = session.unsupported_faults(playbooks)
-        for why in [*by_reason(unavailable), *session.check_watchdogs(playbooks)]:
-            say(f"warning: {why}")
-        codes += _disk_full(options.runs, say)
-        audit = _audit(session, steps, say)
-        plans = list(dry_run(session, steps, view, unavailable, seen, supervised=True))
-        codes += _report_refusals(session, steps, playbooks, say, rehearse=rehearse)
-        after_error.pop_all()
-        title = f"Plan: {run_title(session.fleet, prepared)}"
-        show_heading(Terminal(), title, [step.path for step in steps])
-        if options.verbose:
-            printed += _finding_lines(audit)
-            show_notes()
-            click.echo("\n".join(step_table(plans, len(session.fleet.nodes))))
-        else:
-            click.echo("\n".join([*summary_lines(plans), *audit_lines(audit)]))
-            show_notes()
-            click.echo(
-                "Nothing was changed. Omit --plan to run it, or add -v to see every command."
-            )
-            printed += _finding_lines(audit)
-        code = worst([*codes, *(plan.exit_code for plan in plans)])
-        print_json({"drills": [*map(plan_json, plans)], "notes": printed, "exit_code": code})
-        return code
-
-
-def _show_notes(notes: Sequence[str], *, wrap: bool) -> None:
-    from .plan_screen import note_lines
-
-    for note in notes:
-        click.echo("\n".join(note_lines(note)) if wrap else note)
-
-
-def _finding_lines(audit: Audit) -> Iterator[str]:
-    """Yield a line for each finding of an audit, and one for its unchecked rules."""
-    from raftfleet.judge.report.audit import finding_line, unchecked_line
-    from raftfleet.util.redaction import one_line
-
-    for finding in audit.findings:
-        fix = "" if finding.accepted else f". Fix: {one_line(finding.short_fix)}"
-        yield finding_line(finding) + fix
-    if unchecked := unchecked_line(audit):
-        yield unchecked
-
-
-def _audit(session: Session, steps: Sequence[Step], say: Callable[[str], None]) -> Audit:
-    """Audit the cluster, and warn about the single points of other clusters that a drill affects."""
-    from raftfleet.commands.audit import audit, audit_inventory
-    from raftfleet.commands.single_points import HOST_AND_ZONE_DRILLS, single_points
-    from raftfleet.project.audit_settings import is_audit_enabled
-
-    # A plan for nodes that raftfleet deploys also has to work before their hosts exist.
-    is_running = session.fleet.externally_managed or session.recorder.cluster_state.live()
-    result = (audit if is_running and is_audit_enabled(session.fleet) else audit_inventory)(session)
-    if any(step.path.stem in HOST_AND_ZONE_DRILLS for step in steps):
-        for point in single_points(session.options, [result]):
-            if point.cluster != result.facts.cluster:
-                say(f"warning: {point}")
-    return result
-
-
-def _report_refusals(
-    session: Session,
-    steps: Sequence[Step],
-    playbooks: Sequence[Playbook],
-    say: Callable[[str], None],
-    *,
-    rehearse: bool,
-) -> Iterator[ExitCode]:
-    """Print why a feature would refuse each drill now, and yield an exit code for each refusal."""
-    from raftfleet.commands.applicability import refusal_of
-
-    if not (rehearse or session.fleet.externally_managed):
-        return  # a plan for nodes that raftfleet deploys contacts no host
-    for step, playbook in zip(steps, playbooks, strict=True):
-        if error := refusal_of(session, step, playbook):
-            say(f"blocker: {listed_name(step.path.stem)}: {error}")
-            yield error.exit_code
-
-
-def _report_privileges(
-    session: Session, playbooks: Sequence[Playbook], say: Callable[[str], None]
-) -> Iterator[ExitCode]:
-    """Print each privilege that the SSH user is missing, and yield an exit code for each.
-
-    A missing privilege to read logs is only a warning and yields PASSED. Any other missing
-    privilege prevents the drill and yields TASK_FAILED.
-    """
-    missing = session.privileges_missing_for(playbooks)
-    for privilege in missing:
-        reading = privilege.use == "read"
-        say(f"{'warning' if reading else 'blocker'}: {privilege}")
-        yield ExitCode.PASSED if reading else ExitCode.TASK_FAILED
-    for hint in dict.fromkeys(privilege.hint for privilege in missing):
-        say(f"hint: {hint}")
-
-
-def _disk_full(runs: Path, say: Callable[[str], None]) -> Iterator[ExitCode]:
-    """Print an error and yield an exit code if the disk for run directories is nearly full."""
-    from raftfleet.drills.preflight.disk_space import check_free_space
-
-    try:
-        check_free_space(runs)
-    except JournalError as error:
-        say(f"blocker: {error}")
-        yield error.exit_code
-
-
-def _initial_state(session: Session, view: RaftView | None) -> str:
-    """Return the line of `--plan` output that describes the cluster's state before the drill.
-
-    ``view`` is the observed state. If it is None, every node is assumed to be up.
-    """
-    if view is None:
-        system, first = session.fleet.system, session.fleet.nodes[0].name
-        leads = (
-            ""
-            if "leaders" in system.inapplicable
-            else f", and {first} is leader of {', '.join(system.groups)}"
-        )
-        return f"assumed: every node is up{leads} (--live checks this)"
-    led = ", ".join(f"{leader} is leader of {group}" for group, leader in view.leaders.items())
-    led += f"; {len(view.dynamic)} dynamic Raft groups" if view.dynamic else ""
-    return f"observed: {led}" + (f"; down: {', '.join(view.down)}" if view.down else "")

@@ -141,10 +141,8 @@ def command(
     Each sequence runs as a separate drill with the checks of the `mix` drill. The shortest sequence
     that still fails is saved as a playbook, which you can run with `raftfleet drill`.
     """
-    from raftfleet.commands.series import Request, continue_series
+    from raftfleet.commands.series import Request, continue_series, series_options
     from raftfleet.util.redaction import without_secrets
-
-    from .drill import series_options
 
     if shared.limit:
         raise UsageError(

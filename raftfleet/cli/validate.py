@@ -155,11 +155,11 @@ def command(
     host and no dependency are drilled in parallel. An inconclusive drill is retried once. The
     clusters are left running.
     """
+    from raftfleet.commands.series import series_options
     from raftfleet.commands.validate.screen import ProgressDisplay
     from raftfleet.commands.validate.validator import Request, Validator
     from raftfleet.judge.results.exports import write_index
 
-    from .drill import series_options
     from .run_and_show import show_notices
 
     files = {"--json": Path(json_file) if json_file else None, "--markdown": markdown}

@@ -100,9 +100,11 @@ def assess(session: Session, drills: Sequence[tuple[Step, Playbook]]) -> Iterato
     control = session.control()
     control.cluster.settings.compare()
     playbooks = [playbook for _, playbook in drills]
-    unsupported = _on_every_node(session.unsupported_faults(playbooks), control.cluster.names)
-    unprivileged = any(p.use != "read" for p in session.privileges_missing_for(playbooks))
-    session.check_watchdogs(playbooks)
+    unsupported = _on_every_node(
+        session.preflight.unsupported_faults(playbooks), control.cluster.names
+    )
+    unprivileged = any(p.use != "read" for p in session.preflight.privileges_missing_for(playbooks))
+    session.preflight.check_watchdogs(playbooks)
     healthy = fresh_view(control.system, control.nodes)
     healthy = replace(healthy, log_keeps=control.view.log_keeps)
     for step, playbook in drills:
@@ -112,7 +114,7 @@ def assess(session: Session, drills: Sequence[tuple[Step, Playbook]]) -> Iterato
             for drill in declarations(playbook)
         )
         if not reason and unprivileged:
-            missing = session.privileges_missing_for([playbook])
+            missing = session.preflight.privileges_missing_for([playbook])
             reason = next((f"{p}; {p.hint}" for p in missing if p.use != "read"), "")
         if reason:
             yield Applicability(str(reason), inherent=_is_inherent(reason))

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from raftfleet.domain.limits import PercentileLimit
 from raftfleet.errors import ExitCode, JournalError, UsageError
+from raftfleet.inventory import load_inventory
 from raftfleet.journal import (
     is_series,
     list_runs,
@@ -39,7 +40,8 @@ from raftfleet.judge.checks.drill_outcomes import not_passed
 from raftfleet.judge.checks.parallel import can_fork, in_parallel
 from raftfleet.judge.checks.series import Series, SeriesRun
 from raftfleet.judge.results.exports import write_index, write_series_page
-from raftfleet.util.redaction import same_without_secrets
+from raftfleet.project.secret_variables import register_secret_variables
+from raftfleet.util.redaction import same_without_secrets, without_secrets
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -48,7 +50,7 @@ if TYPE_CHECKING:
     from raftfleet.journal import Journal
     from raftfleet.journal.events.drills import Acceptance
     from raftfleet.judge.checks import Finding, Judgement
-    from raftfleet.session.session import RunResult
+    from raftfleet.session import RunOptions, RunResult
     from raftfleet.util.clock import Clock
 
 __all__ = [
@@ -58,6 +60,7 @@ __all__ = [
     "make_one_more",
     "make_runs",
     "read_series",
+    "series_options",
 ]
 
 _UNPACKED = 20
@@ -74,6 +77,25 @@ class Request(msgspec.Struct, frozen=True, kw_only=True):
     times: int
     words: dict[str, str]
     limits: tuple[PercentileLimit, ...] = ()
+
+
+def series_options(options: RunOptions) -> dict[str, str]:
+    """Return the values of the options that must not change when repeated runs are resumed.
+
+    The result is keyed by option name, such as `-i`. `--continue` compares it with the stored
+    values. Secrets in `-e` values are masked.
+    """
+    if options.extra_vars:  # the products in the inventory declare which variables are secret
+        inventory = load_inventory(options.inventories, merge=options.ansible.merge)
+        register_secret_variables(options, inventory)
+    variables = [f"{name}={value}" for name, value in sorted(options.extra_vars.items())]
+    return {
+        "-i": " ".join(map(str, options.inventories)),
+        **({"--cluster": options.cluster} if options.cluster else {}),
+        "-e": " ".join(without_secrets(variables)),
+        "--limit": options.limit or "",
+        **{f"--{name.replace('_', '-')}": limit.argument for name, limit in options.limits.items()},
+    }
 
 
 def begin_series(runs: Path, request: Request, clock: Clock) -> Path:

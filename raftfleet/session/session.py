@@ -19,12 +19,6 @@ import msgspec
 from raftfleet import __version__
 from raftfleet.drills.extension import DrillExtension, DrillTarget
 from raftfleet.drills.preflight.disk_space import check_free_space
-from raftfleet.drills.preflight.privileges import (
-    by_reason,
-    find_watchdogs,
-    privileges_missing_for,
-    unsupported_faults,
-)
 from raftfleet.drills.time_limits import LIMITS, named_limit
 from raftfleet.errors import (
     ExitCode,
@@ -56,7 +50,6 @@ from raftfleet.project.fleet import Fleet
 from raftfleet.project.options import PROJECT
 from raftfleet.project.playbook_kinds import (
     acts_on_cluster,
-    begins_with_drill,
     drill_ids,
     is_drill,
     is_shipped,
@@ -66,7 +59,7 @@ from raftfleet.project.shipped_drills import BuildUse, steps_of
 from raftfleet.shipped import shipped
 from raftfleet.util.clock import SystemClock, take_startup_time
 from raftfleet.util.debug_log import internal_error_text, run_log
-from raftfleet.util.messages import say, warn
+from raftfleet.util.messages import say
 from raftfleet.util.redaction import without_secrets
 
 from .cluster_access import ClusterAccess
@@ -74,6 +67,7 @@ from .connections import Connections
 from .ctrl_c import SignalHandler
 from .event_log import log_event
 from .playbooks import read_playbook, read_playbooks, read_stubbed_playbook
+from .preflight import Preflight
 from .related import RelatedClusters
 from .template_view import current_view
 from .variable_checks import check_variables, cluster_settings, misnamed_limits
@@ -82,13 +76,13 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
     from types import TracebackType
 
-    from raftfleet.cluster import Control, MissingPrivilege, TaskControl
+    from raftfleet.cluster import Control, TaskControl
     from raftfleet.cluster.inspection.watchdogs import Watchdog
     from raftfleet.domain.violations import Violation
     from raftfleet.drills.misspelt_variables import MisnamedLimits
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Host
-    from raftfleet.journal import ClusterState, Journal
+    from raftfleet.journal import Journal
     from raftfleet.journal.events import LogTally
     from raftfleet.judge.checks import Judgement
     from raftfleet.playbook import Playbook, PlayExtension
@@ -156,8 +150,6 @@ class Session:
         self._owes_results = False
         self._loaded_drills: tuple[str, ...] = ()
         self._cleanup = ExitStack()
-        self.watchdogs: Mapping[str, Watchdog] = {}
-        self._unsupported: Mapping[tuple[str, str], str] = {}
 
     @property
     def run_name(self) -> str:
@@ -299,19 +291,10 @@ class Session:
         keeps_drills = self.folder is not None and any(map(is_drill, playbooks))
         if keeps_drills:
             check_free_space(self.options.runs)
-        if missing := [
-            privilege
-            for privilege in self.privileges_missing_for(playbooks)
-            if privilege.use != "read"
-        ]:
-            raise TaskError("\n".join(map(str, missing)), hint=missing[0].hint)
+        self.preflight.require_privileges(playbooks)
         if self.folder is not None and keeps_drills:
             set_latest(self.folder)
-        self._unsupported = self.unsupported_faults(playbooks)
-        for why in [*by_reason(self._unsupported), *self.check_watchdogs(playbooks)]:
-            warn(why)
-        if not begins_with_drill(playbooks) or self._is_observable():
-            self.check_failover(playbooks)
+        self.preflight.check_faults(playbooks)
         self._play_in_order(prepared[start:], FactCache() if remember else None)
         return self.conclude()
 
@@ -402,74 +385,6 @@ class Session:
             # A failed drill ends the run, so only the last playbook can have failed.
             names = {self._playing[0].path.stem: drills[-1].drill} if self._playing else {}
             record_accepted_failures(self.fleet, self.recorder, names)
-
-    def _is_observable(self) -> bool:
-        from raftfleet.drills.preflight.before_drill import is_observable  # noqa: PLC0415 - only for drills
-
-        return not self.fleet.hosts or is_observable(self.control())
-
-    def privileges_missing_for(self, playbooks: Sequence[Playbook]) -> list[MissingPrivilege]:
-        """Return the privileges that the playbooks need but the login user is missing.
-
-        An example is a sudo rule to stop the operator's systemd unit. Only nodes that raftfleet did
-        not deploy need such rules, so the result is empty for other clusters.
-        """
-        if any(map(acts_on_cluster, playbooks)) and self.fleet.externally_managed:
-            return privileges_missing_for(self.control(), playbooks)
-        return []
-
-    def unsupported_faults(self, playbooks: Sequence[Playbook]) -> Mapping[tuple[str, str], str]:
-        """Return a mapping from (fault kind, node) to the reason why that fault cannot be injected.
-
-        Only the faults that these playbooks use are checked.
-        """
-        return unsupported_faults(self.control, playbooks)
-
-    def check_watchdogs(self, playbooks: Sequence[Playbook]) -> list[str]:
-        """Return a warning for each host whose watchdog device could reboot it during these drills.
-
-        A watchdog can fire when a drill kills or stalls its node. Only clusters that raftfleet did
-        not deploy are checked. The devices are also stored in ``self.watchdogs``.
-        """
-        if not (any(map(is_drill, playbooks)) and self.fleet.externally_managed):
-            return []
-        from raftfleet.faults import stalls_nodes  # noqa: PLC0415 - only for drills
-
-        self.watchdogs = find_watchdogs(self.control())
-        if not any(stalls_nodes(playbook.modules) for playbook in playbooks):
-            return []
-        return [
-            f"{watchdog}: if the node is killed or stalls, the kernel resets its host"
-            for watchdog in self.watchdogs.values()
-        ]
-
-    def check_failover(self, playbooks: Sequence[Playbook]) -> ClusterState | None:
-        """Raise `TaskError` before a drill if the cluster reports that it could not fail over now.
-
-        Returns the cluster state that was observed. The check is skipped, and None is returned, if
-        the playbooks inject no faults or if the product does not report whether it can fail over.
-        """
-        drills = list(filter(is_drill, playbooks))
-        if not (drills and self.fleet.system.says_when_stuck):
-            return None
-        from raftfleet.cluster.membership.unlisted import compare_membership  # noqa: PLC0415
-        from raftfleet.faults import injects_faults  # noqa: PLC0415 - only for drills
-
-        if not injects_faults(frozenset().union(*(drill.modules for drill in drills))):
-            return None
-        control = self.control()
-        control.cluster.describe()
-        control.look_at_reachable()
-        compare_membership(control.cluster, self.fleet.command_to_add_hosts)
-        control.check_failover(lambda: self.features.advice(control))
-        return self.recorder.cluster_state
-
-    def refusals(self) -> list[RaftfleetError]:
-        """Send a test request to each node's API, and return errors such as a rejected login."""
-        from raftfleet.cluster import refusals  # noqa: PLC0415 - only for a cluster
-
-        control = self.control()
-        return refusals(control.system, control.accesses(), writes=True)
 
     def _play(
         self,
@@ -578,6 +493,16 @@ class Session:
         """The cluster's nodes, with the settings of their processes once those have been read."""
         return self._access.nodes_as_started
 
+    @cached_property
+    def preflight(self) -> Preflight:
+        """The checks of the hosts and the cluster that precede the playbooks."""
+        return Preflight(self.fleet, self.control, lambda: self.features)
+
+    @property
+    def watchdogs(self) -> Mapping[str, Watchdog]:
+        """The watchdog devices that the preflight checks have found, by node."""
+        return self.preflight.watchdogs
+
     def silent_host_timeout(self, hosts: Sequence[Host]) -> float | None:
         """Return how many seconds to wait for slow hosts after the first host has connected."""
         return self._access.silent_host_timeout(hosts)
@@ -682,7 +607,7 @@ class Session:
             self,
             self.features,
             self._playing,
-            check_support=bool(self._unsupported),
+            check_support=self.preflight.has_unsupported_faults,
             upgrades=self._upgrades,
         )
         return DrillTarget(control.system, control.nodes, steps)

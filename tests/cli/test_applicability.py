@@ -41,7 +41,7 @@ def offline_session(folder: Path, nodes: int = 3) -> Any:
     )
     session.control = lambda: control
     session.connections.connect_all = lambda *_: pytest.fail("it connected to the hosts")
-    session.unsupported_faults = lambda _: {}
+    session.preflight.unsupported_faults = lambda _: {}
     return session
 
 
@@ -64,7 +64,7 @@ def test_no_node_of_two_can_be_taken_away(tmp_path: Path) -> None:
 
 def test_a_tool_is_needed_on_every_host_because_any_node_can_be_the_leader(tmp_path: Path) -> None:
     session = offline_session(tmp_path)
-    session.unsupported_faults = lambda _: {("partition", "n3"): "n3: its host lacks nft"}
+    session.preflight.unsupported_faults = lambda _: {("partition", "n3"): "n3: its host lacks nft"}
     found = reasons(session)
     assert "crash" not in found
     assert found["isolate-leader"] == found["isolate-follower"] == "n3: its host lacks nft"
@@ -77,7 +77,7 @@ def test_only_the_drills_that_need_a_missing_privilege_are_left_out(tmp_path: Pa
         return [logs, *[MissingPrivilege("n1", "kill", "cannot kill", "add a sudo rule")] * kills]
 
     session = offline_session(tmp_path)
-    session.privileges_missing_for = missing
+    session.preflight.privileges_missing_for = missing
     found = reasons(session)
     assert found.keys() == {"crash", "lose-store"}
     assert found["crash"].endswith("cannot kill; add a sudo rule")
@@ -105,6 +105,8 @@ def test_the_cause_of_an_unsupported_fault_decides_whether_it_is_inherent(
     tmp_path: Path, causes: tuple[Cause, ...]
 ) -> None:
     session = offline_session(tmp_path)
-    session.unsupported_faults = lambda _: {("partition", "n3"): Reason("impossible", *causes)}
+    session.preflight.unsupported_faults = lambda _: {
+        ("partition", "n3"): Reason("impossible", *causes)
+    }
     (result,) = assess(session, session.prepare([Step(playbook_of("isolate-leader"))]))
     assert (result.reason, result.inherent) == ("n3: impossible", bool(causes))

@@ -66,7 +66,7 @@ def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.chdir(tmp_path)
     path = tmp_path / "hosts.yml"
     path.write_text(INVENTORY)
-    monkeypatch.setattr("raftfleet.session.session.unsupported_faults", lambda *_: LACKS)
+    monkeypatch.setattr("raftfleet.session.preflight.unsupported_faults", lambda *_: LACKS)
     return path
 
 
@@ -234,7 +234,7 @@ def test_a_plan_names_the_steps_that_a_host_cannot_do_and_what_to_install(
         ("partition", name): f"{name}: its host lacks nft: apt-get install it"
         for name in ("n1", "n2")
     }
-    monkeypatch.setattr("raftfleet.session.session.unsupported_faults", lambda *_: lacks)
+    monkeypatch.setattr("raftfleet.session.preflight.unsupported_faults", lambda *_: lacks)
     words = ["drill", "isolate-leader", "--plan", "-i", str(hosts)]
     assert run(words) == 6
     printed = " ".join(capsys.readouterr().out.split())

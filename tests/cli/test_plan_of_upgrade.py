@@ -45,7 +45,7 @@ def plan(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> Plan:
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("raftfleet.session.Session.check_failover", lambda *_: None)
+    monkeypatch.setattr("raftfleet.session.preflight.Preflight.check_failover", lambda *_: None)
     return Plan(tmp_path, capsys)
 
 

@@ -53,14 +53,14 @@ def planner(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> Planner:
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("raftfleet.session.session.unsupported_faults", lambda *_: {})
+    monkeypatch.setattr("raftfleet.session.preflight.unsupported_faults", lambda *_: {})
     monkeypatch.setattr(
         "raftfleet.session.cluster_access.ClusterAccess.find_setups", lambda _s, _f, v: v
     )
     monkeypatch.setattr("raftfleet.project.fleet.Fleet.externally_managed", False)
     monkeypatch.setattr("raftfleet.session.connections.Connections.connect_all", None)
-    monkeypatch.setattr("raftfleet.session.session.Session.check_failover", lambda *_: None)
-    monkeypatch.setattr("raftfleet.drills.plan.dry_run.query_settings", lambda _: [])
+    monkeypatch.setattr("raftfleet.session.preflight.Preflight.check_failover", lambda *_: None)
+    monkeypatch.setattr("raftfleet.commands.drill_plan.query_settings", lambda _: [])
     monkeypatch.setattr("raftfleet.drills.plan.dry_run.is_supervised", lambda _: False)
     return Planner(tmp_path / "hosts.yml", capsys)
 

@@ -134,10 +134,10 @@ def test_the_plan_refuses_only_faults_that_would_reset_the_host(
     fleet_project: Make, monkeypatch: pytest.MonkeyPatch, words: str, refused: bool
 ) -> None:
     watchdog = Watchdog("n1", "holds the watchdog device", allowed="allow_host_reset" in words)
-    monkeypatch.setattr("raftfleet.session.session.find_watchdogs", lambda _: {"n1": watchdog})
+    monkeypatch.setattr("raftfleet.session.preflight.find_watchdogs", lambda _: {"n1": watchdog})
     for check in ("refusals", "privileges_missing_for", "unsupported_faults"):
-        monkeypatch.setattr(f"raftfleet.session.Session.{check}", lambda *_: {})
-    monkeypatch.setattr("raftfleet.drills.plan.dry_run.query_settings", lambda _: [])
+        monkeypatch.setattr(f"raftfleet.session.preflight.Preflight.{check}", lambda *_: {})
+    monkeypatch.setattr("raftfleet.commands.drill_plan.query_settings", lambda _: [])
     project = fleet_project({"hosts.yml": INVENTORY})
     for host in ("n1", "n2", "n3"):
         project.fake(host)

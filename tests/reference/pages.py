@@ -15,11 +15,11 @@ import click
 import yaml
 
 from raftfleet import errors
+from raftfleet.cli import ALIASES as COMMAND_ALIASES
 from raftfleet.cli import root
 from raftfleet.cli.examples import example_lines
 from raftfleet.cli.option_sections import by_section
 from raftfleet.domain.check_names import ALIASES, SAFETY
-from raftfleet.domain.check_names import ALIASES as COMMAND_ALIASES
 from raftfleet.domain.drill_names import listed_name
 from raftfleet.drills import known_variables
 from raftfleet.drills.declaration import parse_declaration

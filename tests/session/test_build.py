@@ -19,7 +19,7 @@ CHECK = ["drill", "build-check", "-i", "hosts.yml"]
 def _stale_hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     Path("hosts.yml").write_text(INVENTORY)
-    monkeypatch.setattr("raftfleet.session.session.unsupported_faults", lambda *_: {})
+    monkeypatch.setattr("raftfleet.session.preflight.unsupported_faults", lambda *_: {})
     monkeypatch.setattr(
         "raftfleet.cluster.inspection.node_settings.NodeSettings.compare", lambda _: ()
     )

@@ -134,7 +134,7 @@ class Survey(Record, frozen=True):
                 feature.survey(lambda text: warn(f"cluster {plan.name}: {text}"))
             )
         plan.machines = tuple(dict.fromkeys([*plan.machines, *_addresses(session)]))
-        for refusal in session.refusals():
+        for refusal in session.preflight.refusals():
             raise refusal
         trouble = _why_unhealthy(session)
         plan.roles = _roles(session.control())
@@ -152,7 +152,7 @@ class Survey(Record, frozen=True):
             drill.seconds = 0.0 if applicability.reason else applicability.seconds + _OVERHEAD
             for precaution in applicability.precautions:
                 warn(f"cluster {plan.name}: {precaution.removeprefix('warning: ')}")
-        session.check_failover([playbook for _, playbook in prepared])
+        session.preflight.check_failover([playbook for _, playbook in prepared])
 
 
 def _roles(control: Control) -> tuple[str, ...]:

@@ -25,7 +25,7 @@ def test_the_survey_decides_which_drills_come_last_and_which_are_offered(
     (own := tmp_path / "blackout.yml").write_text(OWN_DRILL)
     names = [str(own), "d-rolling", "c-shutdown", "quorum-loss", "crash"]
     session = offline_session(tmp_path)
-    session.refusals, session.check_failover = tuple, lambda _: None
+    session.preflight.refusals, session.preflight.check_failover = tuple, lambda _: None
     monkeypatch.setattr(jobs, "_unsaved_session", lambda _: nullcontext(session))
     monkeypatch.setattr(jobs, "_why_unhealthy", lambda _: "")
     monkeypatch.setattr(jobs, "is_audit_enabled", lambda _: False)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.features.messaging.analysis.workloads import label_of
+from raftfleet.features.messaging.domain import label_of
 from raftfleet.features.messaging.events import MessagingOmitted, MessagingRemoved
 from raftfleet.features.messaging.result import Messaging
 from raftfleet.judge.analysis.limits import meets

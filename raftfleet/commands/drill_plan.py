@@ -1,0 +1,152 @@
+"""`drill --plan`: checks whether drills could start, and predicts their steps."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from raftfleet.domain.drill_names import listed_name
+from raftfleet.drills.plan.dry_run import dry_run, inspect_cluster, query_settings
+from raftfleet.drills.preflight.disk_space import check_free_space
+from raftfleet.drills.preflight.privileges import by_reason
+from raftfleet.errors import ExitCode, JournalError, TaskError, worst
+from raftfleet.project.audit_settings import is_audit_enabled
+
+from .applicability import refusal_of
+from .audit import audit, audit_inventory
+from .single_points import HOST_AND_ZONE_DRILLS, single_points
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Sequence
+    from pathlib import Path
+
+    from raftfleet.cluster import RaftView
+    from raftfleet.drills.plan.dry_run import DryRun
+    from raftfleet.journal.audit import Audit
+    from raftfleet.playbook import Playbook
+    from raftfleet.session import Session, Step
+
+__all__ = ["Plan", "make_plan"]
+
+
+class Plan(NamedTuple):
+    """The dry run of each playbook, the cluster's audit, and the command's exit code."""
+
+    drills: Sequence[DryRun]
+    audit: Audit
+    exit_code: ExitCode
+
+
+def make_plan(
+    session: Session,
+    prepared: Sequence[tuple[Step, Playbook]],
+    say: Callable[[str], None],
+    *,
+    rehearse: bool,
+) -> Plan:
+    """Return the plan without changing any host. Warnings and blockers are passed to ``say``.
+
+    With ``rehearse`` (`--live`), the cluster's health is checked and the probes run first.
+    """
+    steps, playbooks = zip(*prepared, strict=True)
+    view, codes, seen = None, [ExitCode.PASSED], None
+    if rehearse:
+        view, codes = inspect_cluster(session, say)
+    try:
+        seen = session.preflight.check_failover(playbooks)
+    except TaskError as error:
+        say(f"blocker: {error}")
+        codes.append(ExitCode.TASK_FAILED)
+    if not rehearse:
+        if seen and all(session.control().view.leaders.values()):
+            view = session.control().view
+        say(_initial_state(session, view))
+        for warning in query_settings(session):
+            say(f"warning: {warning}")
+    codes += session.features.describe(say, rehearse=rehearse)
+    codes += _report_privileges(session, playbooks, say)
+    for refusal in (
+        session.preflight.refusals() if rehearse or session.fleet.externally_managed else ()
+    ):
+        say(f"blocker: {refusal}")
+        codes.append(refusal.exit_code)
+    unavailable = session.preflight.unsupported_faults(playbooks)
+    for why in [*by_reason(unavailable), *session.preflight.check_watchdogs(playbooks)]:
+        say(f"warning: {why}")
+    codes += _disk_full(session.options.runs, say)
+    audited = _audit(session, steps, say)
+    plans = list(dry_run(session, steps, view, unavailable, seen, supervised=True))
+    codes += _report_refusals(session, steps, playbooks, say, rehearse=rehearse)
+    return Plan(plans, audited, worst([*codes, *(plan.exit_code for plan in plans)]))
+
+
+def _audit(session: Session, steps: Sequence[Step], say: Callable[[str], None]) -> Audit:
+    """Audit the cluster, and warn about the single points of other clusters that a drill affects."""
+    # A plan for nodes that raftfleet deploys also has to work before their hosts exist.
+    is_running = session.fleet.externally_managed or session.recorder.cluster_state.live()
+    result = (audit if is_running and is_audit_enabled(session.fleet) else audit_inventory)(session)
+    if any(step.path.stem in HOST_AND_ZONE_DRILLS for step in steps):
+        for point in single_points(session.options, [result]):
+            if point.cluster != result.facts.cluster:
+                say(f"warning: {point}")
+    return result
+
+
+def _report_refusals(
+    session: Session,
+    steps: Sequence[Step],
+    playbooks: Sequence[Playbook],
+    say: Callable[[str], None],
+    *,
+    rehearse: bool,
+) -> Iterator[ExitCode]:
+    """Print why a feature would refuse each drill now, and yield an exit code for each refusal."""
+    if not (rehearse or session.fleet.externally_managed):
+        return  # a plan for nodes that raftfleet deploys contacts no host
+    for step, playbook in zip(steps, playbooks, strict=True):
+        if error := refusal_of(session, step, playbook):
+            say(f"blocker: {listed_name(step.path.stem)}: {error}")
+            yield error.exit_code
+
+
+def _report_privileges(
+    session: Session, playbooks: Sequence[Playbook], say: Callable[[str], None]
+) -> Iterator[ExitCode]:
+    """Print each privilege that the SSH user is missing, and yield an exit code for each.
+
+    A missing privilege to read logs is only a warning and yields PASSED. Any other missing
+    privilege prevents the drill and yields TASK_FAILED.
+    """
+    missing = session.preflight.privileges_missing_for(playbooks)
+    for privilege in missing:
+        reading = privilege.use == "read"
+        say(f"{'warning' if reading else 'blocker'}: {privilege}")
+        yield ExitCode.PASSED if reading else ExitCode.TASK_FAILED
+    for hint in dict.fromkeys(privilege.hint for privilege in missing):
+        say(f"hint: {hint}")
+
+
+def _disk_full(runs: Path, say: Callable[[str], None]) -> Iterator[ExitCode]:
+    """Print an error and yield an exit code if the disk for run directories is nearly full."""
+    try:
+        check_free_space(runs)
+    except JournalError as error:
+        say(f"blocker: {error}")
+        yield error.exit_code
+
+
+def _initial_state(session: Session, view: RaftView | None) -> str:
+    """Return the line of `--plan` output that describes the cluster's state before the drill.
+
+    ``view`` is the observed state. If it is None, every node is assumed to be up.
+    """
+    if view is None:
+        system, first = session.fleet.system, session.fleet.nodes[0].name
+        leads = (
+            ""
+            if "leaders" in system.inapplicable
+            else f", and {first} is leader of {', '.join(system.groups)}"
+        )
+        return f"assumed: every node is up{leads} (--live checks this)"
+    led = ", ".join(f"{leader} is leader of {group}" for group, leader in view.leaders.items())
+    led += f"; {len(view.dynamic)} dynamic Raft groups" if view.dynamic else ""
+    return f"observed: {led}" + (f"; down: {', '.join(view.down)}" if view.down else "")

@@ -1,0 +1,122 @@
+"""The checks of the hosts and the cluster that precede a run, a plan or a validation."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.drills.preflight.privileges import (
+    by_reason,
+    find_watchdogs,
+    privileges_missing_for,
+    unsupported_faults,
+)
+from raftfleet.errors import TaskError
+from raftfleet.project.playbook_kinds import acts_on_cluster, begins_with_drill, is_drill
+from raftfleet.util.messages import warn
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from raftfleet.cluster import Control, MissingPrivilege
+    from raftfleet.cluster.inspection.watchdogs import Watchdog
+    from raftfleet.errors import RaftfleetError
+    from raftfleet.journal import ClusterState
+    from raftfleet.playbook import Playbook
+    from raftfleet.project.fleet import Fleet
+
+    from .feature_run import FeatureRuns
+
+__all__ = ["Preflight"]
+
+
+class Preflight:
+    """Checks whether playbooks can run. ``control`` connects to the hosts, so it is called late."""
+
+    def __init__(
+        self, fleet: Fleet, control: Callable[[], Control], features: Callable[[], FeatureRuns]
+    ) -> None:
+        self._fleet, self._control, self._features = fleet, control, features
+        self.watchdogs: Mapping[str, Watchdog] = {}
+        self.has_unsupported_faults = False
+
+    def require_privileges(self, playbooks: Sequence[Playbook]) -> None:
+        """Raise `TaskError` if the login user is missing a privilege, other than to read logs."""
+        if missing := [p for p in self.privileges_missing_for(playbooks) if p.use != "read"]:
+            raise TaskError("\n".join(map(str, missing)), hint=missing[0].hint)
+
+    def check_faults(self, playbooks: Sequence[Playbook]) -> None:
+        """Warn about unsupported faults and watchdogs, and then call `check_failover`."""
+        unsupported = self.unsupported_faults(playbooks)
+        self.has_unsupported_faults = bool(unsupported)
+        for why in [*by_reason(unsupported), *self.check_watchdogs(playbooks)]:
+            warn(why)
+        if not begins_with_drill(playbooks) or self._is_observable():
+            self.check_failover(playbooks)
+
+    def _is_observable(self) -> bool:
+        from raftfleet.drills.preflight.before_drill import is_observable  # noqa: PLC0415 - only for drills
+
+        return not self._fleet.hosts or is_observable(self._control())
+
+    def privileges_missing_for(self, playbooks: Sequence[Playbook]) -> list[MissingPrivilege]:
+        """Return the privileges that the playbooks need but the login user is missing.
+
+        An example is a sudo rule to stop the operator's systemd unit. Only nodes that raftfleet did
+        not deploy need such rules, so the result is empty for other clusters.
+        """
+        if any(map(acts_on_cluster, playbooks)) and self._fleet.externally_managed:
+            return privileges_missing_for(self._control(), playbooks)
+        return []
+
+    def unsupported_faults(self, playbooks: Sequence[Playbook]) -> Mapping[tuple[str, str], str]:
+        """Return a mapping from (fault kind, node) to the reason why that fault cannot be injected.
+
+        Only the faults that these playbooks use are checked.
+        """
+        return unsupported_faults(self._control, playbooks)
+
+    def check_watchdogs(self, playbooks: Sequence[Playbook]) -> list[str]:
+        """Return a warning for each host whose watchdog device could reboot it during these drills.
+
+        A watchdog can fire when a drill kills or stalls its node. Only clusters that raftfleet did
+        not deploy are checked. The devices are also stored in ``self.watchdogs``.
+        """
+        if not (any(map(is_drill, playbooks)) and self._fleet.externally_managed):
+            return []
+        from raftfleet.faults import stalls_nodes  # noqa: PLC0415 - only for drills
+
+        self.watchdogs = find_watchdogs(self._control())
+        if not any(stalls_nodes(playbook.modules) for playbook in playbooks):
+            return []
+        return [
+            f"{watchdog}: if the node is killed or stalls, the kernel resets its host"
+            for watchdog in self.watchdogs.values()
+        ]
+
+    def check_failover(self, playbooks: Sequence[Playbook]) -> ClusterState | None:
+        """Raise `TaskError` before a drill if the cluster reports that it could not fail over now.
+
+        Returns the cluster state that was observed. The check is skipped, and None is returned, if
+        the playbooks inject no faults or if the product does not report whether it can fail over.
+        """
+        drills = list(filter(is_drill, playbooks))
+        if not (drills and self._fleet.system.says_when_stuck):
+            return None
+        from raftfleet.cluster.membership.unlisted import compare_membership  # noqa: PLC0415
+        from raftfleet.faults import injects_faults  # noqa: PLC0415 - only for drills
+
+        if not injects_faults(frozenset().union(*(drill.modules for drill in drills))):
+            return None
+        control = self._control()
+        control.cluster.describe()
+        control.look_at_reachable()
+        compare_membership(control.cluster, self._fleet.command_to_add_hosts)
+        control.check_failover(lambda: self._features().advice(control))
+        return control.recorder.cluster_state
+
+    def refusals(self) -> list[RaftfleetError]:
+        """Send a test request to each node's API, and return errors such as a rejected login."""
+        from raftfleet.cluster import refusals  # noqa: PLC0415 - only for a cluster
+
+        control = self._control()
+        return refusals(control.system, control.accesses(), writes=True)
