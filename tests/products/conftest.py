@@ -31,6 +31,9 @@ _shared = _Shared()
 @pytest.fixture
 def cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory):
     """A healthy cluster of the directory's product, with user data and the inventory from `init`."""
+    assert shares_cluster(request.node), (
+        "move this test to one of `LIVE_FILES`, which `make test` omits"
+    )
     product, release = request.path.parent.name, request.config.option.release
     if _shared.cluster is None:
         request.config.add_cleanup(_shared.remove)  # after an interruption

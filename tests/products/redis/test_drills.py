@@ -7,6 +7,8 @@ from redis import Redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
+from raftfleet.journal import read_journal
+from raftfleet.journal.history_events import EvictionsRead
 from tests.e2e.observe.independent_client import check_outage, longest_gap, writing
 from tests.e2e.observe.workstation import Workstation
 from tests.e2e.operations import maintain, switch_over
@@ -14,10 +16,12 @@ from tests.e2e.test_planted_defects import violated
 from tests.e2e.unassisted.helpers import fails, passes
 from tests.products.redis.cluster import (
     CLI,
+    CONFIG,
     MASTER,
     NO_PERSISTENCE,
     Cluster,
     resetting,  # noqa: F401 - the fixture `redis`
+    starting,
 )
 
 CHANGED = """
@@ -151,3 +155,37 @@ def test_a_deletion_by_a_start_hook_fails(cluster: Cluster) -> None:
     output = cluster.drill("crash")
     assert (output.code, "ExecStartPost" in output.unwrapped) == (3, True), output.text
     assert "db5" in str(cluster.fleet.summary()["drills"][0]["state"]["lost"])
+
+
+FILL = "for i = 1, ARGV[2] do local k = ARGV[1] .. i; redis.call('set', k, string.rep('x', 2000)); redis.call('get', k) end"
+DELETE = "for _, k in ipairs(redis.call('keys', 'raftfleet*')) do redis.call('del', k) end"
+
+
+def last_evictions(cluster: Cluster) -> EvictionsRead:
+    return read_journal(cluster.fleet.runs / "latest").of(EvictionsRead)[-1]
+
+
+@pytest.mark.spoils_cluster
+def test_eviction_does_not_hide_a_loss(cluster: Cluster) -> None:
+    """A cache that evicts all the time passes a drill, unless it also loses data."""
+    hosts, evaluate = cluster.hosts, f"{CLI} -h {MASTER} eval"
+    cluster.everywhere("config set maxmemory 12mb maxmemory-policy allkeys-lfu", "config rewrite")
+    hosts.on("n1", f'{evaluate} "{FILL}" 0 old 5000')
+    hosts.put(
+        "n1", "/root/fill.sh", f'while sleep 0.5; do {evaluate} "{FILL}" 0 $(date +%s%N) 100; done'
+    )
+    hosts.on("n1", "systemd-run sh /root/fill.sh")
+    output = cluster.drill("crash")
+    assert output.code == 0, output.text
+    assert last_evictions(cluster).missing
+
+    master = cluster.settle()[0]
+    server = f"/usr/bin/redis-server {CONFIG} --daemonize no"
+    hosts.put(master, "/opt/start", f'#!/bin/sh\n{evaluate} "{DELETE}" 0\nexec {server}\n')
+    hosts.on(master, "chmod 755 /opt/start")
+    cluster.override(master, "redis-server", starting("/opt/start"))
+    output = cluster.drill("crash")
+    assert output.code == 3, output.text
+    assert last_evictions(cluster).commands == ("`/opt/start` in `ExecStart=`",)
+    findings = cluster.fleet.summary()["findings"]
+    assert ("writes-survive", "violation") in [(f["check"], f["severity"]) for f in findings]
