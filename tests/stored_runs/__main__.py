@@ -1,8 +1,8 @@
 """Judges stored journals with two revisions of raftfleet, and prints the differences.
 
-It compares the JSON summary, JUnit's outcomes, the metrics, the verdict screen, and the violations
-that the running drill would have seen. The exit status is 1 if a result differs, or if the new
-revision cannot judge a journal.
+It compares the JSON summary, JUnit's outcomes, the metrics, the drill's screen, the HTML report, and
+the violations that the running drill would have seen. The exit status is 1 if a result differs, or
+if the new revision cannot judge a journal.
 """
 
 # ruff: noqa: T201
@@ -42,6 +42,8 @@ def main(arguments: list[str]) -> int:
         before, after = pool.map(judged_by, (old, new), (journals, journals))
     changed = 0
     for journal, old_result, result in zip(journals, before, after, strict=True):
+        if "progress" not in old_result:
+            result.pop("progress", None)
         lines = [line for line in differences(old_result, result) if re.search(options.only, line)]
         if error := result.get("error"):
             lines = [f"the new revision cannot judge it: {error}"]

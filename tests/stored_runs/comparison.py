@@ -12,10 +12,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator, Mapping
 
 REPOSITORY = Path(__file__).parents[2]
 _SHIPPED = ("raftfleet", "config", "inventory", "playbooks", "roles", "pyproject.toml")
+_PROGRAM = Path(__file__).with_name("results.py")
 _ABSENT = "(absent)"
 
 
@@ -29,23 +30,25 @@ def journals_in(path: Path) -> list[Path]:
 
 
 @contextmanager
-def source_of(revision: str | None) -> Iterator[Path]:
+def source_of(revision: str | None, root: Path = REPOSITORY) -> Iterator[Path]:
     """Provide a directory with the source of a git revision, or the work tree for None."""
     if revision is None:
-        yield REPOSITORY
+        yield root
         return
-    archive = subprocess.check_output(["git", "archive", revision, *_SHIPPED], cwd=REPOSITORY)
+    archive = subprocess.check_output(["git", "archive", revision, *_SHIPPED], cwd=root)
     with tempfile.TemporaryDirectory(prefix="raftfleet-revision-") as folder:
         subprocess.run(["tar", "-xC", folder], input=archive, check=True)
         yield Path(folder)
 
 
-def judged_by(source: Path, journals: list[Path]) -> list[dict[str, Any]]:
+def judged_by(
+    source: Path, journals: Iterable[object], environment: Mapping[str, str] = os.environ
+) -> list[dict[str, Any]]:
     """Return each journal's results according to the package `raftfleet` in ``source``."""
     output = subprocess.check_output(
-        [sys.executable, "-P", Path(__file__).with_name("results.py")],
+        [sys.executable, "-P", _PROGRAM],
         input="".join(f"{journal}\n" for journal in journals),
-        env=os.environ | {"PYTHONPATH": str(source), "PYTHONHASHSEED": "0", "COLUMNS": "80"},
+        env={**environment, "PYTHONPATH": str(source), "PYTHONHASHSEED": "0", "COLUMNS": "80"},
         text=True,
     )
     return [json.loads(line) for line in output.splitlines()]
