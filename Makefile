@@ -19,11 +19,11 @@ NO_CLUSTER := $(addprefix tests/,cli conformance grafana inventory journal judge
 	transport cluster/test_lock.py cluster/test_lock_hosts.py sandbox/test_create.py sandbox/test_hosts.py \
 	sandbox/test_network.py sandbox/test_remove.py products/robustmq/adapter/test_recording.py features project session \
 	products/etcd/adapter/test_versions.py simulator/test_core_safety.py simulator/test_core_elections.py audit playbook \
-	real_broker/test_recorded.py cluster/test_reservations.py cluster/api/test_host_queries.py test_packaging.py)
+	selection stored_runs real_broker/test_recorded.py cluster/test_reservations.py cluster/api/test_host_queries.py test_packaging.py)
 # Without cached bytecode, every command and every test worker would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help demo test test-rest test-all lint docs release-check recordings portability soak real-broker published accuracy bench screenshots screenshots-dashboards clean \
+.PHONY: help demo test test-rest test-all test-judging lint docs release-check recordings portability soak real-broker published accuracy bench screenshots screenshots-dashboards clean \
 	quick slow-with-clusters slow-without-clusters set-up python packages
 .DEFAULT_GOAL := help
 
@@ -32,6 +32,7 @@ help:
 	@echo "make test         lint, types, the quick tests and one drill on etcd (about 4 minutes)"
 	@echo "make test-all     make test, then make test-rest"
 	@echo "make test-rest    the slow tests, including an audit and a drill of every product"
+	@echo "make test-judging replay the stored runs with BASE=HEAD and the work tree, and test the judging half"
 	@echo "make lint         ruff, mypy, sqlfluff and shellcheck"
 	@echo "make docs         build the manual as a site in site/, and check its links"
 	@echo "make screenshots  regenerate the pictures of reports and dashboards in docs/images"
@@ -79,6 +80,11 @@ slow-without-clusters:
 
 test-all: test
 	@$(MAKE) --no-print-directory test-rest
+
+# The replay is last, because it also fails for intended differences.
+test-judging: packages-test $(VENV)/.dev
+	@$(PYTEST) -n 3 -m "not hosts" tests/judge tests/features tests/stored_runs tests/real_broker/test_recorded.py
+	@$(BIN)/python -m tests.stored_runs $(BASE)
 
 lint: packages-test $(VENV)/.dev
 	@$(BIN)/ruff check --quiet .

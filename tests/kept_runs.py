@@ -18,6 +18,8 @@ import pytest
 
 _CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
 JOURNALS = Path(os.environ.get("RAFTFLEET_TEST_JOURNALS") or _CACHE / "raftfleet-tests/journals")
+KEPT = pytest.StashKey[dict[Path, Path]]()
+"""The journals of a passed test, and their copies."""
 _STARTED = pytest.StashKey[float]()
 _seen: set[Path] = set()
 
@@ -34,7 +36,7 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo):
     if report.failed:
         _keep_failure(report, runs, item.config.rootpath / ".failed-tests" / name)
     elif report.passed:
-        _keep_journals(runs - _seen, JOURNALS / name)
+        item.stash[KEPT] = _keep_journals(runs - _seen, JOURNALS / name)
     _seen.update(runs)
     return report
 
@@ -56,10 +58,14 @@ def _keep_failure(report: pytest.TestReport, runs: set[Path], target: Path) -> N
     report.sections.append(("run directories", str(target)))
 
 
-def _keep_journals(runs: set[Path], target: Path) -> None:
+def _keep_journals(runs: set[Path], target: Path) -> dict[Path, Path]:
+    journals = {}
     for run in runs:
-        for name in ("journal.jsonl", "summary.json"):
-            with suppress(OSError):  # an interrupted run has no summary
-                content = gzip.compress((run / name).read_bytes(), compresslevel=1)
-                (target / run.name).mkdir(parents=True, exist_ok=True)
-                (target / run.name / f"{name}.gz").write_bytes(content)
+        with suppress(OSError):  # a command that is still running can remove files
+            for file in (*run.rglob("journal.jsonl"), *run.rglob("summary.json")):
+                copy = target / f"{file.relative_to(run.parent)}.gz"
+                copy.parent.mkdir(parents=True, exist_ok=True)
+                copy.write_bytes(gzip.compress(file.read_bytes(), compresslevel=1))
+                if file.suffix == ".jsonl":
+                    journals[file] = copy
+    return journals

@@ -8,9 +8,10 @@ DIRECTORY = Path(__file__).parent
 GENERAL = "general"
 """The directory for the rules of all products. Its releases are supervisors."""
 PRODUCTS = sorted(path.parent.name for path in DIRECTORY.glob("*/__init__.py"))
-FOR_EVERY_RELEASE = ("test_contract.py", "test_weaknesses.py")
+CONTRACT = "test_contract.py"
+RECORDED_ON_EVERY_RELEASE = (CONTRACT, "test_weaknesses.py")
 LIVE_FILES = (
-    *FOR_EVERY_RELEASE,
+    *RECORDED_ON_EVERY_RELEASE,
     "test_fixes.py",
     "test_proofs.py",
     "test_drills.py",

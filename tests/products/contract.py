@@ -1,4 +1,4 @@
-"""The tests that every product passes on each of its releases.
+"""The tests that every product passes. Its secondary releases run those marked `every_release`.
 
 CI runs those marked `in_ci` on every product, and on etcd all that are not marked `release_check`.
 """
@@ -21,7 +21,8 @@ if TYPE_CHECKING:
 
 class Contract:
     @pytest.mark.in_ci
-    def test_init_finds_the_cluster(self, cluster: ProductCluster, record_property) -> None:
+    @pytest.mark.every_release
+    def test_init_finds_the_cluster(self, cluster: ProductCluster) -> None:
         assert f"raft_system: {cluster.SYSTEM}\n" in cluster.fleet.inventory.read_text()
         status = cluster.fleet.run("status", "-i", cluster.fleet.inventory)
         assert status.code == 0, status.text
@@ -29,9 +30,9 @@ class Contract:
         versions = cluster.versions()
         assert versions
         assert all(versions.values())
-        record_property("versions", versions)
 
     @pytest.mark.in_ci
+    @pytest.mark.every_release
     def test_the_audit_is_clean(self, cluster: ProductCluster) -> None:
         audits = cluster.audits("healthy")
         assert cluster.SYSTEM in audits
@@ -51,12 +52,24 @@ class Contract:
         assert_audits_leave_no_mark(cluster.fleet, cluster.snapshot)
 
     @pytest.mark.in_ci
+    @pytest.mark.every_release
     def test_user_data_survives_a_crash_of_the_leader(self, cluster: ProductCluster) -> None:
         self.drill_busy_leader(cluster, "crash", "killed")
+
+    @pytest.mark.release_check
+    @pytest.mark.every_release
+    @pytest.mark.spoils_cluster  # the old leader of an asynchronous product can have diverged
+    @pytest.mark.open_hosts  # the minimal sudoers lines do not permit a partition
+    def test_user_data_survives_a_partition(self, cluster: ProductCluster, record_property) -> None:
+        record_property("versions", cluster.versions())  # for the table of tested versions
+        output = cluster.drill("isolate-leader")
+        assert output.code == 0, output.text
+        cluster.check_user_data()
 
     def test_user_data_survives_a_graceful_restart(self, cluster: ProductCluster) -> None:
         self.drill_busy_leader(cluster, "a-remove", "graceful")
 
+    @pytest.mark.every_release
     def test_a_procedure_that_destroys_user_data_fails(self, cluster: ProductCluster) -> None:
         fleet = cluster.fleet
         with cluster.destroying_user_data() as damage:

@@ -7,7 +7,7 @@ import os
 import pytest
 from xdist.scheduler import LoadFileScheduling
 
-from tests.products import DIRECTORY, LIVE_FILES
+from tests.products import CONTRACT, DIRECTORY, LIVE_FILES
 from tests.requirements import STRICT
 
 pytest_plugins = ["tests.kept_runs"]
@@ -30,6 +30,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "release_check: a live test that runs only with --release")
+    config.addinivalue_line("markers", "every_release: also runs on the secondary releases")
+    config.addinivalue_line("markers", "open_hosts: a test of the contract on unhardened hosts")
 
 
 def is_live(item: pytest.Item) -> bool:
@@ -45,8 +47,8 @@ def is_hardened(item: pytest.Item) -> bool:
 
     Other tests change ports and logins, and a recording needs the privileges to read every fact.
     """
-    is_regular = item.path.name == LIVE_FILES[0] or item.get_closest_marker("in_ci") is not None
-    return is_regular and not item.config.option.record
+    is_regular = item.path.name == CONTRACT or item.get_closest_marker("in_ci") is not None
+    return is_regular and not (item.config.option.record or item.get_closest_marker("open_hosts"))
 
 
 @pytest.hookimpl(wrapper=True)
@@ -89,6 +91,6 @@ def pytest_runtest_makereport(item: pytest.Item):
     """In CI, fail a contract that skips itself for any reason."""
     report = yield
     is_due = is_live(item) and not item.get_closest_marker("skip")
-    if report.skipped and is_due and item.path.name == LIVE_FILES[0] and os.environ.get(STRICT):
+    if report.skipped and is_due and item.path.name == CONTRACT and os.environ.get(STRICT):
         report.outcome, report.longrepr = "failed", f"the contract was skipped: {report.longrepr}"
     return report

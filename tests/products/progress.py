@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import fcntl
+import hashlib
+import os
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -10,16 +12,29 @@ from typing import TYPE_CHECKING
 import msgspec
 import pytest
 
-from tests.products import FOR_EVERY_RELEASE
-from tests.products.digests import Digests
+from tests.products import CONTRACT
+from tests.selection.changes import work_tree
+from tests.selection.digests import Digests
+from tests.selection.evidence import Evidence, UseLog
+from tests.selection.recorder import LOG
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from tests.selection.rules import Selection
+
 
 class Passed(msgspec.Struct):
+    """A passed test, with the digest of its own code and the file with its `Evidence`."""
+
     seconds: float
-    digests: dict[str, str] = {}
+    digest: str = ""
+    evidence: str = ""
+    predates_change: bool = False
+
+
+def _is_contract(test: str) -> bool:
+    return Path(test.partition("::")[0]).name == CONTRACT
 
 
 class Progress(msgspec.Struct):
@@ -43,14 +58,26 @@ class Progress(msgspec.Struct):
             (temporary := path.with_suffix(".new")).write_bytes(msgspec.json.encode(progress))
             temporary.replace(path)
 
-    def discard_outdated(self, product: str, digests: Digests) -> set[str]:
-        """Discard the results of code that has changed, and return the names of its digests."""
-        changed = set()
+    def discard_outdated(
+        self, product: str, digests: Digests, selection: Selection, *, is_default: bool = True
+    ) -> dict[str, str]:
+        """Discard the results that changes have outdated, and return the reason for each."""
+        reasons, tests = {}, {}
         for name in self.passed.keys() & self.due:
-            if different := digests.of(product, name).items() - self.passed[name].digests.items():
-                changed |= {part for part, _ in different}
-                del self.passed[name]
-        return changed
+            result = self.passed[name]
+            if not (selection.root / result.evidence).is_file():
+                reasons[name] = "there is no record of the code that it uses"
+            elif result.digest != digests.of(name):
+                reasons[name] = "the test has changed"
+            else:
+                tests[name] = Evidence.load(selection.root / result.evidence)
+        contract = [name for name in tests if is_default and _is_contract(name)]
+        reasons |= selection.outdated(product, tests, contract)
+        for name in reasons:
+            del self.passed[name]
+        for name in tests.keys() - reasons.keys():
+            self.passed[name].predates_change = selection.is_changed_since(tests[name])
+        return reasons
 
     @property
     def remaining(self) -> list[str]:
@@ -62,9 +89,7 @@ class Progress(msgspec.Struct):
 
     @property
     def meets_contract(self) -> bool:
-        """Whether the tests that run on every release have passed."""
-        files = {Path(name.partition("::")[0]).name for name in self.remaining}
-        return bool(self.due) and files.isdisjoint(FOR_EVERY_RELEASE)
+        return bool(self.due) and not any(map(_is_contract, self.remaining))
 
     @property
     def seconds(self) -> float:
@@ -81,12 +106,15 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 _DIGESTS = pytest.StashKey[Digests]()
+_USE = pytest.StashKey[UseLog]()
 _REPORTS = pytest.StashKey[list[pytest.TestReport]]()
 
 
 def pytest_configure(config: pytest.Config) -> None:
     if not config.option.collectonly:
         config.stash[_DIGESTS] = Digests(config.rootpath)
+        log, tree = Path(os.environ[LOG]), work_tree(config.rootpath)
+        config.stash[_USE] = UseLog(log, tree, config.option.product)
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:
@@ -102,13 +130,21 @@ def pytest_collection_finish(session: pytest.Session) -> None:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item):
-    report, options = (yield), item.config.option
+    report, config = (yield), item.config
     (reports := item.stash.setdefault(_REPORTS, [])).append(report)
+    config.stash[_USE].end_phase(report.when)
     if report.when == "teardown":
-        with Progress.editing(options.progress) as progress:
+        kept = item.stash.get(config.pluginmanager.get_plugin("tests.kept_runs").KEPT, {})
+        evidence = config.stash[_USE].end_test(kept)
+        with Progress.editing(path := config.option.progress) as progress:
             progress.passed.pop(item.nodeid, None)
             if [phase.outcome for phase in reports] == ["passed"] * 3:
-                digests = item.config.stash[_DIGESTS].of(options.product, item.nodeid)
-                progress.passed[item.nodeid] = Passed(sum(r.duration for r in reports), digests)
+                name = hashlib.sha256(item.nodeid.encode()).hexdigest()[:16]
+                evidence.save(file := path.with_suffix("") / f"{name}.json.gz")
+                progress.passed[item.nodeid] = Passed(
+                    seconds=sum(phase.duration for phase in reports),
+                    digest=config.stash[_DIGESTS].of(item.nodeid),
+                    evidence=os.path.relpath(file, config.rootpath),
+                )
                 progress.versions = dict(item.user_properties).get("versions", progress.versions)
     return report

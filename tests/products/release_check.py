@@ -1,7 +1,7 @@
 """Runs the live tests of the products, and updates the manual's table of tested versions.
 
-All tests run on a product's default release. The contract and the weaknesses also run on its other
-releases. Passed tests are stored in .release-check/, so an interrupted check resumes where it ended.
+A product's default release runs the tests that CI omits, and its other releases run the basic tests of
+the contract. Results are stored in .release-check/, and stay valid until a change affects their test.
 RobustMQ's tests use the simulator. `--broker` adds those in tests/real_broker/.
 """
 
@@ -21,16 +21,37 @@ from typing import NamedTuple
 
 from pytest import ExitCode  # noqa: PT013
 
-from tests.products import CORE, DIRECTORY, FOR_EVERY_RELEASE, LIVE_FILES, PRODUCTS, tested_versions
+from tests.products import (
+    CORE,
+    DIRECTORY,
+    LIVE_FILES,
+    PRODUCTS,
+    RECORDED_ON_EVERY_RELEASE,
+    tested_versions,
+)
 from tests.products.cluster import cluster_class
-from tests.products.digests import Digests
 from tests.products.progress import Progress
 from tests.requirements import STRICT
+from tests.selection import recorder
+from tests.selection.digests import Digests
+from tests.selection.rules import Selection
 
 REPOSITORY = DIRECTORY.parents[1]
 STATE = REPOSITORY / ".release-check"
 CHECKED = [*PRODUCTS, CORE]
 ROBUSTMQ, BROKER_VARIABLE = "robustmq", "RAFTFLEET_TEST_BROKER"
+_NOT_IN_CI = ("-m", "release_check")
+
+
+class Checkout(NamedTuple):
+    """The current tests and the current code, with which stored results are compared."""
+
+    digests: Digests
+    selection: Selection
+
+    @classmethod
+    def read(cls) -> Checkout:
+        return cls(Digests(REPOSITORY), Selection(REPOSITORY))
 
 
 class Release(NamedTuple):
@@ -39,6 +60,7 @@ class Release(NamedTuple):
     product: str
     name: str
     selection: list[str]
+    is_default: bool = True
 
     def __str__(self) -> str:
         return f"{self.product} {self.name}"
@@ -55,15 +77,16 @@ class Release(NamedTuple):
             f"--release={self.name}",
             f"--progress={self.path}",
         ]
-        log = self.path.with_suffix(f".{job}.log")
+        log, use_log = (self.path.with_suffix(f".{job}.{kind}") for kind in ("log", "use"))
         with log.open("w") as output:
             status = subprocess.call(
                 command,
                 cwd=REPOSITORY,
-                env=os.environ | {STRICT: "1"},
+                env=recorder.environment(REPOSITORY, use_log) | {STRICT: "1"},
                 stdout=output,
                 stderr=output,
             )
+        use_log.unlink()
         if failed := status not in {ExitCode.OK, ExitCode.NO_TESTS_COLLECTED}:
             print(log.read_text(), flush=True)
         return not failed
@@ -71,29 +94,33 @@ class Release(NamedTuple):
     def collect(self) -> bool:
         return self.pytest("collect", "--collect-only", "-q", *self.selection)
 
-    def progress(self, digests: Digests) -> Progress:
-        """Return the results that are valid for this code. The file keeps the outdated results."""
+    def progress(self, checkout: Checkout) -> tuple[Progress, dict[str, str]]:
+        """Return the valid results, and why the others are outdated. The file keeps all of them."""
         progress = Progress.load(self.path)
-        if changed := progress.discard_outdated(self.product, digests):
-            print(f"{self}: results are outdated by changes to: {', '.join(sorted(changed))}")
-        return progress
+        outdated = progress.discard_outdated(self.product, *checkout, is_default=self.is_default)
+        return progress, outdated
 
 
-def releases_of(product: str) -> list[Release]:
+def releases_of(product: str, *, recording: bool = False) -> list[Release]:
+    """Return a product's releases. A recording also needs CI's tests, and all weaknesses."""
     if product == CORE:
-        return [Release(CORE, "default", ["tests/e2e", "-m", "release_check"])]
-    releases = []
-    for name in cluster_class(product).RELEASES:
-        files = [
-            DIRECTORY / product / file for file in (FOR_EVERY_RELEASE if releases else LIVE_FILES)
-        ]
-        releases.append(Release(product, name, [str(file) for file in files if file.exists()]))
-    return releases
+        return [Release(CORE, "default", ["tests/e2e", *_NOT_IN_CI])]
+
+    def select(files: tuple[str, ...], *marks: str) -> list[str]:
+        paths = [DIRECTORY / product / file for file in files]
+        return [*(str(path) for path in paths if path.exists()), *(() if recording else marks)]
+
+    default, *others = cluster_class(product).RELEASES
+    basic = select(RECORDED_ON_EVERY_RELEASE, "-m", "every_release")
+    return [
+        Release(product, default, select(LIVE_FILES, *_NOT_IN_CI)),
+        *(Release(product, name, basic, is_default=False) for name in others),
+    ]
 
 
 def broker_release(checksum: str) -> Release:
     """Return a build of the real RobustMQ. Each build has its own results."""
-    return Release(ROBUSTMQ, f"sha256-{checksum}", ["tests/real_broker", "-m", "release_check"])
+    return Release(ROBUSTMQ, f"sha256-{checksum}", ["tests/real_broker", *_NOT_IN_CI])
 
 
 def use_broker(binary: Path) -> Release:
@@ -103,11 +130,11 @@ def use_broker(binary: Path) -> Release:
         return broker_release(hashlib.file_digest(file, "sha256").hexdigest()[:12])
 
 
-def broker_results(digests: Digests) -> dict[str, Progress]:
+def broker_results(checkout: Checkout) -> dict[str, Progress]:
     """Return the valid results of all builds by their checksums, also those of earlier commands."""
     files = sorted(STATE.glob(broker_release("*").path.name))
     checksums = (file.stem.rpartition("-")[2] for file in files)
-    return {checksum: broker_release(checksum).progress(digests) for checksum in checksums}
+    return {checksum: broker_release(checksum).progress(checkout)[0] for checksum in checksums}
 
 
 def jobs(tests: list[str]) -> dict[str, list[str]]:
@@ -116,14 +143,16 @@ def jobs(tests: list[str]) -> dict[str, list[str]]:
     for test in tests:
         file = Path(test.partition("::")[0])
         by_job[
-            "contract" if file.name in FOR_EVERY_RELEASE else file.stem.removeprefix("test_")
+            "contract"
+            if file.name in RECORDED_ON_EVERY_RELEASE
+            else file.stem.removeprefix("test_")
         ].append(test)
     return dict(sorted(by_job.items(), key=lambda job: job[0] not in {"drills", "layouts"}))
 
 
 def check(releases: list[Release], options: argparse.Namespace, for_pytest: list[str]) -> bool:
     """Run the remaining tests of these releases, and return whether all of them passed."""
-    digests, failed = Digests(REPOSITORY), Event()
+    checkout, failed = Checkout.read(), Event()
 
     def run(release: Release, job: str, tests: list[str]) -> None:
         if not (failed.is_set() and "-x" in for_pytest):
@@ -133,7 +162,7 @@ def check(releases: list[Release], options: argparse.Namespace, for_pytest: list
 
     queue = []
     for release in releases:
-        progress = release.progress(digests)
+        progress = Progress.load(release.path) if options.again else release.progress(checkout)[0]
         tests = progress.due if options.again else progress.remaining
         queue += [(release, *job) for job in jobs(tests).items()]
     # Ctrl-C cancels the queued jobs. It also reaches pytest, which then removes its hosts.
@@ -150,7 +179,7 @@ def main() -> int:
     )
     parser.add_argument("products", nargs="*", metavar="PRODUCT", help=", ".join(CHECKED))
     parser.add_argument("--release", help="run only this release")
-    parser.add_argument("--status", action="store_true", help="run nothing, and list what remains")
+    parser.add_argument("--status", action="store_true", help="list the remaining tests, and why")
     parser.add_argument("--again", action="store_true", help="also run the tests that have passed")
     parser.add_argument("--clusters", type=int, default=2, help="clusters at a time (default: 2)")
     parser.add_argument(
@@ -163,8 +192,9 @@ def main() -> int:
     options, for_pytest = parser.parse_known_args()
     if unknown := {*options.products} - {*CHECKED}:
         parser.error(f"unknown product {min(unknown)}; known: {', '.join(CHECKED)}")
-    products = options.products or (PRODUCTS if "--record" in for_pytest else CHECKED)
-    releases = [release for product in products for release in releases_of(product)]
+    recording = "--record" in for_pytest
+    products = options.products or (PRODUCTS if recording else CHECKED)
+    releases = [each for product in products for each in releases_of(product, recording=recording)]
     if options.broker and not options.broker.is_file():
         parser.error(f"{options.broker} is not a file; give the path of RobustMQ's broker-server")
     builds = [use_broker(options.broker)] if options.broker and ROBUSTMQ in products else []
@@ -179,14 +209,16 @@ def main() -> int:
         if not all(pool.map(Release.collect, releases)):
             sys.exit("pytest could not collect the tests")
     has_passed = options.status or check(selected, options, for_pytest)
-    lines, digests = [], Digests(REPOSITORY)
-    results = {str(release): release.progress(digests) for release in releases}
-    for product in () if options.status else {*products} - {CORE}:
+    lines, results, checkout = [], {}, Checkout.read()
+    for release in releases:
+        progress, outdated = release.progress(checkout)
+        results[str(release)] = progress
+        lines.append(f"{release}: {progress}")
+        lines += [f"  {test}: {outdated.get(test, 'no result')}" for test in progress.remaining]
+    for product in () if options.status or recording else {*products} - {CORE}:
         tested_versions.update(product, [results[str(each)] for each in releases_of(product)])
-        if product == ROBUSTMQ and "--record" not in for_pytest:
-            tested_versions.update_broker(broker_results(digests))
-    for name, progress in results.items():
-        lines += [f"{name}: {progress}", *(f"  {test}" for test in progress.remaining)]
+        if product == ROBUSTMQ:
+            tested_versions.update_broker(broker_results(checkout))
     if ROBUSTMQ in products and not builds:
         lines.append("robustmq: the real broker did not run; pass BROKER=/path/to/broker-server")
     steps = results.values()

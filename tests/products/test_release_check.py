@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 import gzip
-import os
 import subprocess
 import sys
 from types import SimpleNamespace
 
-import pytest
 import yaml
 
 from tests.products import release_check, tested_versions
-from tests.products.digests import Digests
 from tests.products.progress import Passed, Progress
 from tests.products.release_check import CHECKED, REPOSITORY
+from tests.selection import recorder
+from tests.selection.digests import Digests
+from tests.selection.evidence import Evidence
+from tests.selection.rules import Selection
 
 TESTS = """
 import os, pytest
@@ -52,7 +53,7 @@ def test_is_killed(): FIRST and os._exit(1)
 def test_an_interrupted_check_resumes_with_the_tests_that_have_not_passed(tmp_path) -> None:
     (tmp_path / "test_it.py").write_text(TESTS)
     subprocess.run(["git", "init", "-q"], cwd=tmp_path, check=True)
-    environment = os.environ | {
+    environment = recorder.environment(tmp_path, tmp_path / "use") | {
         "PYTEST_ADDOPTS": "-p tests.kept_runs --basetemp=temporary",
         "PYTHONPATH": str(REPOSITORY),
         "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
@@ -75,69 +76,14 @@ def test_an_interrupted_check_resumes_with_the_tests_that_have_not_passed(tmp_pa
     (journal,) = tmp_path.glob("kept/*/*/*")
     assert gzip.decompress(journal.read_bytes()) == b"passed"
     (tmp_path / "test_it.py").write_text(TESTS.replace("3.4", "3.5"))
-    assert second.discard_outdated("", Digests(tmp_path)) == {"test"}
+    outdated = second.discard_outdated("", Digests(tmp_path), Selection(tmp_path))
+    assert outdated == {"test_it.py::test_passes": "the test has changed"}
     assert second.remaining == ["test_it.py::test_passes"]
     assert not Progress().is_complete
 
 
-CHECKOUT = {
-    "raftfleet/util/clock.py": "CORE",
-    "raftfleet/products/nats/audit.yml": "RULE",
-    "roles/etcd/tasks/main.yml": "ROLE",
-    "docs/index.md": "MANUAL",
-    "docs/privileges.md": "SUDOERS",
-    "tests/conftest.py": "def fleet(): CONFTEST",
-    "tests/helpers.py": """
-PAGE = "docs/privileges.md"
-def unused(): UNUSED
-class Contract:
-    def test_c(self): INHERITED
-    def test_d(self): SIBLING
-""",
-    "tests/nats/cluster.py": "class Cluster: SETUP",
-    "tests/nats/files/server.conf": "SETTING",
-    "tests/nats/test_it.py": """
-from ..helpers import PAGE as page, unused
-def hosts(): FIXTURE
-def test_a(hosts):
-    'DOCSTRING'
-    BODY  # COMMENT
-def test_b(): page
-""",
-    "tests/patroni/test_it.py": "from tests.helpers import Contract\nclass TestIt(Contract): pass",
-}
-AFFECTED = {
-    "abc": "CORE CONFTEST",
-    "ab": "RULE SETUP SETTING",
-    "a": "BODY FIXTURE",
-    "b": "SUDOERS",
-    "c": "ROLE INHERITED",
-    "": "MANUAL UNUSED SIBLING DOCSTRING COMMENT",
-}
-
-
-@pytest.mark.parametrize(("affected", "words"), AFFECTED.items())
-def test_a_change_outdates_only_the_tests_that_depend_on_it(tmp_path, affected, words) -> None:
-    def after_changing(word: str) -> dict[str, object]:
-        for name, text in CHECKOUT.items():
-            (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
-            (tmp_path / name).write_text(text.replace(word, "CHANGED"))
-        digests = Digests(tmp_path)
-        return {
-            "a": digests.of("nats", "tests/nats/test_it.py::test_a[::1]"),
-            "b": digests.of("nats", "tests/nats/test_it.py::test_b"),
-            "c": digests.of("patroni", "tests/patroni/test_it.py::TestIt::test_c"),
-        }
-
-    subprocess.run(["git", "init", "-q"], cwd=tmp_path, check=True)
-    before = after_changing("NOTHING")
-    for word in words.split():
-        after = after_changing(word)
-        assert {test for test in before if before[test] != after[test]} == {*affected}, word
-
-
 def test_the_table_claims_only_what_has_passed(tmp_path, monkeypatch) -> None:
-    (page := tmp_path / "page.md").write_text("text\n|---|---|---|\n")
+    (page := tmp_path / "page.md").write_text("text\n|---|---|---|---|\n")
     monkeypatch.setattr(tested_versions, "PAGE", page)
 
     def release(*remaining: str, **versions: str) -> Progress:
@@ -148,31 +94,45 @@ def test_the_table_claims_only_what_has_passed(tmp_path, monkeypatch) -> None:
     tested_versions.update("nats", [release(NATS="2"), release("nats/test_contract.py::a")])
     tested_versions.update("patroni", [release(Patroni="3"), release(Patroni="4", PostgreSQL="18")])
     assert page.read_text().splitlines()[2:] == [
-        "| [etcd](../products/etcd.md) | etcd 3.4 | none |",
-        "| [patroni](../products/patroni.md) | Patroni 3; Patroni 4 with PostgreSQL 18 | Patroni 3 |",
+        "| [etcd](../products/etcd.md) | etcd 3.4 | none | - |",
+        "| [patroni](../products/patroni.md) | Patroni 3; Patroni 4 with PostgreSQL 18 | Patroni 3 | - |",
     ]
 
 
 def test_the_table_names_a_broker_only_while_its_results_are_valid(tmp_path, monkeypatch) -> None:
-    (page := tmp_path / "page.md").write_text("|---|---|---|\n")
+    (page := tmp_path / "page.md").write_text("|---|---|---|---|\n")
     monkeypatch.setattr(tested_versions, "PAGE", page)
     monkeypatch.setattr(release_check, "STATE", tmp_path)
     monkeypatch.setenv(release_check.BROKER_VARIABLE, "")
+    Evidence("tree", set(), []).save(evidence := tmp_path / "evidence")
     for content, due in (("", ["a"]), ("rebuilt", ["a", "b"])):
         (binary := tmp_path / "broker-server").write_text(content)
         with Progress.editing(release_check.use_broker(binary).path) as progress:
             assert not progress.passed
             progress.due, progress.versions = due, {"RobustMQ": "0.4.11"}
-            progress.passed["a"] = Passed(1, {"core": "tested"})
+            progress.passed["a"] = Passed(1, "tested", str(evidence))
 
-    def row(core: str) -> str:
-        digests = SimpleNamespace(of=lambda *_: {"core": core})
-        tested_versions.update_broker(release_check.broker_results(digests))
+    def row(digest: str = "tested", *, is_changed: bool = False) -> str:
+        selection = SimpleNamespace(
+            root=tmp_path, outdated=lambda *_: {}, is_changed_since=lambda _: is_changed
+        )
+        checkout = release_check.Checkout(SimpleNamespace(of=lambda _: digest), selection)
+        tested_versions.update_broker(release_check.broker_results(checkout))
         tested_versions.update("robustmq", [])
         return page.read_text().partition("real broker")[2]
 
-    assert row("tested") == " | - | RobustMQ 0.4.11, SHA-256 `e3b0c44298fc` |\n"
-    assert row("changed") == " | - | none |\n"
+    build = " | - | RobustMQ 0.4.11, SHA-256 `e3b0c44298fc`"
+    assert row() == f"{build} | - |\n"
+    assert row(is_changed=True) == f"{build} | 1 of 1 results predate the last change |\n"
+    assert row("changed") == " | - | none | - |\n"
+
+
+def test_only_recordings_need_the_tests_of_ci_and_the_weaknesses_of_secondary_releases() -> None:
+    marks = [release.selection[-1] for release in release_check.releases_of("etcd")]
+    assert marks == ["release_check", "every_release"]
+    for release in release_check.releases_of("etcd", recording=True):
+        assert "-m" not in release.selection
+        assert release.selection[1].endswith("test_weaknesses.py")
 
 
 def test_the_scheduled_workflow_checks_every_product() -> None:

@@ -10,12 +10,18 @@ if TYPE_CHECKING:
     from tests.products.progress import Progress
 
 PAGE = DIRECTORY.parents[1] / "docs/reference/tested-versions.md"
-_RULE = "|---|---|---|\n"
+_RULE = "|---|---|---|---|\n"
 
 
 def _cell(releases: list[Progress]) -> str:
     names = [" with ".join(map(" ".join, release.versions.items())) for release in releases]
     return "; ".join(names) or "none"
+
+
+def _remark(releases: list[Progress]) -> str:
+    results = [r.passed[test] for r in releases for test in r.due if test in r.passed]
+    earlier = sum(result.predates_change for result in results)
+    return f"{earlier} of {len(results)} results predate the last change" if earlier else "-"
 
 
 def update(product: str, releases: list[Progress]) -> None:
@@ -28,19 +34,19 @@ def update(product: str, releases: list[Progress]) -> None:
         else f"[{product}](../products/{product}.md)"
     )
     complete = [release for release in releases[:1] if release.is_complete]
-    _replace_row(link, _cell(releases), _cell(complete))
+    _replace_row(link, _cell(releases), _cell(complete), _remark(releases))
 
 
 def update_broker(builds: dict[str, Progress]) -> None:
     """Name the builds of the real RobustMQ that have passed. The keys are their checksums."""
-    names = [f"{_cell([p])}, SHA-256 `{key}`" for key, p in builds.items() if p.is_complete]
-    _replace_row(
-        "[robustmq](../products/robustmq.md), real broker", "-", "; ".join(names) or "none"
-    )
+    complete = {key: build for key, build in builds.items() if build.is_complete}
+    names = "; ".join(f"{_cell([build])}, SHA-256 `{key}`" for key, build in complete.items())
+    link = "[robustmq](../products/robustmq.md), real broker"
+    _replace_row(link, "-", names or "none", _remark([*complete.values()]))
 
 
-def _replace_row(product: str, contract: str, all_tests: str) -> None:
+def _replace_row(product: str, *cells: str) -> None:
     head, _, table = PAGE.read_text().partition(_RULE)
     rows = [row for row in table.splitlines(keepends=True) if f"| {product} |" not in row]
-    rows.append(f"| {product} | {contract} | {all_tests} |\n")
+    rows.append(f"| {product} | {' | '.join(cells)} |\n")
     PAGE.write_text(head + _RULE + "".join(sorted(rows)))

@@ -1,10 +1,9 @@
-"""Digests of the code that a live test's result depends on: the core, its products and the test."""
+"""Digests of each live test's own code, with the helpers, files and pages that it refers to."""
 
 from __future__ import annotations
 
 import ast
 import hashlib
-import re
 import subprocess
 from collections import defaultdict
 from functools import lru_cache
@@ -12,15 +11,13 @@ from os.path import normpath
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from tests.products import CORE, GENERAL, PRODUCTS
+from tests.selection.definitions import defined_names, without_docstrings
+from tests.selection.recorder import SHIPPED
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterator
 
-_SHIPPED = ("raftfleet/", "config/", "roles/", "playbooks/", "inventory/", "constraints.txt")
-_UNRELATED = ("config/grafana/", "tests/slow.txt", "tests/packages.txt")
-_OF_PRODUCT = re.compile(rf"(?:raftfleet/products|roles|inventory)/({'|'.join(PRODUCTS)})\b")
-_ALSO_RUNS = {CORE: ("etcd", "redis", "robustmq"), GENERAL: ("etcd",), "patroni": ("etcd",)}
+_UNRELATED = (*SHIPPED, "tests/slow.txt", "tests/packages.txt")
 _ALWAYS = "pytestmark"
 """The name under which `_definitions` lists the statements that affect every test of a module."""
 
@@ -35,23 +32,15 @@ class Digests:
             for name in subprocess.check_output(command, cwd=root, text=True).split("\0")
             if (root / name).is_file() and not name.startswith(_UNRELATED)
         }
-        shipped = defaultdict(list)
         self._data = defaultdict(list)
         test_directories = {Path(n).parent for n in self._files if Path(n).match("test_*.py")}
         for name, content in self._files.items():
-            entry = name.encode() + hashlib.sha256(content).digest()
-            if name.startswith(_SHIPPED):
-                shipped[match[1] if (match := _OF_PRODUCT.match(name)) else CORE].append(entry)
-            elif not Path(name).match("test_*.py"):
+            if not Path(name).match("test_*.py"):
                 for path in {Path(name), *Path(name).parents[:-2]} - test_directories:
-                    self._data[str(path)].append(entry)
-        self._shipped = {part: _digest(entries) for part, entries in shipped.items()}
+                    self._data[str(path)].append(name.encode() + hashlib.sha256(content).digest())
 
-    def of(self, product: str, test_id: str) -> dict[str, str]:
-        """Return the digests of the core, of each product that a test runs, and of the test."""
-        parts = {CORE, product, *_ALSO_RUNS.get(product, ())} & self._shipped.keys()
-        test = _digest(self._used_by(test_id))
-        return {part: self._shipped[part] for part in parts} | {"test": test}
+    def of(self, test_id: str) -> str:
+        return hashlib.sha256(b"\0".join(sorted({*self._used_by(test_id)}))).hexdigest()[:12]
 
     def _used_by(self, test_id: str) -> Iterator[bytes]:
         """Yield a test's code, and the definitions and files of the suite that it refers to."""
@@ -63,7 +52,7 @@ class Digests:
         visited = set()
         while pending:
             file, name = reference = pending.pop()
-            if reference in visited or file not in self._files or file.startswith(_SHIPPED):
+            if reference in visited or file not in self._files:
                 continue
             visited.add(reference)
             definitions = _definitions(self._files[file])
@@ -85,40 +74,20 @@ class Digests:
                     yield from self._data.get(word) or self._data.get(beside, ())
 
 
-def _digest(entries: Iterable[bytes]) -> str:
-    return hashlib.sha256(b"\0".join(sorted({*entries}))).hexdigest()[:12]
-
-
 @lru_cache(maxsize=1024)
 def _definitions(source: bytes) -> dict[str, list[ast.stmt]]:
     """Return a module's statements by the names that they define. Test methods are `CLASS.METHOD`."""
-    module = ast.parse(source)
-    for node in ast.walk(module):
-        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):
-            node.value.value = ""  # a docstring
+    module = without_docstrings(source)
     definitions = defaultdict(list)
     for statement in module.body:
         if isinstance(statement, ast.ClassDef):
             for test in [s for s in statement.body if getattr(s, "name", "").startswith("test_")]:
                 statement.body.remove(test)
                 definitions[f"{statement.name}.{test.name}"].append(test)
-        for name in _defined_names(statement):
-            definitions[name].append(statement)
+        is_autouse = any("autouse" in ast.dump(d) for d in getattr(statement, "decorator_list", ()))
+        for name in defined_names(statement):
+            definitions[name if name and not is_autouse else _ALWAYS].append(statement)
     return dict(definitions)
-
-
-def _defined_names(statement: ast.stmt) -> list[str]:
-    match statement:
-        case ast.Import(aliases) | ast.ImportFrom(names=aliases):
-            return [alias.asname or alias.name for alias in aliases]
-        case ast.FunctionDef(name) | ast.ClassDef(name):
-            is_autouse = any("autouse" in ast.dump(d) for d in statement.decorator_list)
-            return [_ALWAYS if is_autouse else name]
-        case ast.Assign([target]) | ast.AnnAssign(target):
-            return [node.id for node in ast.walk(target) if isinstance(node, ast.Name)]
-        case ast.If(ast.Name("TYPE_CHECKING")) | ast.Expr(ast.Constant()):
-            return []
-    return [_ALWAYS]
 
 
 def _imported(statement: ast.ImportFrom, name: str, file: str) -> list[tuple[str, str]]:

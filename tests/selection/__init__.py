@@ -1,0 +1,1 @@
+"""Decides which results of live tests are still valid after a change. See docs/contributing.md."""
