@@ -1,0 +1,67 @@
+"""Together, the committed journals have each event type that a check reads, with known gaps."""
+
+from __future__ import annotations
+
+import re
+
+from raftfleet.features import provided_classes
+from raftfleet.journal.events.base import Event
+from tests.selection.parts import is_judging
+from tests.stored_runs.comparison import REPOSITORY, journals_in
+from tests.stored_runs.results import load
+
+NO_LONGER_RECORDED = {"RolesAudited"}
+"""Only earlier releases write these types, so no sandbox can produce them."""
+NOT_STORED_YET = {
+    "ApiClientsStarted ChangeApplied NodeSupervised": "a drill on Kubernetes' etcd",
+    "Assisted": "a node that returns only with raftfleet's help",
+    "DeliverySampled": "the task raft_deliver",
+    "DisagreementRemained": "nodes that do not converge after a drill",
+    "EndpointClientFailed MessagingClientFailed": "a client class with a bug",
+    "EvictionsRead": "a Redis that is allowed to evict any key",
+    "FaultFailed": "a fault that does not take effect",
+    "FaultInterfered": "a firewall reload during a partition",
+    "GapWritesStarted GapWritesStopped": "test clients that send extra writes during an outage",
+    "HistoryUnavailable": "a history that cannot be written",
+    "HostRebooted": "a reboot under `observe`",
+    "OperationSkipped": "maintenance with a skipped command",
+    "RegressionOpen": "a series of drills that becomes slower",
+    "ReplicasAwaited": "a messaging drill that waits for in-sync replicas",
+    "RestoreAwaited RestoreRead": "a restore under `observe`",
+    "RetentionLimited": "a RabbitMQ policy that limits the test queues",
+    "RunError": "an error outside any task",
+    "SetupReplaced": "a test stream whose replicas differ",
+    "StopDelayed": "a graceful stop that is blocked",
+    "SupervisorKilled": "a node that systemd kills",
+    "UnexpectedMessage": "a corrupt or foreign message",
+}
+"""The missing types, with a run that would record them. Remove a type when you commit such a run."""
+
+
+def subclasses(base: type) -> set[type]:
+    return {kind for child in base.__subclasses__() for kind in (child, *subclasses(child))}
+
+
+def types_that_checks_read() -> set[str]:
+    files = (path.relative_to(REPOSITORY) for path in REPOSITORY.glob("raftfleet/**/*.py"))
+    sources = (
+        (REPOSITORY / file).read_text()
+        for file in files
+        if is_judging(str(file))
+        and {*file.with_suffix("").parts} & {"analysis", "checks", "result"}
+    )
+    provided_classes("events", Event)
+    names = {
+        kind.__name__ for kind in subclasses(Event) if kind.__module__.startswith("raftfleet.")
+    }
+    return names & {word for source in sources for word in re.findall(r"\w+", source)}
+
+
+def test_every_event_type_that_a_check_reads_is_in_a_journal() -> None:
+    kinds = {
+        type(event) for file in journals_in(REPOSITORY / "tests") for event in load(file).events
+    }
+    stored = {base.__name__ for kind in kinds for base in kind.__mro__}
+    assert types_that_checks_read() - stored - NO_LONGER_RECORDED == {
+        *" ".join(NOT_STORED_YET).split()
+    }
