@@ -117,7 +117,7 @@ def _import_module(name, package=None, original=importlib.import_module):
 # A venv processes its .pth files twice.
 if __name__ == "__main__" and not hasattr(builtins, "__note__"):
     _root, _log, _logged = f"{os.environ[ROOT]}/", os.environ[LOG], set()
-    _suffix = f".use{zlib.crc32(Path(__file__).read_bytes())}"
+    _suffix = f".use{zlib.crc32(Path(__file__).read_bytes())}.pyc"
     builtins.__logged__, builtins.__note__ = _logged, _note
     importlib.import_module = _import_module
     sys.meta_path.insert(0, _Loader)
