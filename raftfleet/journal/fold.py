@@ -350,6 +350,8 @@ def _seen(cluster_state: ClusterState, event: ev.StatusSeen) -> ClusterState:
     after = replace(cluster_state, nodes=nodes, claims=claims, terms=terms, marks=marks, t=now)
     if not after.run_kind.records_changes:
         after = _after_rebuild(after, event)
+    if after.cluster and after.cluster.discards:
+        after = _without_discarded_marks(after, event)
     return with_dynamic_groups(after, before, event) if dynamic else after
 
 
@@ -380,6 +382,31 @@ def _after_rebuild(cluster_state: ClusterState, event: ev.StatusSeen) -> Cluster
                 claims={**cluster_state.claims, group: {status.term: (event.node,)}},
                 terms={**cluster_state.terms, group: status.term},
             )
+    return cluster_state
+
+
+def _without_discarded_marks(cluster_state: ClusterState, event: ev.StatusSeen) -> ClusterState:
+    """Lower the marks above a leader's log to the highest index in its term and history.
+
+    Such a mark comes from a log tail that a former leader has discarded or will discard. Until the
+    cluster passes it, no further progress would be marked, and every new entry would seem overdue.
+    """
+    for group, led in event.groups.items():
+        marks = cluster_state.marks.get(group)
+        if led.role is not Role.LEADER or led.last_applied is None or not marks:
+            continue
+        if led.last_applied >= marks[-1].index:
+            continue
+        nodes = cluster_state.nodes.values()
+        reached = max(
+            status.last_applied or 0
+            for status in (node.groups[group].status for node in nodes if group in node.groups)
+            if (status.term or 0) >= (led.term or 0) and status.history == led.history
+        )
+        if reached < marks[-1].index:
+            since = next(mark.t for mark in marks if mark.index >= reached)
+            kept = (*(mark for mark in marks if mark.index < reached), Mark(reached, since))
+            cluster_state = replace(cluster_state, marks={**cluster_state.marks, group: kept})
     return cluster_state
 
 

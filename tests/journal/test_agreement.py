@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import re
 
+import pytest
+from msgspec.structs import replace
+
 from raftfleet.journal import ClusterState, disagreement
 from raftfleet.journal.agreement import (
     behind,
@@ -82,6 +85,51 @@ def test_a_former_leaders_index_is_not_a_target_for_other_nodes() -> None:
     for node in ("n1", "n2"):
         cluster.say(node, last_log=30, last_applied=30, history="new")
     assert problems(cluster) == ""
+
+
+def with_discarded_tail(seen: str) -> Story:
+    """n2 is the new leader at index 10. n1 has discarded its entries up to 900, and follows n2."""
+    cluster = Story().running()
+    cluster.record(replace(cluster_state(cluster).cluster, discards=True))
+    if seen != "after the restart":
+        cluster.say("n1", last_log=900, last_applied=900)
+    cluster.stop("n1").elect("n2", term=2)
+    # PostgreSQL's crash recovery moves on to the next WAL segment, before `pg_rewind` runs.
+    cluster.start("n1", role=Role.FOLLOWER, leader="n2", last_log=900, last_applied=900)
+    cluster.say("n1", term=2, last_log=10, last_applied=10).say("n2")
+    if seen == "in another history":
+        for node in cluster.nodes:
+            cluster.say(node, history="new")
+    return cluster
+
+
+TAILS = ("before the crash", "after the restart", "in another history")
+
+
+@pytest.mark.parametrize("seen", TAILS)
+def test_a_discarded_log_tail_does_not_make_new_entries_overdue(seen: str) -> None:
+    cluster = with_discarded_tail(seen)
+    for index in range(11, 31):
+        cluster.say("n2", last_log=index, last_applied=index)
+        assert problems(cluster) == ""
+        for node in ("n1", "n3"):
+            cluster.say(node, last_log=index, last_applied=index)
+        cluster.let(1)
+
+
+@pytest.mark.parametrize("seen", TAILS)
+def test_a_replica_that_stalls_below_a_discarded_log_tail_is_named(seen: str) -> None:
+    cluster = with_discarded_tail(seen)
+    for index in range(11, 21):
+        for node in ("n2", "n3"):
+            cluster.say(node, last_log=index, last_applied=index)
+        cluster.let(1)
+    assert re.fullmatch(r"[^;]*n1 has applied 10 of 1[45] [^;]* [56] s ago\)", problems(cluster))
+
+
+def test_a_follower_that_is_ahead_of_its_leader_in_the_same_term_is_a_disagreement() -> None:
+    cluster = with_discarded_tail("before the crash").say("n3", last_log=50, last_applied=50)
+    assert "n2 has applied 10 of 50" in problems(cluster.say("n2").let(SETTLES + 1).say("n2"))
 
 
 def test_lag_in_the_first_observation_has_no_grace_period() -> None:
