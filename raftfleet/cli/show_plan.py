@@ -54,7 +54,6 @@ def show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) -> 
 
 
 def _show_notes(notes: Sequence[str], *, wrap: bool) -> None:
-
     for note in notes:
         click.echo("\n".join(note_lines(note)) if wrap else note)
 

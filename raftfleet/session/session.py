@@ -78,12 +78,10 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import Control, TaskControl
     from raftfleet.cluster.inspection.watchdogs import Watchdog
-    from raftfleet.domain.violations import Violation
     from raftfleet.drills.misspelt_variables import MisnamedLimits
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Host
     from raftfleet.journal import Journal
-    from raftfleet.journal.events import LogTally
     from raftfleet.judge.checks import Judgement
     from raftfleet.playbook import Playbook, PlayExtension
     from raftfleet.playbook.module import Module
@@ -101,12 +99,6 @@ def _library_versions() -> dict[str, str]:
     from importlib.metadata import version  # noqa: PLC0415 - slow to import
 
     return {name: version(name) for name in ("fabric", "paramiko", "jinja2", "msgspec", "pyyaml")}
-
-
-def _find_violations(journal: Journal, uncollected: Sequence[LogTally]) -> Sequence[Violation]:
-    from raftfleet.judge.checks.certain import certain_violations  # noqa: PLC0415 - slow to import
-
-    return certain_violations(journal, uncollected)
 
 
 class Session:
@@ -514,7 +506,9 @@ class Session:
     @cached_property
     def features(self) -> FeatureRuns:
         """The optional features of drills, such as client endpoints and messaging."""
-        from .feature_run import FeatureRuns, RunContext  # noqa: PLC0415 - only for a cluster
+        from raftfleet.judge.checks.certain import certain_violations  # noqa: PLC0415 - only for a cluster
+
+        from .feature_run import FeatureRuns, RunContext  # noqa: PLC0415
         from .history_marker import HistoryRun  # noqa: PLC0415
 
         context = RunContext(
@@ -525,7 +519,7 @@ class Session:
             self.signals,
             self.recorder,
             self.clock,
-            _find_violations,
+            certain_violations,
             self.limits,
         )
         features = FeatureRuns(context)
