@@ -205,6 +205,11 @@ facts:
   retains_wal:
     about: Whether a replica that was down can get the WAL that it missed, from a replication slot or from the archive.
     value: postgresql.use_slots | default(true) | bool or restores_wal
+  timeouts: {once: true, value: "[patroni_ttl, patroni_loop_wait, patroni_retry_timeout] | map('int') | list"}
+  has_tight_ttl:
+    about: Whether `ttl` has room for two `retry_timeout`s but not for three. It is false for Patroni's defaults, which were not measured.
+    once: true
+    value: timeouts != [30, 10, 10] and 2 * timeouts[2] <= timeouts[0] - timeouts[1] < 3 * timeouts[2]
   watchdog_mode: local.watchdog.mode | default('automatic') | string | lower
   watchdog_device:
     about: The watchdog device, or none if `watchdog.mode` is off.
@@ -530,9 +535,20 @@ rules:
     consequence: >-
       the leader lock can expire before a partitioned primary demotes itself, so two nodes accept writes. Recent versions of Patroni
       lower the other two values instead
-    fix: >-
-      run `patronictl edit-config -s ttl={{ patroni_loop_wait | int + 2 * patroni_retry_timeout | int }}`. No restart is needed. A
+    fix: &longer_ttl >-
+      run `patronictl edit-config -s ttl={{ patroni_loop_wait | int + 3 * patroni_retry_timeout | int }}`. No restart is needed. A
       failover then takes about that many seconds
+
+  late-demotion:
+    about: Patroni 4 or later uses etcd without a watchdog, and `loop_wait` + 3 * `retry_timeout` is more than `ttl`. Patroni's defaults are exempt.
+    kind: setting
+    applies: running and version is not match('[1-3][.]') and cluster_size > 1 and dcs_kind in ['etcd', 'etcd3']
+    when: has_tight_ttl and not (watchdog_device and watchdog_device.writable)
+    evidence: ttl is {{ patroni_ttl }}, loop_wait is {{ patroni_loop_wait }} and retry_timeout is {{ patroni_retry_timeout }}
+    consequence: >-
+      a partitioned primary can wait for two failed requests to etcd before it demotes itself. A replica can be promoted first, and
+      the writes that the former primary still acknowledges are lost
+    fix: *longer_ttl
 
   single-dcs-endpoint:
     about: Patroni's configuration names only one member of etcd or ZooKeeper, on another host.

@@ -177,6 +177,51 @@ def test_a_weakness_is_reported_until_it_is_fixed(
     assert finding.nodes == ("n2",)
 
 
+def timeout_findings(
+    ttl: int, loop_wait: int, retry_timeout: int, **changes: Any
+) -> dict[str, str]:
+    """Return the fixes of the rules on timeouts, for two nodes of Patroni 4.1 without a watchdog."""
+    values = {"patroni_ttl": ttl, "patroni_loop_wait": loop_wait}
+    values["patroni_retry_timeout"] = retry_timeout
+    facts = {"running": True, "version": "4.1.6 with PostgreSQL 18.1", "dcs_kind": "etcd3"}
+    facts |= {"watchdog_device": None} | values | changes
+    shared = {"has_tight_ttl": node(**values)["has_tight_ttl"]}
+    rules = ("ttl-too-short", "late-demotion")
+    findings = (check_rule("patroni", rule, facts, facts, **shared) for rule in rules)
+    return {finding.rule: finding.fix for finding in findings if finding}
+
+
+@pytest.mark.covers("late-demotion")
+@pytest.mark.parametrize(
+    ("timeouts", "rule", "safe_ttl"),
+    [
+        ((20, 2, 8), "late-demotion", 26),
+        ((20, 4, 8), "late-demotion", 28),
+        ((25, 2, 8), "late-demotion", 26),
+        ((20, 5, 8), "ttl-too-short", 29),
+        ((29, 10, 10), "ttl-too-short", 40),
+    ],
+)
+def test_the_fix_for_a_short_ttl_leaves_time_for_a_demotion(
+    timeouts: tuple[int, int, int], rule: str, safe_ttl: int
+) -> None:
+    fixes = timeout_findings(*timeouts)
+    assert [*fixes] == [rule]
+    assert f"-s ttl={safe_ttl}`" in fixes[rule]
+    assert timeout_findings(safe_ttl, *timeouts[1:]) == {}
+
+
+def test_a_late_demotion_is_reported_only_for_measured_set_ups_without_a_watchdog() -> None:
+    assert timeout_findings(20, 4, 5) == timeout_findings(30, 10, 10) == {}
+    assert timeout_findings(20, 2, 8, watchdog_device=WATCHDOG)
+    for changes in (
+        {"watchdog_device": WATCHDOG | {"writable": True}},
+        {"version": "3.0.2 with PostgreSQL 15.18"},
+        {"dcs_kind": "consul"},
+    ):
+        assert timeout_findings(20, 2, 8, **changes) == {}
+
+
 @pytest.mark.parametrize(
     ("command", "programs", "directories"),
     [

@@ -24,6 +24,7 @@ patroni:
     evidence:
     - watchdog.mode is off
     fix_restarts: true
+  late-demotion: unchecked
   single-dcs-endpoint:
     warning: 10.77.243.13
     evidence:

@@ -42,6 +42,7 @@ patroni:
   no-spare-synchronous-standby: unchecked
   replica-not-streaming: unchecked
   ttl-too-short: unchecked
+  late-demotion: unchecked
   archive-command-unusable: unchecked
   archiving-fails: unchecked
   primary-does-not-archive: unchecked

@@ -35,6 +35,7 @@ patroni:
   replica-not-streaming: unchecked
   no-watchdog: unchecked
   ttl-too-short: unchecked
+  late-demotion: unchecked
   single-dcs-endpoint: unchecked
   dcs-not-audited: unchecked
   archive-command-unusable: unchecked

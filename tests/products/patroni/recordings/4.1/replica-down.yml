@@ -33,6 +33,10 @@ patroni:
   no-spare-synchronous-standby: unchecked
   replica-not-streaming: unchecked
   ttl-too-short: unchecked
+  late-demotion:
+    warning: 10.77.58.12, 10.77.58.13
+    evidence:
+    - ttl is 20, loop_wait is 1 and retry_timeout is 8
   archive-command-unusable: unchecked
   archiving-fails: unchecked
   primary-does-not-archive: unchecked
