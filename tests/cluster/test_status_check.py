@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, cast
 
@@ -83,3 +84,14 @@ def test_an_explained_or_brief_silence_is_not_reported(
     monkeypatch: pytest.MonkeyPatch, host: dict[str, Any]
 ) -> None:
     assert check(monkeypatch, LATE, LATE, **host) is None
+
+
+@pytest.mark.parametrize(("seconds", "responded"), [(0.1, True), (2.5, False)])
+def test_an_immediate_error_is_distinguished_from_a_timeout(
+    monkeypatch: pytest.MonkeyPatch, seconds: float, *, responded: bool
+) -> None:
+    times = itertools.count(step=seconds)
+    monkeypatch.setattr(status_check, "time", SimpleNamespace(monotonic=lambda: next(times)))
+    silent = check(monkeypatch, REFUSED)
+    assert silent
+    assert silent.responded is responded

@@ -9,7 +9,8 @@ import pytest
 from raftfleet.features.audit.events import DefectSuspected
 from raftfleet.features.state.events import RolesAudited
 from raftfleet.journal.audit import AuditFinding, Evidence
-from raftfleet.judge.checks import Finding, Severity, judge
+from raftfleet.journal.values import Role
+from raftfleet.judge.checks import CHECKS, Finding, Severity, judge
 from raftfleet.testing.journal import Story
 
 if TYPE_CHECKING:
@@ -103,3 +104,14 @@ def test_a_defect_is_named_only_if_the_drill_met_its_conditions(
     (drill,) = judge(story.let(30).stop("n3", took=3).end().journal()).drills
     (slow,) = (finding for finding in drill.findings if finding.check == "exits-graceful")
     assert ("db#1" in slow.hint) is is_named
+
+
+def test_a_known_defect_replaces_the_advice_to_report_a_violation() -> None:
+    story = Story().running().drill("one-leader-per-term")
+    texts = dict.fromkeys(("reference", "symptom", "version", "remedy"), "db#1")
+    story.record(DefectSuspected(checks=("one-leader-per-term",), **texts))
+    story.say("n2", role=Role.LEADER, leader=2).let(1)
+    (drill,) = judge(story.end().journal()).drills
+    hints = {f.hint for f in drill.findings if f.check == "one-leader-per-term"}
+    assert "maintainers" in CHECKS["one-leader-per-term"].hint
+    assert hints == {"this is probably the known defect db#1 (db#1): db#1"}

@@ -159,6 +159,12 @@ def test_inline_arguments_override_args(stage: Stage) -> None:
     assert (got["count"], got["dest"]) == (1, "/x")
 
 
+def test_a_static_import_rejects_templated_args_at_load_time(stage: Stage) -> None:
+    stage.write("more.yml", "- say: 1")
+    with pytest.raises(SourceError, match=r"args.*mapping"):
+        stage.load("- {hosts: e1, tasks: [{import_tasks: more.yml, args: '{{ more }}'}]}")
+
+
 def test_names_of_facts_may_be_templates(stage: Stage) -> None:
     ran = stage.tasks("""
         - {set_fact: {"{{ inventory_hostname }}_fact": 1}}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import runpy
 import socket
 import struct
@@ -50,3 +51,18 @@ def test_the_identities_of_acls_are_accounts_without_their_digests() -> None:
     ]
     acls.append(("/private", -102, b""))
     assert client["acls"](session) == "rc = -102 for /private"
+
+
+def test_many_small_subtrees_are_listed_completely() -> None:
+    client = runpy.run_path(str(product_file("zookeeper", "scripts/client.py")))
+    children = {"/": [f"app{n}" for n in range(20)]} | {f"/app{n}": ["data"] for n in range(20)}
+
+    def respond(operation: int, path: str) -> bytes:
+        names = children.get(path, [])
+        if operation == client["EXISTS"]:
+            return struct.pack(">32xii4xqii", 0, 0, 0, 0, len(names))
+        return client["encoded"](len(names), *names)
+
+    session = SimpleNamespace(read_each=lambda op, paths: [(p, 0, respond(op, p)) for p in paths])
+    tree = json.loads(client["tree"](session))
+    assert (len(tree["stats"]), tree["truncated"]) == (41, [])
