@@ -23,8 +23,9 @@ JOURNALS = {
 @pytest.mark.parametrize("name", JOURNALS)
 def test_a_run_is_judged_as_when_it_was_recorded(name: str) -> None:
     journal = load(JOURNALS[name])
-    (drill,) = judge(journal).drills
-    assert drill.verdict == name.rpartition("-")[2]
+    judgement = judge(journal)
+    (drill,) = judgement.drills
+    assert judgement.verdict == name.rpartition("-")[2]
     recorded = {f.check for f in journal.of(ev.FindingMade) if f.severity == Severity.VIOLATION}
     assert {finding.check for finding in drill.of(Severity.VIOLATION)} == recorded
 
