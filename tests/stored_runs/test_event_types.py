@@ -13,24 +13,11 @@ from tests.stored_runs.results import load
 NO_LONGER_RECORDED = {"RolesAudited"}
 """Only earlier releases write these types, so no sandbox can produce them."""
 NOT_STORED_YET = {
-    "ApiClientsStarted ChangeApplied NodeSupervised": "a drill on Kubernetes' etcd",
-    "Assisted": "a node that returns only with raftfleet's help",
-    "DeliverySampled": "the task raft_deliver",
+    "ApiClientsStarted ChangeApplied": "a drill on Kubernetes' etcd",
     "DisagreementRemained": "nodes that do not converge after a drill",
-    "EndpointClientFailed MessagingClientFailed": "a client class with a bug",
-    "FaultFailed": "a fault that does not take effect",
-    "GapWritesStarted GapWritesStopped": "test clients that send extra writes during an outage",
-    "HistoryUnavailable": "a history that cannot be written",
-    "HostRebooted": "a reboot under `observe`",
-    "OperationSkipped": "maintenance with a skipped command",
-    "RegressionOpen": "a series of drills that becomes slower",
     "ReplicasAwaited": "a messaging drill that waits for in-sync replicas",
-    "RestoreAwaited RestoreRead": "a restore under `observe`",
     "RetentionLimited": "a RabbitMQ policy that limits the test queues",
     "SetupReplaced": "a test stream whose replicas differ",
-    "StopDelayed": "a graceful stop that is blocked",
-    "SupervisorKilled": "a node that systemd kills",
-    "UnexpectedMessage": "a corrupt or foreign message",
 }
 """The missing types, with a run that would record them. Remove a type when you commit such a run."""
 
