@@ -1,6 +1,7 @@
 """Real runs of every product keep their verdicts and violations. RobustMQ's runs are of its simulator.
 
-A file is named PRODUCT-DRILL-VERDICT. Only the path of the checkout was replaced in the journals.
+A file is named PRODUCT-DRILL-VERDICT, where DRILL can also describe the circumstances. Only the path
+of the checkout was replaced in the journals, with /src/raftfleet.
 """
 
 from __future__ import annotations
