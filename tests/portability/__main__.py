@@ -24,6 +24,7 @@ TESTS = (
     "tests/portability",
     "tests/commands/serve",
     "tests/modules/test_fabric_task.py",
+    "tests/simulator/test_bundle.py",
     "tests/e2e/test_first_drill.py",
 )
 
@@ -54,7 +55,8 @@ CHECKS = {
     "lower-bounds": lambda: passes_in_new_venv(
         "lower-bounds", sys.executable, [line.replace(">=", "==") for line in DEPENDENCIES]
     ),
-    "python-3.13": lambda: passes_in_new_venv("newest", conda_python("3.13") / "bin/python", []),
+    "python-3.13": lambda: passes_in_new_venv("3.13", conda_python("3.13") / "bin/python", []),
+    "python-3.14": lambda: passes_in_new_venv("3.14", conda_python("3.14") / "bin/python", []),
     "hosts-3.6": lambda: passes(
         sys.executable,
         "tests/e2e/test_old_host_python.py",
