@@ -452,7 +452,7 @@ def _marked(
         index = status.last_applied
         if index is None or (before and index <= before[-1].index):
             continue
-        if status.history is not None and status.role is not Role.LEADER:
+        if status.history is not None and status.role not in {Role.LEADER, Role.PEER}:
             continue  # A follower's index may belong to an earlier leader's history, where it can be higher.
         if group not in known:
             marks = {**marks, group: (Mark(index, -math.inf),)}

@@ -169,7 +169,7 @@ def _opened(
     earlier = (steps[at] for at in range(index - 1, -1, -1))
     asked = next((step.after for step in earlier if step.event.t <= begun), cluster_state)
     marks = watermarks(asked)
-    if not (asked.cluster and asked.cluster.discards):
+    if not (asked.leaderless or (asked.cluster and asked.cluster.discards)):
         # The leader's last status may be older than a follower's.
         applied = {group: seen[-1].index for group, seen in asked.marks.items() if seen}
         marks = {group: max(mark, applied.get(group, mark)) for group, mark in marks.items()}

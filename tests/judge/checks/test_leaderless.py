@@ -66,6 +66,22 @@ def test_nodes_that_take_writes_converge(ask: Ask) -> None:
     assert "not all nodes accept writes: n2 takes no writes" in found.message
 
 
+@pytest.mark.parametrize(
+    ("history", "applied", "lagging"),
+    [("a", (200, 200, 200), []), ("a", (200, 100, 200), ["n2"]), ("recreated", (5, 4, 5), [])],
+)
+def test_a_node_with_a_history_id_has_to_apply_old_entries(
+    ask: Ask, history: str, applied: tuple[int, ...], lagging: list[str]
+) -> None:
+    told = Peers().drill("converges")
+    for name in told.nodes:
+        told.say(name, history="a", last_applied=100, last_log=None)
+    for name, index in zip(told.nodes, applied, strict=True):
+        told.let(1).say(name, history=history, last_applied=index)
+    findings = ask("converges", told.let(7).end().journal())
+    assert [f.node for f in findings if f.severity is Severity.VIOLATION] == lagging
+
+
 @pytest.mark.parametrize(("signal", "wrong"), [("TERM", 0), ("KILL", 1)])
 def test_the_last_node_may_accept_writes_after_the_others_left_gracefully(
     ask: Ask, signal: str, wrong: int
