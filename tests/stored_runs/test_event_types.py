@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 from raftfleet.features import provided_classes
+from raftfleet.journal.events import UnknownEvent
 from raftfleet.journal.events.base import Event
 from tests.selection.parts import is_judging
 from tests.stored_runs.comparison import REPOSITORY, journals_in
@@ -12,8 +13,6 @@ from tests.stored_runs.results import load
 
 NO_LONGER_RECORDED = {"RolesAudited"}
 """Only earlier releases write these types, so no sandbox can produce them."""
-NOT_DECODED = {"DisagreementRemained", "SetupReplaced"}
-"""A committed journal has these types, but `codec._kinds` omits their module, so they are read as unknown."""
 
 
 def subclasses(base: type) -> set[type]:
@@ -32,7 +31,13 @@ def types_that_checks_read() -> set[str]:
     names = {
         kind.__name__ for kind in subclasses(Event) if kind.__module__.startswith("raftfleet.")
     }
-    return names & {word for source in sources for word in re.findall(r"\w+", source)}
+    words = {word for source in sources for word in re.findall(r"\w+", source)}
+    return names & words - {UnknownEvent.__name__}
+
+
+def test_no_stored_run_has_an_event_that_cannot_be_decoded() -> None:
+    files = journals_in(REPOSITORY / "tests/stored_runs")
+    assert [file.name for file in files if load(file).of(UnknownEvent)] == []
 
 
 def test_every_event_type_that_a_check_reads_is_in_a_journal() -> None:
@@ -40,4 +45,4 @@ def test_every_event_type_that_a_check_reads_is_in_a_journal() -> None:
         type(event) for file in journals_in(REPOSITORY / "tests") for event in load(file).events
     }
     stored = {base.__name__ for kind in kinds for base in kind.__mro__}
-    assert types_that_checks_read() - stored - NO_LONGER_RECORDED == NOT_DECODED
+    assert types_that_checks_read() - stored == NO_LONGER_RECORDED

@@ -9,9 +9,16 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
+from raftfleet.journal import Journal
 from raftfleet.journal import events as ev
+from raftfleet.journal.claims import Violated
+from raftfleet.journal.cleanup_events import SetupReplaced
+from raftfleet.judge.analysis.final_state import final_state
 from raftfleet.judge.checks import Severity, judge
+from raftfleet.judge.report.verdict_lines import result_rows
+from raftfleet.judge.report.verdict_summary import summarize_verdict
 from tests.products import GENERAL, PRODUCTS
 from tests.stored_runs.results import load
 
@@ -36,3 +43,22 @@ def test_every_product_has_five_runs_with_a_pass_and_a_failure(product: str) -> 
     verdicts = [name.rpartition("-")[2] for name in JOURNALS if name.startswith(f"{product}-")]
     assert len(verdicts) >= 5
     assert {"pass", "fail"} <= {*verdicts}
+
+
+def test_a_disagreement_after_the_clean_up_is_reported_until_the_stream_is_recreated() -> None:
+    journal = load(JOURNALS["nats-purged-diverged-stream-fail"])
+    (drill,) = judge(journal).drills
+    assert "converges" in {finding.check for finding in drill.of(Severity.WARNING)}
+    assert not isinstance(final_state(journal).health, Violated)
+    events = (
+        replace(event, t=0.0) if isinstance(event, SetupReplaced) else event
+        for event in journal.events
+    )
+    assert isinstance(final_state(Journal(tuple(events))).health, Violated)
+
+
+def test_the_bug_of_a_client_is_not_reported_as_missing_acknowledgements() -> None:
+    journal = load(JOURNALS["nats-messaging-client-bug-inconclusive"])
+    text = " ".join(row.text for row in result_rows(summarize_verdict(judge(journal), journal)))
+    assert "not evaluated" in text
+    assert "no message was acknowledged" not in text

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import disagreement
 from raftfleet.journal.claims import Evidence, decide
-from raftfleet.journal.cleanup_events import DisagreementRemained
+from raftfleet.journal.cleanup_events import DisagreementRemained, SetupReplaced
 from raftfleet.journal.cluster_state import ClusterState, ProcessState
 from raftfleet.journal.fold import fold
 from raftfleet.util.reasons import Cause
@@ -71,8 +71,11 @@ def final_state(journal: Journal) -> FinalState:
     drills, ends = journal.of(ev.DrillStarted)[-1:], journal.of(ev.DrillEnded)[-1:]
     if not (problem or missing) and (lag := disagreement(state, now=now)):
         missing = f"a replica was still catching up ({lag})"
+    # Recreating the test object removes the replicas that disagreed.
+    since = max((event.t for event in (*drills, *journal.of(SetupReplaced))), default=math.inf)
     for remained in journal.of(DisagreementRemained)[-1:]:
-        if drills and remained.t > drills[0].t and len(state.live(now)) == len(state.nodes):
+        is_observed = not any(map(state.unlisted_leader, state.fixed_groups))
+        if remained.t > since and is_observed and len(state.live(now)) == len(state.nodes):
             problem = problem or remained.text
     names = [state.cluster.cluster] if state.cluster else []
     names += [request.cluster for request in journal.of(ev.DrillsRequested)]

@@ -128,6 +128,8 @@ def _losses(results: Sequence[MessagingResult]) -> str:
         count = max(len(result.described.subscriptions) for result in results)
         what = "were not delivered" if count == 1 else f"did not reach all {count} subscriptions"
         return f"{undelivered} of {acknowledged} acknowledged messages {what}"
+    if not acknowledged and any(result.bug for result in results):
+        return "the messages were not evaluated"
     return f"lost {_count_lost(results)}" if acknowledged else "no message was acknowledged"
 
 
