@@ -138,7 +138,7 @@ def _with_listed_leader(
 
     def checked(state: ClusterState) -> str | None:
         reason = unmet(state)
-        if reason and state.unlisted and any(map(state.unlisted_leader, state.fixed_groups)):
+        if reason and state.unlisted and state.has_unlisted_leader:
             raise _HopelessError(f"the leader is not in the inventory: {reason}")
         return reason
 

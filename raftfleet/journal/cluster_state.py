@@ -409,6 +409,11 @@ class ClusterState(Record, frozen=True):
         leader, *others = {status.leader for status in self.views(group, now).values()} or {None}
         return leader if leader and not others and leader not in self.nodes else ""
 
+    @property
+    def has_unlisted_leader(self) -> bool:
+        """Whether a member that is not in the inventory leads one of the fixed Raft groups."""
+        return any(map(self.unlisted_leader, self.fixed_groups))
+
     def can_have_unlisted_leader(self, group: str) -> bool:
         """Return whether a member that is missing from the inventory can be a Raft group's leader."""
         if not self.unlisted or self.leaderless or self.claimant(group):

@@ -64,7 +64,7 @@ class PlaybookSteps(LiveSteps):
         view = control.look()
         unlisted = compare_membership(control.cluster, self._session.fleet.command_to_add_hosts)
         state = control.recorder.cluster_state
-        if unlisted and any(map(state.unlisted_leader, state.fixed_groups)):
+        if unlisted and state.has_unlisted_leader:
             return Reason(
                 f"the leader cannot be observed, because {unlisted}", Cause.UNLISTED_MEMBERS
             )

@@ -74,8 +74,8 @@ def final_state(journal: Journal) -> FinalState:
     # Recreating the test object removes the replicas that disagreed.
     since = max((event.t for event in (*drills, *journal.of(SetupReplaced))), default=math.inf)
     for remained in journal.of(DisagreementRemained)[-1:]:
-        is_observed = not any(map(state.unlisted_leader, state.fixed_groups))
-        if remained.t > since and is_observed and len(state.live(now)) == len(state.nodes):
+        is_observed = not state.has_unlisted_leader and len(state.live(now)) == len(state.nodes)
+        if remained.t > since and is_observed:
             problem = problem or remained.text
     names = [state.cluster.cluster] if state.cluster else []
     names += [request.cluster for request in journal.of(ev.DrillsRequested)]

@@ -79,7 +79,7 @@ def _stalled_without_fault(
 
 
 def _after_clean_up(window: DrillFacts) -> Iterator[Finding]:
-    if any(map(window.after.unlisted_leader, window.after.fixed_groups)):
+    if window.after.has_unlisted_leader:
         return  # the nodes cannot be compared with a leader that was not observed
     replaced = [event.name for event in window.afterwards if isinstance(event, SetupReplaced)]
     hint = (

@@ -64,7 +64,7 @@ def unlisted_member_findings(window: DrillFacts) -> Iterator[Finding]:
     if unlisted := window.after.unlisted:
         text = f"{unlisted.problem}. The drill covered only the listed nodes"
         yield Finding("evidence", Severity.WARNING, text, hint=unlisted.advice)
-        if any(map(window.after.unlisted_leader, window.after.fixed_groups)):
+        if window.after.has_unlisted_leader:
             text = "the new leader is not in the inventory, so the recovery was not observed"
             yield Finding("evidence", Severity.GAP, text, hint=unlisted.advice)
 

@@ -9,6 +9,7 @@ import pytest
 
 from raftfleet.cluster.membership.quorum_guard import check_fault_allowed, is_too_soon
 from raftfleet.errors import TaskError
+from raftfleet.journal.cleanup_events import DisagreementRemained
 from raftfleet.journal.events import MembershipCompared
 from raftfleet.journal.reader import parse_journal
 from raftfleet.journal.unlisted_members import UnlistedMembers
@@ -46,6 +47,14 @@ def test_a_configured_loss_at_an_unobserved_failover_is_no_failure():
     path = Path(__file__).with_name("journals") / "redis-unlisted-leader.jsonl.gz"
     journal = parse_journal(gzip.decompress(path.read_bytes()), path)
     assert judge(journal).verdict is Verdict.INCONCLUSIVE
+
+
+def test_nodes_that_follow_an_unobserved_leader_are_not_reported_as_disagreeing():
+    path = Path(__file__).with_name("journals") / "redis-unlisted-leader.jsonl.gz"
+    journal = parse_journal(gzip.decompress(path.read_bytes()), path)
+    assert journal.of(DisagreementRemained)
+    (drill,) = judge(journal).drills
+    assert "converges" not in {finding.check for finding in drill.of(Severity.WARNING)}
 
 
 def test_the_quorum_guard_advises_updating_the_inventory():
