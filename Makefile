@@ -5,7 +5,7 @@ VENV    := .venv
 BIN     := $(VENV)/bin
 # pyenv builds Python without optimisations, so the system's is preferred to it if that can create a venv.
 SYSTEM_PYTHON := $(shell command -v python3 | grep -q /shims/ && /usr/bin/python3 -c 'import ensurepip' 2>/dev/null && echo /usr/bin/python3)
-PYTHON  ?= $(shell for p in $(SYSTEM_PYTHON) python3 python3.11 python3.12 python3.13; do \
+PYTHON  ?= $(shell for p in $(SYSTEM_PYTHON) python3 python3.11 python3.12 python3.13 python3.14; do \
 	$$p -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && echo $$p && break; done)
 PANELS  := tests/grafana/js
 INSTALL := sh tests/install_packages.sh
