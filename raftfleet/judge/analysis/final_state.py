@@ -113,4 +113,6 @@ def _health(state: ClusterState, now: float) -> tuple[str, str]:
         for text in (*(status.alarms or ()), status.no_failover)
         if text
     )
+    if state.has_unlisted_leader:
+        return next(reported, ""), "the leader is not in the inventory"
     return disagreement(state, now=now, settles=math.inf) or next(reported, ""), ""

@@ -91,3 +91,11 @@ def test_the_last_node_may_accept_writes_after_the_others_left_gracefully(
         told.stop(name, signal)
     told.let(1).write("k", "1").let(1)
     assert len(ask("acknowledged-by-majority", told.end().journal())) == wrong
+
+
+def test_a_more_recent_status_of_one_node_excuses_no_loss_on_another(ask: Ask) -> None:
+    told = Peers().drill("writes-survive")
+    told.write("k", "1", via="n1").let(1).say("n2", last_applied=500, last_log=500)
+    del told.stored["n3"]["k"]
+    findings = ask("writes-survive", told.read().end().journal())
+    assert [(f.severity, f.node) for f in findings] == [(Severity.VIOLATION, "n3")]

@@ -9,10 +9,12 @@ import pytest
 
 from raftfleet.cluster.membership.quorum_guard import check_fault_allowed, is_too_soon
 from raftfleet.errors import TaskError
+from raftfleet.journal.claims import Unknown
 from raftfleet.journal.cleanup_events import DisagreementRemained
 from raftfleet.journal.events import MembershipCompared
 from raftfleet.journal.reader import parse_journal
 from raftfleet.journal.unlisted_members import UnlistedMembers
+from raftfleet.judge.analysis.final_state import final_state
 from raftfleet.judge.checks import Severity, Verdict, judge
 from raftfleet.testing.journal import Story
 
@@ -55,6 +57,7 @@ def test_nodes_that_follow_an_unobserved_leader_are_not_reported_as_disagreeing(
     assert journal.of(DisagreementRemained)
     (drill,) = judge(journal).drills
     assert "converges" not in {finding.check for finding in drill.of(Severity.WARNING)}
+    assert final_state(journal).health == Unknown("health", "the leader is not in the inventory")
 
 
 def test_the_quorum_guard_advises_updating_the_inventory():
