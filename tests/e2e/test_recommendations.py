@@ -1,7 +1,8 @@
 """Every bundled recommendation is applied to the real product, and has to improve the result.
 
 Each change is made within `recommended_change`, which then restarts every node in turn. Each
-product's proofs share one cluster.
+product's proofs share one cluster. A recommended timeout also has to survive a crash and a partition.
+The products' contracts prove that for etcd, Patroni and RabbitMQ, and for Galera's PT5S.
 """
 
 from __future__ import annotations
@@ -125,6 +126,11 @@ def apply_recommendation(fleet: Fleet, options: str = "", **variables: Any) -> N
         pass
 
 
+def assert_survives(fleet: Fleet, *drills: str) -> None:
+    for drill in drills:
+        assert Drill(fleet, drill).summary["verdict"] == "pass", drill
+
+
 def on_all(fleet: Fleet, line: str) -> None:
     for node in NODES:
         on(fleet, node, line)
@@ -219,6 +225,8 @@ def test_redis_partition(redis: Fleet) -> None:
     assert tuned.lost < limited.lost / 2  # the faster failover alone would not halve the loss
     assert tuned.failover[1] < limited.failover[0]
     assert tuned.recommended == {}
+    assert tuned.summary["verdict"] == "pass"
+    assert_survives(redis, "crash")
 
 
 @only_in_soak
@@ -316,6 +324,7 @@ def test_zookeeper(tmp_path: Path) -> None:
         after = Drill(zookeeper, "freeze-leader")
         assert after.failover[1] < before.failover[0]
         assert after.recommended == {}
+        assert_survives(zookeeper, "crash", "isolate-leader")
 
 
 GALERA_WAN = {
@@ -341,6 +350,8 @@ def test_galera(tmp_path: Path, options: dict[str, str], current: str, proposed:
         fast = Drill(galera, "crash -e victim=n3", once=True)
         assert fast.outage[1] < slow.outage[0]
         assert fast.recommended == {}
+        assert fast.summary["verdict"] == "pass"
+        assert_survives(galera, "isolate-leader -e victim=n3")
 
 
 @only_in_soak
@@ -357,3 +368,5 @@ def test_vault(tmp_path: Path) -> None:
         after = Drill(vault, "crash", once=True)
         assert after.failover[1] < before.failover[0]
         assert after.recommended == {}
+        assert after.summary["verdict"] == "pass"
+        assert_survives(vault, "isolate-leader")
