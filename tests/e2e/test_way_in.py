@@ -59,20 +59,25 @@ def test_every_file_that_is_listed_exists(title: str) -> None:
     assert [file for file in files if not (REPOSITORY / file).is_file()] == []
 
 
+def steps_of_a_drill() -> list[str]:
+    steps = re.findall(r"^\d\. .*", section("Follow a drill"), re.MULTILINE)
+    return re.findall(r"`([\w./-]+)`", "".join(steps))
+
+
+def test_the_list_of_a_drill_is_short() -> None:
+    assert 5 <= len(steps_of_a_drill()) <= 15
+
+
 @pytest.mark.hosts
 @pytest.mark.release_check
 def test_a_drill_passes_through_every_file_of_the_list(
     cluster: Fleet, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    steps = re.findall(r"^\d\. .*", section("Follow a drill"), re.MULTILINE)
-    listed = re.findall(r"`([\w./-]+)`", "".join(steps))
-    assert 5 <= len(listed) <= 15
     monkeypatch.chdir(cluster.folder)
     with files_run() as files:
         assert run(["drill", "a-remove", "-i", str(cluster.inventory)]) == 0
     tasks = read_journal(find_run("latest", cluster.runs)).of(TaskStarted)
     files |= {Path(task.where.partition(":")[0]) for task in tasks}
-    seen_here = [
-        file for file in listed if not file.endswith(".sh")
-    ]  # shell scripts run on the hosts
+    # Shell scripts run on the hosts.
+    seen_here = [file for file in steps_of_a_drill() if not file.endswith(".sh")]
     assert [file for file in seen_here if REPOSITORY / file not in files] == []
