@@ -25,14 +25,14 @@ def drill(cluster) -> bool:
     journal, summary = read_journal(cluster.fleet.runs / "latest"), cluster.fleet.summary()
     (failover,) = summary["failovers"]
     began, ended = journal.of(ev.FaultConfirmed)[0].at.lo, journal.of(ev.FaultUndone)[0].at.lo
-    acknowledged = [
-        write for write in journal.of(ev.WriteEnded) if write.outcome == "ok" and write.t > began
-    ]
-    old = [w.t for w in acknowledged if w.via == failover["victim"] and w.sent < ended]
-    new = [w.t for w in acknowledged if w.via == failover["new_leader"]]
+    last_write = max(
+        write.t
+        for write in journal.of(ev.WriteEnded)
+        if write.outcome == "ok" and write.via == failover["victim"] and write.sent < ended
+    )
     print(
-        f"{summary['verdict']}: last write on the old primary at {max(old, default=began) - began:.1f} s,"
-        f" first write on the new primary at {min(new) - began:.1f} s",
+        f"{summary['verdict']}: last write on the old primary after {last_write - began:.1f} s, "
+        f"promotion after {failover['seconds_after_exit'][0]:.1f} s",
         flush=True,
     )
     if output.code:
