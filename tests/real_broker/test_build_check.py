@@ -22,6 +22,7 @@ VARIABLES = {
     "ansible_user": LOGIN,
     "ansible_become": True,
     "api_via": "ssh",
+    "raft_standard_client": True,
     "raft_system": "robustmq",
     "robustmq_binary": str(BROKER),
 }
