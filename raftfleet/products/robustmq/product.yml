@@ -1,6 +1,8 @@
 messaging_driver: {name: mqtt, class_name: MqttClient, library: paho.mqtt}
 standard_client:
-  assumes: your application moves to the next broker after a connection error or a timeout. paho-mqtt has no failover
+  assumes: >-
+    your application moves to the next broker after a connection error or a timeout, which paho-mqtt does not do by itself. It also assumes
+    that your topics have the same leaders as the client's. A topic that a lost node leads stalls for `meta_runtime.heartbeat_timeout_ms` or longer
   class_name: MqttPublisher
   port: mqtt
   publishes: mqtt
