@@ -168,7 +168,7 @@
   message: 'rejected the request|forward error|not the current leader'
   why: the node is not the leader, no leader has been elected yet, or the request was invalid
 
-# --- expected during a fault ----- ---------------------------------------------------------------
+# --- expected during a fault ---------------------------------------------------------------------
 
 - name: peer-not-reachable
   judge: benign
@@ -180,6 +180,12 @@
   levels: [WARN, ERROR]
   message: 'Unreachable node|backoff_drain_events|OneshotConsumer'
   during: fault
+- name: leader-not-reachable
+  judge: benign
+  levels: [WARN, ERROR]
+  message: 'Grpc call of the node failed.*(has to forward request to|service is currently unavailable)'
+  during: fault
+  why: a request to the meta service, such as storing a client's session, fails until a leader is elected
 - name: retried
   judge: benign
   levels: [WARN, ERROR]

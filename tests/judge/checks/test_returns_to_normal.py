@@ -15,6 +15,11 @@ from .test_build_check import changed
 RULES = load_log_rules("robustmq")
 CANCELLED = "[metadata] Failed to save last snapshot id for snapshot_id=1: background task failed"
 RETRIED = "RPCError err=NetworkError: InstallSnapshot RPC timed out: deadline has elapsed"
+UNSTORED = "SessionBatcher flush failed: Grpc call of the node failed,Grpc status was code: "
+NO_LEADER = (
+    UNSTORED + """'Internal error', message: "has to forward request to: Some(1)\"""",
+    UNSTORED + """'The service is currently unavailable', message: "tcp connect error\"""",
+)
 
 
 def drill(story=None):
@@ -47,7 +52,7 @@ def test_an_error_in_a_shutdown_fails_if_it_is_new_and_systematic(
     assert fails(story) == is_regression
 
 
-@pytest.mark.parametrize("message", [RETRIED, "Heartbeat timeout (3s) for node 2"])
+@pytest.mark.parametrize("message", [RETRIED, *NO_LEADER, "Heartbeat timeout (3s) for node 2"])
 @pytest.mark.parametrize("times", [1, 8])
 def test_a_retried_request_fails_only_if_it_keeps_failing(message, times) -> None:
     story = drill().stop("n2").start("n2")
