@@ -183,9 +183,9 @@
 - name: leader-not-reachable
   judge: benign
   levels: [WARN, ERROR]
-  message: 'Grpc call of the node failed.*(has to forward request to|service is currently unavailable)'
+  message: 'Grpc call of the node failed.*(transport::Error|service is currently unavailable|has to forward request to|raft stopped)'
   during: fault
-  why: a request to the meta service, such as storing a client's session, fails until a leader is elected
+  why: a request to the meta service, such as storing a client's session, fails until another leader is reachable
 - name: retried
   judge: benign
   levels: [WARN, ERROR]

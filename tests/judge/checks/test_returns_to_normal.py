@@ -17,8 +17,9 @@ CANCELLED = "[metadata] Failed to save last snapshot id for snapshot_id=1: backg
 RETRIED = "RPCError err=NetworkError: InstallSnapshot RPC timed out: deadline has elapsed"
 UNSTORED = "SessionBatcher flush failed: Grpc call of the node failed,Grpc status was code: "
 NO_LEADER = (
-    UNSTORED + """'Internal error', message: "has to forward request to: Some(1)\"""",
-    UNSTORED + """'The service is currently unavailable', message: "tcp connect error\"""",
+    f"{UNSTORED}'Internal error', message: has to forward request to: Some(1)",
+    f"{UNSTORED}'The service is currently unavailable', message: tcp connect error",
+    f"{UNSTORED}'Unknown error', source: tonic::transport::Error(Io, Kind(ConnectionReset))",
 )
 
 
@@ -59,6 +60,10 @@ def test_a_retried_request_fails_only_if_it_keeps_failing(message, times) -> Non
     errors = [Line(story.now + 3 * n, "ERROR", "broker", message) for n in range(times)]
     story.let(25).record(next(tally("n2", errors, RULES, ())))
     assert fails(story) == (times > 1)
+
+
+def test_a_request_that_fails_for_another_reason_is_not_excused_by_a_fault() -> None:
+    assert fails(log_error(drill().stop("n1"), f"{UNSTORED}'Internal error'").let(1).start("n1"))
 
 
 def test_an_error_between_two_drills_fails_the_second() -> None:
