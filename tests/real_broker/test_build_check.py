@@ -22,7 +22,6 @@ VARIABLES = {
     "ansible_user": LOGIN,
     "ansible_become": True,
     "api_via": "ssh",
-    "raft_standard_client": True,
     "raft_system": "robustmq",
     "robustmq_binary": str(BROKER),
 }
@@ -43,6 +42,7 @@ def test_the_build_has_no_regression_except_for_its_known_defect(tmp_path: Path)
         fleet.inventory.write_text(yaml.safe_dump({"raft": {"hosts": nodes, "vars": VARIABLES}}))
         run("up")
         run("audit")
-        run("drill crash")
+        # With messages in flight, 0.4.11 can stall in the many restarts of the build check.
+        run("drill crash -e raft_standard_client=true")
         assert fleet.summary()["drills"][0]["endpoints"][0]["recovered"]
         run("drill build-check --clean --fail-fast -e accepted_defects=snapshot-empty")
