@@ -59,13 +59,13 @@ def test_every_file_that_is_listed_exists(title: str) -> None:
     assert [file for file in files if not (REPOSITORY / file).is_file()] == []
 
 
-def steps_of_a_drill() -> list[str]:
+def files_of_a_drill() -> list[str]:
     steps = re.findall(r"^\d\. .*", section("Follow a drill"), re.MULTILINE)
     return re.findall(r"`([\w./-]+)`", "".join(steps))
 
 
 def test_the_list_of_a_drill_is_short() -> None:
-    assert 5 <= len(steps_of_a_drill()) <= 15
+    assert 5 <= len(files_of_a_drill()) <= 15
 
 
 @pytest.mark.hosts
@@ -79,5 +79,5 @@ def test_a_drill_passes_through_every_file_of_the_list(
     tasks = read_journal(find_run("latest", cluster.runs)).of(TaskStarted)
     files |= {Path(task.where.partition(":")[0]) for task in tasks}
     # Shell scripts run on the hosts.
-    seen_here = [file for file in steps_of_a_drill() if not file.endswith(".sh")]
+    seen_here = [file for file in files_of_a_drill() if not file.endswith(".sh")]
     assert [file for file in seen_here if REPOSITORY / file not in files] == []

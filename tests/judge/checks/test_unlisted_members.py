@@ -27,6 +27,11 @@ def grown() -> Story:
     return story
 
 
+def with_unlisted_leader():
+    path = Path(__file__).with_name("journals") / "redis-unlisted-leader.jsonl.gz"
+    return parse_journal(gzip.decompress(path.read_bytes()), path)
+
+
 @pytest.mark.parametrize(
     ("successor", "verdict"),
     [("n2", Verdict.PASS), ("#n4", Verdict.INCONCLUSIVE), (None, Verdict.FAIL)],
@@ -46,14 +51,12 @@ def test_only_an_unobserved_leader_changes_the_verdict(successor, verdict):
 
 
 def test_a_configured_loss_at_an_unobserved_failover_is_no_failure():
-    path = Path(__file__).with_name("journals") / "redis-unlisted-leader.jsonl.gz"
-    journal = parse_journal(gzip.decompress(path.read_bytes()), path)
+    journal = with_unlisted_leader()
     assert judge(journal).verdict is Verdict.INCONCLUSIVE
 
 
 def test_nodes_that_follow_an_unobserved_leader_are_not_reported_as_disagreeing():
-    path = Path(__file__).with_name("journals") / "redis-unlisted-leader.jsonl.gz"
-    journal = parse_journal(gzip.decompress(path.read_bytes()), path)
+    journal = with_unlisted_leader()
     assert journal.of(DisagreementRemained)
     (drill,) = judge(journal).drills
     assert "converges" not in {finding.check for finding in drill.of(Severity.WARNING)}
