@@ -160,15 +160,11 @@ def command(
         from raftfleet.util.redaction import without_secrets
 
         again = ["demo", product, *(word for text in extra_vars for word in ("-e", text)), "--keep"]
-        _show_next(
-            output,
-            (
-                "run it again and keep the cluster for more drills:",
-                shlex.join(without_secrets(again)),
-            ),
-        )
+        text = "the demo has removed its hosts. To keep a cluster for more drills, run:"
+        _show_next(output, (text, shlex.join(without_secrets(again))))
     elif code == ExitCode.PASSED and not build:
-        _show_next(output, ("drill a real product:", f"demo {demo_products()[0]}"))
+        text = "the demo has removed its hosts. To drill a real product, run:"
+        _show_next(output, (text, f"demo {demo_products()[0]}"))
     return code
 
 

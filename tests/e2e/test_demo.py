@@ -79,3 +79,4 @@ def test_the_demo_of_a_product_passes(product: str, folder: Fleet) -> None:
     assert output.code == 0, output.text
     assert f"verdict: PASS  crash on {product}" in output.text
     assert not sandbox.exists(folder.name)
+    assert "the demo has removed its hosts" in output.text
