@@ -63,8 +63,8 @@ class Progress(msgspec.Struct):
     ) -> dict[str, str]:
         """Discard the results that changes have outdated, and return the reason for each."""
         reasons, tests = {}, {}
-        for name in self.passed.keys() & self.due:
-            result = self.passed[name]
+        self.passed = {name: self.passed[name] for name in self.due if name in self.passed}
+        for name, result in self.passed.items():
             if not (selection.root / result.evidence).is_file():
                 reasons[name] = "there is no record of the code that it uses"
             elif result.digest != digests.of(name):
@@ -76,7 +76,7 @@ class Progress(msgspec.Struct):
         for name in reasons:
             del self.passed[name]
         for name in tests.keys() - reasons.keys():
-            self.passed[name].predates_change = selection.is_changed_since(tests[name])
+            self.passed[name].predates_change |= selection.is_changed_since(tests[name])
         return reasons
 
     @property

@@ -27,6 +27,7 @@ from tests.products import (
     LIVE_FILES,
     PRODUCTS,
     RECORDED_ON_EVERY_RELEASE,
+    saved_results,
     tested_versions,
 )
 from tests.products.cluster import cluster_class
@@ -171,7 +172,7 @@ def check(releases: list[Release], options: argparse.Namespace, for_pytest: list
     return not failed.is_set()
 
 
-def main() -> int:
+def argument_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         description=__doc__,
         epilog="Further options go to pytest, such as -x, -k EXPRESSION and --record.",
@@ -181,6 +182,8 @@ def main() -> int:
     parser.add_argument("--release", help="run only this release")
     parser.add_argument("--status", action="store_true", help="list the remaining tests, and why")
     parser.add_argument("--again", action="store_true", help="also run the tests that have passed")
+    parser.add_argument("--save", type=Path, metavar="FILE", help="export the valid results")
+    parser.add_argument("--restore", type=Path, metavar="FILE", help="first import these results")
     parser.add_argument("--clusters", type=int, default=2, help="clusters at a time (default: 2)")
     parser.add_argument(
         "--broker",
@@ -189,6 +192,18 @@ def main() -> int:
         help="the broker-server binary of the real RobustMQ",
     )
     parser.add_argument("-k", default="", help=argparse.SUPPRESS)
+    return parser
+
+
+def update_table(products: list[str], results: dict[Path, Progress], checkout: Checkout) -> None:
+    for product in {*products} - {CORE}:
+        tested_versions.update(product, [results[each.path] for each in releases_of(product)])
+    if ROBUSTMQ in products:
+        tested_versions.update_broker(broker_results(checkout))
+
+
+def main() -> int:
+    parser = argument_parser()
     options, for_pytest = parser.parse_known_args()
     if unknown := {*options.products} - {*CHECKED}:
         parser.error(f"unknown product {min(unknown)}; known: {', '.join(CHECKED)}")
@@ -205,6 +220,8 @@ def main() -> int:
             f"unknown release {options.release}; known: {', '.join(r.name for r in releases)}"
         )
     STATE.mkdir(exist_ok=True)
+    if options.restore:
+        saved_results.restore(options.restore, REPOSITORY)
     with ThreadPoolExecutor(options.clusters) as pool:
         if not all(pool.map(Release.collect, releases)):
             sys.exit("pytest could not collect the tests")
@@ -212,13 +229,13 @@ def main() -> int:
     lines, results, checkout = [], {}, Checkout.read()
     for release in releases:
         progress, outdated = release.progress(checkout)
-        results[str(release)] = progress
+        results[release.path] = progress
         lines.append(f"{release}: {progress}")
         lines += [f"  {test}: {outdated.get(test, 'no result')}" for test in progress.remaining]
-    for product in () if options.status or recording else {*products} - {CORE}:
-        tested_versions.update(product, [results[str(each)] for each in releases_of(product)])
-        if product == ROBUSTMQ:
-            tested_versions.update_broker(broker_results(checkout))
+    if options.save:
+        saved_results.save(options.save, REPOSITORY, results)
+    if not (options.status or recording):
+        update_table(products, results, checkout)
     if ROBUSTMQ in products and not builds:
         lines.append("robustmq: the real broker did not run; pass BROKER=/path/to/broker-server")
     steps = results.values()

@@ -42,6 +42,15 @@ def work_tree(root: Path) -> str:
         return subprocess.check_output(["git", "write-tree"], text=True, **options).strip()
 
 
+def commit_tree(root: Path, commit: str) -> str:
+    """Store the shipped files of a commit as a git tree. Return its ID."""
+    listing = subprocess.check_output(
+        ["git", "ls-tree", commit, "--", *(path.rstrip("/") for path in SHIPPED), *_PACKAGING],
+        cwd=root,
+    )
+    return subprocess.check_output(["git", "mktree"], cwd=root, input=listing).decode().strip()
+
+
 @cache
 def _files(root: Path, tree: str) -> dict[str, bytes]:
     archive = subprocess.check_output(["git", "archive", tree], cwd=root, stderr=subprocess.DEVNULL)

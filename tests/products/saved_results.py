@@ -1,0 +1,68 @@
+"""Moves the valid results of the release check to another machine, in one small file."""
+
+from __future__ import annotations
+
+import lzma
+import subprocess
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from tests.products.progress import Progress
+from tests.selection import changes
+from tests.selection.evidence import Evidence
+from tests.selection.parts import is_judging
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+
+class _Saved(msgspec.Struct):
+    """Results that are valid for ``commit``, by the paths of their files. Journals are omitted.
+
+    ``used`` has a hexadecimal bit mask of ``entries`` for each file of evidence.
+    """
+
+    commit: str
+    results: dict[str, Progress]
+    entries: list[str]
+    used: dict[str, str]
+
+
+def save(file: Path, root: Path, results: dict[Path, Progress]) -> None:
+    """Store results that are valid for the checkout ``root``, which must have been committed."""
+    commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=root, text=True).strip()
+    tree = changes.work_tree(root)
+    if tree != changes.commit_tree(root, commit):
+        raise SystemExit("raftfleet has uncommitted changes: commit them, then save the results")
+    used = {}
+    for result in (each for progress in results.values() for each in progress.passed.values()):
+        evidence = Evidence.load(root / result.evidence)
+        # A replay can have confirmed judging code that the test itself never ran.
+        changed = changes.between(root, evidence.tree, tree).entries
+        used[result.evidence] = evidence.used | {*filter(is_judging, changed)}
+    bits = {entry: 1 << n for n, entry in enumerate(sorted(set().union(*used.values())))}
+    saved = _Saved(
+        commit,
+        {str(path.relative_to(root)): progress for path, progress in results.items()},
+        [*bits],
+        {path: f"{sum(map(bits.get, entries)):x}" for path, entries in used.items()},
+    )
+    file.write_bytes(lzma.compress(msgspec.json.encode(saved)))
+
+
+def restore(file: Path, root: Path) -> None:
+    """Add the saved results of the tests that have no result in the checkout ``root``."""
+    saved = msgspec.json.decode(lzma.decompress(file.read_bytes()), type=_Saved)
+    try:
+        tree = changes.commit_tree(root, saved.commit)
+    except subprocess.CalledProcessError:
+        raise SystemExit(f"{file} is for commit {saved.commit}: fetch that commit first") from None
+    for path, results in saved.results.items():
+        with Progress.editing(root / path) as progress:
+            progress.versions = progress.versions or results.versions
+            for test in results.passed.keys() - progress.passed.keys():
+                result = progress.passed[test] = results.passed[test]
+                mask = int(saved.used[result.evidence], 16)
+                used = {entry for n, entry in enumerate(saved.entries) if mask >> n & 1}
+                Evidence(tree, used, journals=[]).save(root / result.evidence)
