@@ -294,3 +294,23 @@ def test_writes_of_a_writer_whose_start_was_not_recorded_are_judged_all_the_same
     assert "nothing was written during the stop of n3, so an outage would have been missed" in [
         finding.message for finding in findings
     ]
+
+
+@pytest.mark.parametrize(
+    ("host_responds", "severity"), [(True, Severity.VIOLATION), (False, Severity.GAP)]
+)
+def test_a_new_leader_that_hangs_is_a_violation_if_its_host_responds(
+    ask: Ask, host_responds: bool, severity: Severity
+) -> None:
+    cluster = story().fault("partition", "n1", peers=("n2", "n3")).writes(2, "unknown", via="n2")
+    cluster.elect("n2", term=2).writes(1, via="n2").silent.add("n2")
+    cluster.record(ev.StatusMissed(node="n2", since=cluster.now, reason="timed out"))
+    for _ in range(50):
+        since = cluster.now
+        cluster.writes(0.5, "unknown", via="n2").writes(0.5, "unknown", via="n3")
+        if host_responds:
+            cluster.record(
+                ev.NodeBusy(node="n2", incarnation=cluster.lives["n2"], since=since, cpu=0)
+            )
+    (finding,) = ask("progress", cluster.undo("partition", "n1").end().journal())
+    assert finding.severity is severity

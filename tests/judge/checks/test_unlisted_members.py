@@ -14,6 +14,7 @@ from raftfleet.journal.cleanup_events import DisagreementRemained
 from raftfleet.journal.events import MembershipCompared
 from raftfleet.journal.reader import parse_journal
 from raftfleet.journal.unlisted_members import UnlistedMembers
+from raftfleet.journal.values import Role
 from raftfleet.judge.analysis.final_state import final_state
 from raftfleet.judge.checks import Severity, Verdict, judge
 from raftfleet.testing.journal import Story
@@ -61,6 +62,14 @@ def test_nodes_that_follow_an_unobserved_leader_are_not_reported_as_disagreeing(
     (drill,) = judge(journal).drills
     assert "converges" not in {finding.check for finding in drill.of(Severity.WARNING)}
     assert final_state(journal).health == Unknown("health", "the leader is not in the inventory")
+
+
+def test_an_alarm_is_reported_although_the_leader_was_not_observed():
+    story = grown().drill("leader-moves")
+    for node in story.nodes:
+        story.say(node, role=Role.FOLLOWER, leader="#n4", term=9)
+    journal = story.say("n2", alarms=("NOSPACE",)).let(1).end().journal()
+    assert final_state(journal).health.problem == "n2 reports: NOSPACE"
 
 
 def test_the_quorum_guard_advises_updating_the_inventory():
