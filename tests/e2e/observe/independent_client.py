@@ -6,10 +6,11 @@ import threading
 import time
 from contextlib import contextmanager, suppress
 from itertools import pairwise
-from typing import TYPE_CHECKING
+from operator import itemgetter
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 AGREEMENT = 0.3
 """The seconds by which the outages that two clients measure may differ."""
@@ -44,6 +45,12 @@ def writing(addresses: Iterable[str], write: Callable[[str], object]) -> Iterato
 
 def longest_gap(times: list[float]) -> float:
     return max(after - t for t, after in pairwise(sorted(times)))
+
+
+def longest_unavailability(summary: Mapping[str, Any]) -> Sequence[float]:
+    """Return the range that contains the longest outage, whatever the times of raftfleet's writes."""
+    outages = (outage for outage in summary["outages"] if outage["via"] is None)
+    return max(outages, key=itemgetter("seconds"))["lasted"]
 
 
 def check_outage(reported: Sequence[float], measured: float) -> None:

@@ -17,7 +17,7 @@ from tests.e2e.by_hand.hosts import empty_hosts
 from tests.e2e.conftest import only_in_soak
 from tests.requirements import need
 
-from .independent_client import check_outage, longest_gap, writing
+from .independent_client import check_outage, longest_gap, longest_unavailability, writing
 from .workstation import FILES, MANUAL, Workstation, example
 
 if TYPE_CHECKING:
@@ -114,7 +114,7 @@ def test_a_restart_that_does_not_wait_fails(station: Workstation) -> None:
     assert observed.checks() == {"progress"}
     assert observed.margin["spare_nodes"] == -1
     assert observed.margin["overlaps"] == ["n2 was stopped while n1 was still down"]
-    check_outage(observed.drill["longest_outage"], longest_gap(times))
+    check_outage(longest_unavailability(observed.summary), longest_gap(times))
 
 
 @only_in_soak

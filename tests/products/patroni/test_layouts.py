@@ -18,7 +18,12 @@ from tests.e2e.by_hand.hosts import empty_hosts
 from tests.e2e.client_loop import PatroniMember
 from tests.e2e.conftest import only_in_soak
 from tests.e2e.many_kills import check_many_kills
-from tests.e2e.observe.independent_client import check_outage, longest_gap, writing
+from tests.e2e.observe.independent_client import (
+    check_outage,
+    longest_gap,
+    longest_unavailability,
+    writing,
+)
 from tests.e2e.observe.workstation import FILES as FILES_OF_MANUAL
 from tests.e2e.observe.workstation import Workstation, example
 from tests.e2e.results import plan_notes
@@ -318,7 +323,7 @@ def test_a_careful_rolling_restart_passes_and_a_hasty_one_does_not(station: Work
         hasty = station.observe_script(HASTY, "--cluster live --max-outage 3s", code=3)
     assert hasty.checks() == {"progress"}
     assert hasty.margin["spare_nodes"] < 0
-    check_outage(hasty.drill["longest_outage"], longest_gap(times))
+    check_outage(longest_unavailability(hasty.summary), longest_gap(times))
 
 
 def test_a_point_in_time_is_restored(station: Workstation) -> None:

@@ -9,7 +9,12 @@ from redis.retry import Retry
 
 from raftfleet.journal import read_journal
 from raftfleet.journal.history_events import EvictionsRead
-from tests.e2e.observe.independent_client import check_outage, longest_gap, writing
+from tests.e2e.observe.independent_client import (
+    check_outage,
+    longest_gap,
+    longest_unavailability,
+    writing,
+)
 from tests.e2e.observe.workstation import Workstation
 from tests.e2e.operations import maintain, switch_over
 from tests.e2e.test_planted_defects import violated
@@ -143,7 +148,7 @@ def test_a_careful_rolling_restart_passes_and_a_hasty_one_does_not(redis: Cluste
         )
     assert hasty.checks() == {"progress"}
     assert hasty.margin["spare_nodes"] < 0
-    check_outage(hasty.drill["longest_outage"], longest_gap(times))
+    check_outage(longest_unavailability(hasty.summary), longest_gap(times))
 
 
 @pytest.mark.spoils_cluster
