@@ -187,7 +187,7 @@ class TestRestricted:
         rule = AclBinding(*topic, "User:ops", "*", AclOperation.DESCRIBE, AclPermissionType.ALLOW)
         admin.create_acls([rule])[rule].result()
         kafka.up()
-        journal = (kafka.runs / "latest/journal.jsonl").read_text()
+        journal = max(kafka.runs.glob("*-up-*/journal.jsonl")).read_text()
         assert '"min_in_sync_unknown":"cannot read `min.insync.replicas`' in journal
         kafka.run("audit", "-i", kafka.inventory, "--json", kafka.folder / "audit.json")
         audit = stored_audits(kafka.folder / "audit.json")["kafka"]
