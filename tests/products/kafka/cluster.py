@@ -73,6 +73,8 @@ _OFFSETS_PARTITIONS = 3
 _INVENTORY = yaml.safe_load((REPOSITORY / "inventory/kafka-sandbox.yml").read_text())
 SETTINGS = _INVENTORY["all"]["children"]["raft"]["vars"]
 TIMEOUTS = SETTINGS["raft_messaging"]["kafka"]
+DEFAULT_SESSION = {"session.timeout.ms": 45_000}
+"""A consumer whose session expires can stay with a partitioned coordinator, which rightly fails a drill."""
 
 
 class Cluster(ProductCluster):

@@ -14,6 +14,7 @@ from raftfleet.features.messaging.events import MessagingDescribed
 from raftfleet.journal import read_journal
 from tests.e2e.clean_drills import check_clean_drills
 from tests.products.kafka.cluster import (
+    DEFAULT_SESSION,
     USER_TOPIC,
     Application,
     Cluster,
@@ -44,8 +45,6 @@ CLEAN_DRILLS = (
 )
 FAST_REFRESH = {"topic.metadata.refresh.interval.ms": 500, "metadata.max.age.ms": 900_000}
 """Without this, the time of each consumer's next refresh decides when it leaves a deposed leader."""
-DEFAULT_SESSION = {"session.timeout.ms": 45_000}
-"""A consumer whose session expires can stay with a partitioned coordinator, which rightly fails a drill."""
 
 
 def messages(
