@@ -5,14 +5,11 @@ from __future__ import annotations
 import pytest
 
 from tests.products.contract import Contract
-from tests.products.kafka.cluster import DEFAULT_SESSION, client_options
+from tests.products.kafka.cluster import DEFAULT_SESSION, Cluster, client_options
 
 
 class TestContract(Contract):
-    @pytest.mark.release_check
-    @pytest.mark.every_release
-    @pytest.mark.spoils_cluster
-    @pytest.mark.open_hosts
-    def test_user_data_survives_a_partition(self, cluster, record_property, monkeypatch) -> None:
-        monkeypatch.setattr(cluster, "DRILL_OPTIONS", ("-e", client_options(**DEFAULT_SESSION)))
-        super().test_user_data_survives_a_partition(cluster, record_property)
+    @pytest.fixture(autouse=True)
+    def _default_session_in_a_partition(self, request, monkeypatch) -> None:
+        if request.node.originalname == Contract.test_user_data_survives_a_partition.__name__:
+            monkeypatch.setattr(Cluster, "DRILL_OPTIONS", ("-e", client_options(**DEFAULT_SESSION)))
