@@ -81,6 +81,12 @@ def test_results_keep_the_effect_of_earlier_changes(first):
     assert valid_results(second).remaining == ["a", "b"]
 
 
+def test_the_unchecked_result_of_a_test_that_is_not_due_is_not_saved(first):
+    with Progress.editing(first / "etcd.json") as progress:
+        progress.passed["not due"] = Passed(1, evidence="a")
+    assert Progress.load(moved(first) / "etcd.json").passed.keys() == {"a", "b"}
+
+
 def test_results_for_uncommitted_code_are_not_saved(first):
     edit(first, "raftfleet/cli/a.py")
     with pytest.raises(SystemExit, match="commit them"):
