@@ -14,6 +14,7 @@ import subprocess
 import sys
 import threading
 import time
+from datetime import UTC, datetime
 from pathlib import Path
 
 PODS = Path("/var/lib/kubelet/pods")
@@ -69,8 +70,7 @@ class Pod:
         """Write the container's output to a file in the CRI log format."""
         with path.open("a", buffering=1) as file:
             for line in process.stdout:
-                stamp = f"{time.strftime('%Y-%m-%dT%H:%M:%S')}.{time.time_ns() % 10**9:09}Z"
-                file.write(f"{stamp} stderr F {line}")
+                file.write(f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%S.%f}000Z stderr F {line}")
 
     def end(self) -> None:
         """End the container, and remove its logs a moment later."""
