@@ -116,6 +116,7 @@ class KafkaClient(MessagingClient):
         self._library = self._read_library_settings(library)
         self._producer: Any = None
         self._consumer: Any = None
+        self._assignment_sizes: list[int] = []
         self._proxy: BrokerProxy | None = None
         self._last_error = ""
 
@@ -320,13 +321,30 @@ class KafkaClient(MessagingClient):
             **_CONSUMER_METADATA,
         }
         self._consumer = Consumer(self._config(defaults))
-        self._consumer.subscribe([self._topic])
+        self._join()
+
+    def _join(self) -> None:
+        sizes = self._assignment_sizes = []
+        self._consumer.subscribe(
+            [self._topic], on_assign=lambda _, partitions: sizes.append(len(partitions))
+        )
+
+    def _rejoin_if_unassigned(self) -> None:
+        """Join the group again if its first assignment was empty.
+
+        The group's coordinator can learn of a new topic later than other brokers. In the classic
+        protocol, librdkafka then assigns no partition, and never starts another rebalance.
+        """
+        if self._assignment_sizes == [0] and self._library.get("group.protocol") != "consumer":
+            self._consumer.unsubscribe()
+            self._join()
 
     def _group(self, subscription: str) -> str:
         return self.target.prefix + subscription.removeprefix(self.target.prefix)
 
     def receive(self, timeout: float) -> Sequence[Message]:
         """Return the messages that have arrived. The library reconnects by itself."""
+        self._rejoin_if_unassigned()
         first = self._consumer.poll(timeout)
         records = [] if first is None else [first, *self._consumer.consume(500, 0)]
         messages = [

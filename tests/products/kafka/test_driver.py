@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ctypes
 import socket
 import time
 from contextlib import closing
@@ -9,7 +10,7 @@ from typing import TYPE_CHECKING
 from unittest.mock import Mock
 
 import pytest
-from confluent_kafka import Producer
+from confluent_kafka import KafkaError, cimpl
 
 from raftfleet.errors import UsageError
 from raftfleet.products.kafka.messaging_driver import KafkaClient
@@ -18,10 +19,12 @@ from raftfleet.systems.messaging import Confirmed
 from raftfleet.systems.protocol import Refused, Unknown, UnsentError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
 THREE = "127.0.0.1:1,127.0.0.1:2,127.0.0.1:3"
 REFRESH = "topic.metadata.refresh.interval.ms"
+TOPIC = b"rf-1-messages"
+JOIN_GROUP, SYNC_GROUP = 11, 14
 
 
 def client(options: dict[str, object], address: str = THREE, timeout: float = 60) -> KafkaClient:
@@ -31,13 +34,34 @@ def client(options: dict[str, object], address: str = THREE, timeout: float = 60
 
 
 class MockCluster:
+    """Three mock brokers. confluent-kafka has no bindings for the functions that control them."""
+
     def __init__(self) -> None:
-        self.owner: Producer | None = Producer({"test.mock.num.brokers": 3, "log_level": 0})
-        brokers = self.owner.list_topics("rf-1-messages", 60).brokers.values()
-        self.address = ",".join(f"{broker.host}:{broker.port}" for broker in brokers)
+        self._library = library = ctypes.CDLL(cimpl.__file__)
+        library.rd_kafka_new.restype = library.rd_kafka_mock_cluster_new.restype = ctypes.c_void_p
+        library.rd_kafka_mock_cluster_bootstraps.restype = ctypes.c_char_p
+        library.rd_kafka_mock_get_requests.restype = ctypes.POINTER(ctypes.c_void_p)
+        library.rd_kafka_mock_request_api_key.restype = ctypes.c_int16
+        self._owner = ctypes.c_void_p(library.rd_kafka_new(0, None, None, 0))
+        self._cluster = ctypes.c_void_p(library.rd_kafka_mock_cluster_new(self._owner, 3))
+        library.rd_kafka_mock_topic_create(self._cluster, TOPIC, 3, 3)
+        library.rd_kafka_mock_start_request_tracking(self._cluster)
+        self.address = library.rd_kafka_mock_cluster_bootstraps(self._cluster).decode()
+
+    def set_topic_error(self, code: int) -> None:
+        self._library.rd_kafka_mock_topic_set_error(self._cluster, TOPIC, code)
+
+    def has_received(self, api_key: int) -> bool:
+        count = ctypes.c_size_t()
+        requests = self._library.rd_kafka_mock_get_requests(self._cluster, ctypes.byref(count))
+        key_of = self._library.rd_kafka_mock_request_api_key
+        return any(key_of(ctypes.c_void_p(requests[n])) == api_key for n in range(count.value))
 
     def stop(self) -> None:
-        self.owner = None
+        if self._cluster:
+            self._library.rd_kafka_mock_cluster_destroy(self._cluster)
+            self._library.rd_kafka_destroy(self._owner)
+            self._cluster = None
 
 
 @pytest.fixture
@@ -112,6 +136,30 @@ def test_a_consumer_looks_for_new_leaders_within_the_recovery_timeout(
     monkeypatch.setattr("raftfleet.products.kafka.messaging_driver.Consumer", consumer := Mock())
     client(options).subscribe("s1", [])
     assert int(consumer.call_args.args[0][REFRESH]) == interval
+
+
+def test_a_consumer_rejoins_if_its_coordinator_did_not_know_the_new_topic(
+    cluster: MockCluster,
+) -> None:
+    options = {"idempotence": False, "session.timeout.ms": 6000}
+    with closing(client(options, cluster.address)) as kafka:
+        kafka.open()
+        kafka.send(kafka.partitions()[0], b"x")
+        kafka.subscribe("s1", [])
+        received = []
+
+        def receive_until(condition: Callable[[], object]) -> None:
+            deadline = time.monotonic() + 60
+            while not condition():
+                assert time.monotonic() < deadline
+                received.extend(message.payload for message in kafka.receive(0.05))
+
+        receive_until(lambda: cluster.has_received(JOIN_GROUP))
+        cluster.set_topic_error(KafkaError.UNKNOWN_TOPIC_OR_PART)
+        receive_until(lambda: cluster.has_received(SYNC_GROUP))
+        cluster.set_topic_error(KafkaError.NO_ERROR)
+        receive_until(lambda: received)
+        assert received == [b"x"]
 
 
 def test_each_partition_numbers_its_messages(cluster: MockCluster) -> None:
