@@ -196,6 +196,16 @@ def test_delivery_that_never_works_is_recorded_and_not_awaited_again() -> None:
     assert not made.events(ev.MessagingAwaited)
 
 
+def test_partitions_that_acknowledge_messages_are_a_marker_although_nothing_is_delivered() -> None:
+    broker = Broker()
+    broker.deaf.update(NODES)
+    with running(workload_of(broker), begin=False) as made:
+        made.give_up_after(0.2)
+        made.begin()
+    (checked,), (described,) = made.events(ev.DeliveryChecked), made.events(ev.MessagingDescribed)
+    assert checked.prefix == described.prefix
+
+
 def test_a_corrupt_payload_is_recorded() -> None:
     broker = Broker()
     broker.store = lambda payload: [b"\xff" + payload, payload]

@@ -105,7 +105,8 @@ class MessagingTraffic:
             wait.met, wait.last_seen = not problem, problem
         self._works = not problem
         if not self._stop.is_set():
-            prefix = "" if problem else self._described.prefix
+            # An acknowledged message confirms the creation, even if no consumer has received it.
+            prefix = self._described.prefix if self.can_send else ""
             self._recorder.record(
                 ev.DeliveryChecked(
                     workload=name, since=since, prefix=prefix, timeout=timeout, problem=problem
