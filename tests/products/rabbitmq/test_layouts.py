@@ -63,6 +63,13 @@ def test_a_cluster_with_tls_other_names_and_a_restricted_user(tmp_path: Path) ->
         assert result["acknowledged"] > 0
 
 
+LIMIT_STOP = """\
+set -e; mkdir /etc/systemd/system/rabbitmq-server.service.d; cd /etc/systemd/system/rabbitmq-server.service.d
+printf '[Service]\\nTimeoutStopSec=30\\n' >stop.conf; systemctl daemon-reload
+"""
+"""With cgroup v1, a sandbox's systemd can miss the exit of a unit's last process, and then waits 90 s by default."""
+
+
 @pytest.fixture(scope="class")
 def rabbitmq(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
     with rabbitmq_fleet(tmp_path_factory.mktemp("rabbitmq"), rabbitmq_conf={}) as fleet:
@@ -100,6 +107,8 @@ class TestRole:
 
     def test_the_recommended_poll_interval_shortens_the_failover(self, rabbitmq: Fleet) -> None:
         setting = "raft.adaptive_failure_detector.poll_interval"
+        for node in ("n1", "n2", "n3"):
+            on(rabbitmq, node, LIMIT_STOP)
         before = Drill(rabbitmq, "freeze-leader --max-failover 4s")
         assert before.recommended == {setting: ("5000", "1000")}
         apply_recommendation(rabbitmq, rabbitmq_conf={setting: 1000})
