@@ -20,6 +20,7 @@ from raftfleet.journal import ClusterState, Recorder
 from raftfleet.journal.events import ClusterGeneration, DrillStarted
 from raftfleet.util.clock import SystemClock
 from raftfleet.workload import Confirmed, Target
+from tests.products.waiting import eventually
 
 from .fake_broker import Broker, FakeClient, FanOutClient, RoutingClient, first
 
@@ -201,9 +202,25 @@ def test_partitions_that_acknowledge_messages_are_a_marker_although_nothing_is_d
     broker.deaf.update(NODES)
     with running(workload_of(broker), begin=False) as made:
         made.give_up_after(0.2)
-        made.begin()
+        stalled = made._stalled
+
+        def stalled_after_an_acknowledgement(since: float) -> str:
+            eventually(lambda: made.can_send)
+            return stalled(since)
+
+        made._stalled = stalled_after_an_acknowledgement
+        assert made.begin()
     (checked,), (described,) = made.events(ev.DeliveryChecked), made.events(ev.MessagingDescribed)
     assert checked.prefix == described.prefix
+
+
+def test_partitions_that_could_not_be_created_are_no_marker() -> None:
+    broker = Broker()
+    broker.down.update(NODES)
+    with running(workload_of(broker), begin=False) as made:
+        made.give_up_after(0.2)
+        assert "could not be created" in made.begin()
+    assert [checked.prefix for checked in made.events(ev.DeliveryChecked)] == [""]
 
 
 def test_a_corrupt_payload_is_recorded() -> None:

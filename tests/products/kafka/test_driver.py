@@ -17,9 +17,10 @@ from raftfleet.products.kafka.messaging_driver import KafkaClient
 from raftfleet.systems.client import Target
 from raftfleet.systems.messaging import Confirmed
 from raftfleet.systems.protocol import Refused, Unknown, UnsentError
+from tests.products.waiting import eventually
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Iterator
 
 THREE = "127.0.0.1:1,127.0.0.1:2,127.0.0.1:3"
 REFRESH = "topic.metadata.refresh.interval.ms"
@@ -146,19 +147,17 @@ def test_a_consumer_rejoins_if_its_coordinator_did_not_know_the_new_topic(
         kafka.open()
         kafka.send(kafka.partitions()[0], b"x")
         kafka.subscribe("s1", [])
+        eventually(lambda: cluster.has_received(JOIN_GROUP), 60)
+        cluster.set_topic_error(KafkaError.UNKNOWN_TOPIC_OR_PART)
+        eventually(lambda: cluster.has_received(SYNC_GROUP), 60)
+        cluster.set_topic_error(KafkaError.NO_ERROR)
         received = []
 
-        def receive_until(condition: Callable[[], object]) -> None:
-            deadline = time.monotonic() + 60
-            while not condition():
-                assert time.monotonic() < deadline
-                received.extend(message.payload for message in kafka.receive(0.05))
+        def receive() -> list[bytes]:
+            received.extend(message.payload for message in kafka.receive(0.05))
+            return received
 
-        receive_until(lambda: cluster.has_received(JOIN_GROUP))
-        cluster.set_topic_error(KafkaError.UNKNOWN_TOPIC_OR_PART)
-        receive_until(lambda: cluster.has_received(SYNC_GROUP))
-        cluster.set_topic_error(KafkaError.NO_ERROR)
-        receive_until(lambda: received)
+        eventually(receive, 60)
         assert received == [b"x"]
 
 
