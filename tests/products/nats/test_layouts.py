@@ -27,6 +27,7 @@ from tests.e2e.conftest import REPOSITORY, Fleet, Output, only_in_soak, shipped_
 from tests.e2e.many_kills import check_many_kills
 from tests.e2e.test_existing_cluster import on
 from tests.products.audited_hosts import assert_fit_for_production
+from tests.products.nats.catch_up_defect import assert_passed_or_found_the_defect
 from tests.products.nats.cluster import FILES, request, server_binary
 from tests.products.public_layout import check_layout, for_hosts, public_layout
 from tests.products.waiting import eventually
@@ -199,10 +200,13 @@ def test_the_public_layout(tmp_path) -> None:
     with public_layout(tmp_path, "nats", binary=binary) as hosts:
         url, stream = f"nats://{hosts.addresses['n1']}", {"name": "orders", "num_replicas": 3}
         eventually(lambda: "error" not in request(url, "$JS.API.STREAM.CREATE.orders", stream))
-        check_layout(hosts)
+        check_layout(hosts, options=("--skip", "isolate-leader"))
         (summary,) = hosts.fleet.runs.glob("2*/*crash-data-leader*/summary.json")
         (outage,) = json.loads(summary.read_text())["drills"][0]["topics"]["outages"]
         assert outage["names"] == ["orders"]
+        # The partition is last, because a server that does not catch up would end the validation.
+        output = hosts.drill("isolate-leader", "--messaging", "jetstream")
+        assert_passed_or_found_the_defect(output.code, hosts.fleet.summary())
 
 
 class _WithCopiedPackage(Fleet):
