@@ -5,9 +5,9 @@
 Requires root. It runs `raftfleet drill` on etcd in a sandbox, one cluster at a time.
 
 ``distance`` delays the packets between the controller and three hosts. The delay is asymmetric, and
-differs between the hosts. Each failover must be measured to one round trip plus 50 ms. After a crash,
-the interval must contain the true time: from the kernel's timestamp of the leader's exit to the new
-leader's own log line.
+with direct access it differs between the hosts. Each failover must be measured to one round trip
+plus 50 ms. After a crash, the interval must contain the true time: from the kernel's timestamp of
+the leader's exit to the new leader's own log line.
 
 ``size`` runs the same drills on a small and on a large cluster. Both must have the same threshold
 for outages, report an outage when the leader crashes, and report none when a follower crashes.
@@ -48,6 +48,9 @@ if TYPE_CHECKING:
 
 MARGIN = 0.05
 """The seconds by which the width of a failover's interval is allowed to exceed the round trip."""
+INBOUND_SHARES = {"direct": (0.1, 0.9, 0.5), "ssh": (1,)}
+"""The inbound share of each host's delay, by `api_via`. A measurement that assumes symmetric delays
+is wrong with these. An outbound delay throttles the one SSH connection, so `ssh` has none."""
 
 
 class Etcd:
@@ -133,13 +136,12 @@ def distance(folder: Path, round_trip: float, trials: int, drills: list[str]) ->
     met = True
     with ExitStack() as stack:
         cluster = stack.enter_context(etcd(3, folder))
-        # With unequal shares, a measurement that assumes symmetric delays is wrong.
-        stack.enter_context(delayed_links(cluster.box, round_trip, inbound_shares=(0.1, 0.9, 0.5)))
         trace = stack.enter_context(kernel.Kernel())
-        for drill, via in product(drills * trials, ("direct", "ssh")):
+        for drill, via in product(drills * trials, INBOUND_SHARES):
             parents = {host.name: parent_of_etcd(host) for host in cluster.box.hosts}
             trace.forget()
-            with logged_elections(cluster.box) as elections:
+            links = delayed_links(cluster.box, round_trip, inbound_shares=INBOUND_SHARES[via])
+            with links, logged_elections(cluster.box) as elections:
                 summary = cluster.drill(drill, "-e", f"api_via={via}")
             failover = summary["failovers"][0]
             lo, hi = failover["seconds_after_exit"]
