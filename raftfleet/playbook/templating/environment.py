@@ -390,6 +390,7 @@ def environment_of(kind: str, syntax: Syntax = ()) -> _Environment:
     return _prepared(_KINDS[kind](**{**_OPTIONS, **dict(syntax)}))
 
 
+@functools.lru_cache(maxsize=_CACHED)  # a hit must not wait for the lock
 def compiled(text: str, kind: str, syntax: Syntax = ()) -> Template:
     """Compile a template, with caching."""
     with _COMPILING:  # the threads of all hosts need the same template at the same time
