@@ -26,6 +26,7 @@ from typing import TYPE_CHECKING
 from raftfleet.domain.limits import SHORTEST_SEEN
 from raftfleet.journal import events as ev
 from raftfleet.journal.claims import Evidence
+from raftfleet.journal.progress import RecoveryProgressed
 from raftfleet.journal.values import Interval, reaction_of
 from raftfleet.judge.analysis.client_outages import excluded_in
 from raftfleet.judge.analysis.failovers import Outcome
@@ -54,6 +55,10 @@ _HINT_OFTEN = (
 )
 _HINT_LATE = (
     "run the drill again with a lower `write_rate`, or from a machine that is closer to the nodes"
+)
+_HINT_DONOR = (
+    "if the stalled node was the donor, route clients around donors, or use a transfer method that "
+    "does not block them, such as Galera's `wsrep_sst_method=mariabackup`"
 )
 _SLOTS = 4
 _MOST_ROUNDS = 3
@@ -118,7 +123,22 @@ def _finding(window: DrillFacts, outage: Outage, budget: float) -> Finding:
     if in_time or _may_take_any_time(window, outage) or _was_away(window, outage, budget):
         severity = Severity.NOTE
     node, cause = outage.via or None, outage.cause
-    return Finding(_NAME, severity, text, node, t=outage.start, cause=cause, stated=stated)
+    hint = ""
+    if receiver := _transfer_during(window, outage):
+        text, hint = f"{text}; {receiver} was receiving a state transfer", _HINT_DONOR
+    return Finding(
+        _NAME, severity, text, node, t=outage.start, cause=cause, stated=stated, hint=hint
+    )
+
+
+def _transfer_during(window: DrillFacts, outage: Outage) -> str:
+    """Return another node that received a state transfer while writes through one node stalled."""
+    receivers = (
+        event.progress.node
+        for event in window.of(RecoveryProgressed)
+        if event.progress.activity == "state transfer" and outage.start <= event.t <= outage.end
+    )
+    return next((name for name in receivers if outage.via and name != outage.via), "")
 
 
 def _may_take_any_time(window: DrillFacts, outage: Outage) -> bool:

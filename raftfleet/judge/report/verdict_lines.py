@@ -285,6 +285,9 @@ def _expected(whole: DrillSummary) -> tuple[str, Verdict]:
             f"{expected}: not known whether within range, because of an observation gap",
             Verdict.INCONCLUSIVE,
         )
+    elif slowest.versus_expected == "below" and whole.only_handovers:
+        text = f"{expected}: not comparable, because the election began before the leader's exit"
+        return with_limit(text, Verdict.PASS, whole.failover_limit)
     elif slowest.versus_expected == "inside":
         text, verdict = f"{expected}: within range", Verdict.PASS
     else:

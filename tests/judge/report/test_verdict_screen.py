@@ -71,6 +71,14 @@ def failover(story: Story, *, seconds: float = 5.0, stop: dict[str, Any] | None 
     return story.writer_stops(second).end()
 
 
+def test_an_election_during_a_slow_exit_is_not_faster_than_expected(show: Show) -> None:
+    story = Story().running().drill("leader-moves", **STATED)
+    story.signal("n1")
+    story.let(5).elect("n2", term=2).let(15)
+    story.gone("n1", status=0, signal="INT", latency=Interval(20, 20.2))
+    assert "not comparable" in answer(show(story.end()), "expected")
+
+
 def answer(screen: str, about: str) -> str:
     """Return an answer without its line breaks."""
     lines = screen.splitlines()
