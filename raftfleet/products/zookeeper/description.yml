@@ -125,6 +125,9 @@ writes:
     ask: {client: "get /{{ key }}"}
     value: answer | regex_search('value_len = .*\n(.*)', '\1') | first | urldecode
     missing: answer is search('rc = -101|value_len = 3\nnew\n')    # "new": `create` succeeded, but `set` did not
+  read_many:
+    ask: {client: "get /{{ keys | join('\nget /') }}"}
+    values: dict(answer | regex_findall('(?m)^/(.+):\src = 0\n ?value_len = .*\n(?!new$)(.*)') | map('map', 'urldecode') | map('list'))
   create:                           # there is no `swap`, because this client cannot pass an expected version
     ask: {client: "create /{{ key }}"}
     acknowledged: answer is search('rc = 0')
@@ -132,6 +135,9 @@ writes:
   remove:
     ask: {client: "delete /{{ key }}"}
     acknowledged: answer is search('rc = (0|-101)')
+  remove_many:
+    ask: {client: "delete /{{ keys | join('\ndelete /') }}"}
+    acknowledged: answer | regex_findall('rc = (0|-101)') | length == keys | length
 
 # Servers compare their digests every 128 transactions. Reading the digests requires 4lw.commands.whitelist=srvr,hash in
 # zoo.cfg.

@@ -7,6 +7,7 @@ import runpy
 import socket
 import struct
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 from raftfleet.products import product_file
 from raftfleet.products.zookeeper.state import accounts
@@ -40,7 +41,7 @@ def test_the_identities_of_acls_are_accounts_whose_password_is_the_digest() -> N
         ("/lock", 0, encoded(1, 31, "sasl", "worker")),
         ("/gone", client["NO_NODE"], b""),
     ]
-    session = SimpleNamespace(request=lambda *_: (0, b""), read_each=lambda *_: acls)
+    session = SimpleNamespace(request=lambda *_: (0, b""), request_each=lambda *_: acls)
     response = client["acls"](session)
     listed = accounts(response, [{"name": "/shop", "temporary": False}])
     assert [(entry["name"], entry["privileges"], entry["temporary"]) for entry in listed] == [
@@ -63,6 +64,25 @@ def test_many_small_subtrees_are_listed_completely() -> None:
             return struct.pack(">32xii4xqii", 0, 0, 0, 0, len(names))
         return client["encoded"](len(names), *names)
 
-    session = SimpleNamespace(read_each=lambda op, paths: [(p, 0, respond(op, p)) for p in paths])
+    session = SimpleNamespace(
+        request_each=lambda op, paths: [(p, 0, respond(op, p)) for p in paths]
+    )
     tree = json.loads(client["tree"](session))
     assert (len(tree["stats"]), tree["truncated"]) == (41, [])
+
+
+def test_consecutive_deletions_are_sent_together(monkeypatch, capsys) -> None:
+    client = runpy.run_path(str(product_file("zookeeper", "scripts/client.py")))
+    session = Mock(**{"is_stale.return_value": False})
+    session.request_each.side_effect = [[("/a", 0, b""), ("/b", -101, b"")], ConnectionResetError]
+    client["main"].__globals__["Session"] = lambda _: session
+    lines = b"delete /a\ndelete /b\necho /mark\ndelete /c\ndelete /d\n".splitlines()
+    monkeypatch.setattr("sys.stdin", SimpleNamespace(buffer=lines))
+    monkeypatch.setattr("sys.argv", ["client", "host:1"])
+    client["main"]()
+    assert [call.args[1] for call in session.request_each.mock_calls] == [
+        ["/a", "/b"],
+        ["/c", "/d"],
+    ]
+    results = [line.partition(" (")[0] for line in capsys.readouterr().out.splitlines()]
+    assert results == ["/a: rc = 0", "/b: rc = -101", "/mark: ", "/c: rc = -4", "/d: rc = -4"]

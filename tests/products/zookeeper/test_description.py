@@ -93,6 +93,18 @@ def test_client_responses_are_classified() -> None:
         writes.read(saying(node("n1"), LOST), ["k"], timeout=1)
 
 
+def test_keys_are_read_and_deleted_with_one_query() -> None:
+    writes = system_named("zookeeper").writes
+    created = GET.replace("value_len = 7\n1%20%22a", "value_len = 3\nnew").replace("/k", "/new")
+    own_client = "/a%3Ab: rc = 0\nvalue_len = 1\n2\nStat:\n"
+    at = saying(node("n1"), MISSING.replace("/k", "/gone") + GET + created + own_client)
+    values = writes.read_many(at, ["gone", "k", "new", "a:b"], timeout=1)
+    assert values == {"k": '1 "a', "a:b": "2"}
+    for code, outcome in ((-101, Ack), (-4, Unknown)):
+        at = saying(node("n1"), f"/a: rc = 0\n/b: rc = {code}\n")
+        assert isinstance(writes.remove_many(at, ["a", "b"], timeout=1), outcome)
+
+
 def test_digests_are_read_if_the_server_allows_it() -> None:
     digests = system_named("zookeeper").digests
     assert digests

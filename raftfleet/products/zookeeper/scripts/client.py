@@ -13,6 +13,8 @@ import socket
 import struct
 import sys
 import time
+from collections.abc import Iterator  # noqa: TC003 - `typing` would slow the start
+from itertools import groupby
 
 CREATE, DELETE, EXISTS, GET, SET, ACL, CHILDREN, AUTH, CLOSE = 1, 2, 3, 4, 5, 6, 8, 100, -11
 CONNECTION_LOSS, NO_NODE = -4, -101
@@ -60,13 +62,13 @@ class Session:
         self._send(encoded(AUTH_XID if values[0] == AUTH else self._xid, *values))
         return self._result()
 
-    def read_each(self, operation: int, paths: list[str]) -> list[tuple[str, int, bytes]]:
-        """Send a read for each path in pipelined batches. Return the paths, codes and responses."""
-        results = []
+    def request_each(self, operation: int, paths: list[str]) -> list[tuple[str, int, bytes]]:
+        """Send a read or deletion for each path in pipelined batches. Return the paths, codes and responses."""
+        results, last = [], ANY_VERSION if operation == DELETE else 0
         for start in range(0, len(paths), BATCH):
             batch = paths[start : start + BATCH]
             messages = [
-                encoded(xid, operation, path, 0) for xid, path in enumerate(batch, self._xid + 1)
+                encoded(xid, operation, path, last) for xid, path in enumerate(batch, self._xid + 1)
             ]
             self._xid += len(batch)
             self._send(*messages)
@@ -113,7 +115,7 @@ def tree(session: Session) -> str:
     stats, truncated, level = {}, [], ["/"]
     while level:
         parents = []
-        for path, code, response in session.read_each(EXISTS, level):
+        for path, code, response in session.request_each(EXISTS, level):
             if not code:
                 stats[path] = struct.unpack_from(">32xii4xqii", response)
                 parents.append((stats[path][-1], path))
@@ -127,7 +129,7 @@ def tree(session: Session) -> str:
                 room -= min(children, MAX_SIBLINGS)
             else:
                 truncated.append(path)
-        for path, code, response in session.read_each(CHILDREN, listed):
+        for path, code, response in session.request_each(CHILDREN, listed):
             paths = child_paths(path, response)
             level += paths[:MAX_SIBLINGS]
             if code or len(paths) > MAX_SIBLINGS:
@@ -141,7 +143,7 @@ def acls(session: Session) -> str:
     if code:
         return f"rc = {code}"
     entries = []
-    for path, code, acl in session.read_each(ACL, ["/", *child_paths("/", response)]):
+    for path, code, acl in session.request_each(ACL, ["/", *child_paths("/", response)]):
         if code not in {0, NO_NODE}:
             return f"rc = {code} for {path}"
         offset = 4
@@ -163,7 +165,6 @@ def execute(session: Session, command: str, path: str, value: str) -> str:
         "create": (CREATE, path, "new", 1, ALL_PERMISSIONS, "world", "anyone", 0),
         "set": (SET, path, value, ANY_VERSION),
         "get": (GET, path, 0),  # the first byte of the last value means "no watch"
-        "delete": (DELETE, path, ANY_VERSION),
     }
     code, response = session.request(*requests[command])
     if command == "get" and not code:
@@ -172,25 +173,41 @@ def execute(session: Session, command: str, path: str, value: str) -> str:
     return f"rc = {code}" + " Stat:" * (command == "set")
 
 
+def execute_all(session: Session, command: str, paths: list[str], value: str) -> list[str]:
+    """Run a command for each path, and return the results."""
+    if command == "delete":
+        return [f"rc = {code}" for _, code, _ in session.request_each(DELETE, paths)]
+    return [execute(session, command, path, value) for path in paths]
+
+
+def commands() -> Iterator[tuple[str, list[str], str]]:
+    """Yield the commands on standard input. Deletions are collected until another command follows."""
+    lines = ([*line.decode().rstrip("\n").split(" ", 2), "", ""][:3] for line in sys.stdin.buffer)
+    for command, group in groupby(lines, key=lambda words: words[0]):
+        if command == "delete":
+            yield command, [path for _, path, _ in group], ""
+        else:
+            yield from ((command, [path], value) for _, path, value in group)
+
+
 def main() -> None:
     """Run the commands on standard input. A command opens a new session if the last was lost."""
     session, login = None, None
     try:
-        for line in sys.stdin.buffer:
-            command, path, value = [*line.decode().rstrip("\n").split(" ", 2), "", ""][:3]
-            result = ""
+        for command, paths, value in commands():
+            results = [""]
             if command == "addauth":
-                login = (AUTH, 0, path, value)
+                login = (AUTH, 0, paths[0], value)
             elif command != "echo":
                 try:
                     if session is None or session.is_stale():
                         session = Session(sys.argv[1])
                         if login:
                             session.request(*login)
-                    result = execute(session, command, path, value)
+                    results = execute_all(session, command, paths, value)
                 except OSError as error:
-                    session, result = None, f"rc = {CONNECTION_LOSS} ({error!r})"
-            sys.stdout.write(f"{path}: {result}\n")
+                    session, results = None, [f"rc = {CONNECTION_LOSS} ({error!r})"] * len(paths)
+            sys.stdout.writelines(f"{path}: {results[i]}\n" for i, path in enumerate(paths))
             sys.stdout.flush()
     finally:
         if session:
