@@ -17,6 +17,9 @@ class Bulk(BulkData):
             last = min(first + 100, numbers.stop) - 1
             statements = f"seq -f '{replace}' {first} {last}"
             self.cluster.hosts.until(host, f"{statements} | mariadb", 170)
+        # A donor also sends its recent write sets, and fails if those have left its small gcache.
+        statements = "seq -f 'REPLACE shop.images VALUES (-1, %.0f);' 500"
+        self.cluster.hosts.until(host, f"{statements} | mariadb", 170)
 
     def count(self) -> float:
-        return int(self.cluster.sql("n3", "SELECT COUNT(*) FROM shop.images"))
+        return int(self.cluster.sql("n3", "SELECT COUNT(*) FROM shop.images WHERE id >= 0"))
