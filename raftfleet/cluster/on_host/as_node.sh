@@ -1,5 +1,5 @@
 # Functions for looking at a host as the node's process does. They change nothing.
-# Out: $node_user; $node_root, the prefix of the node's paths on the host, which is empty outside containers.
+# Out: $node_uid; $node_root, the prefix of the node's paths on the host, which is empty outside containers.
 # include node_pid.sh
 [ -z "$life_pid" ] || [ -z "$container" ] || life_pid=$(behind "$life_pid")
 node_user= node_root= login_uid=$own_uid
@@ -11,7 +11,6 @@ if [ -n "$life_pid" ]; then
       Groups:) for group in $first $second $others; do node_groups=$node_groups,$group; done; break ;;
     esac
   done <"/proc/$life_pid/status"
-  node_user=$(id -un "$node_uid" 2>/dev/null) || node_user=$node_uid
 else
   [ -z "$node_unit" ] || node_user=$(systemctl show --property=User --value -- "$node_unit")
   node_user=${node_user:-root}
@@ -20,6 +19,12 @@ else
 fi
 [ -z "$container$manifest" ] || node_root=/proc/${life_pid:-none}/root
 { [ -n "$life_pid" ] && cd "/proc/$life_pid/cwd"; } 2>/dev/null || cd /
+
+# print_node_user KEY: prints the key, followed by the name of the node's user.
+print_node_user() {
+  [ -n "$node_user" ] || node_user=$(id -un "$node_uid" 2>/dev/null) || node_user=$node_uid
+  echo "$1 $node_user"
+}
 
 # as_node SCRIPT ARGUMENTS...: runs shell code as the node's user, with the arguments as $1 and so on.
 as_node() {

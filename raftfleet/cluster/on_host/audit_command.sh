@@ -12,7 +12,7 @@ if [ -n "$in_container" ]; then
   own_id() { awk -v id="$1" 'id >= $2 && id < $2 + $3 { print id - $2 + $1 }' "/proc/$life_pid/$2"; }
   own_user=$(own_id "$node_uid" uid_map):$(own_id "${node_groups%%,*}" gid_map)
   own_pid=$(awk '$1 == "NSpid:" { print $NF }' "/proc/$life_pid/status")
-  [ -z "$sudo" ] || $sudo -l "$engine" exec --user "$own_user" "$container" sh >/dev/null 2>&1 || { echo "denied $node_user"; exit 0; }
+  [ -z "$sudo" ] || $sudo -l "$engine" exec --user "$own_user" "$container" sh >/dev/null 2>&1 || { print_node_user denied; exit 0; }
   inside() { as_root "$engine" exec --user "$own_user" "$container" "$@" </dev/null; }
   if ! { [ -d "$node_root/" ] && [ ! -e "$node_root/bin/sh" ] && [ ! -L "$node_root/bin/sh" ]; }; then
     inside sh -c "export LC_ALL=$LC_ALL; cd /proc/$own_pid/cwd 2>/dev/null; $guard" sh "$seconds" "$fact_code" "$fact_binary" "$binary_names" "$own_pid" "$node_comm" "$@" ||
@@ -41,5 +41,5 @@ if [ -z "$by_node" ]; then
 elif can_be_node; then
   as_node "$guard" "$@"
 else
-  echo "denied $node_user"
+  print_node_user denied
 fi

@@ -7,11 +7,11 @@
 now
 echo "time $(date +%s.%N)"
 echo "machine $boot $(readlink /proc/self/ns/pid) $(readlink /proc/self/ns/net)"
-echo "user $node_user"
+print_node_user user
 # Hosts that are containers can share the ID of their image. The ID is confidential, so only a digest is printed.
 if [ -s /etc/machine-id ] && ! [ /.dockerenv -nt /etc/machine-id ] && ! [ /run/.containerenv -nt /etc/machine-id ]; then
   read -r machine_id </etc/machine-id
-  [ ${#machine_id} != 32 ] || echo "machine_id $(echo "raftfleet $machine_id" | sha256sum)"
+  [ ${#machine_id} != 32 ] || { printf 'machine_id '; echo "raftfleet $machine_id" | sha256sum || echo; }
 fi
 for file in /etc/hosts /etc/resolv.conf; do
   locate "$file"
@@ -47,7 +47,9 @@ print_boot() {
 
 # print_paths SETTING VALUES PATTERN: prints the setting with the path of each value that matches, unless that is a glob.
 print_paths() {
-  printf '%s\n' "$2" | while IFS= read -r value; do
+  unparsed=$2
+  while next_line "$newline"; do
+    value=$key
     # shellcheck disable=SC2254 # it is a pattern
     case $value in $3) ;; *) continue ;; esac
     value=${value#'{ path='}
@@ -150,6 +152,17 @@ elif [ -n "$manifest" ] && pod=$(manifest_text) && [ -n "$pod" ]; then
   printf '%s\n' "service ${manifest##*/}" "restart restartPolicy: ${policy:-Always}"
 fi
 
+# print_disk PLACE USAGE: the fifth word of the usage is the file system's type, and the mount point follows the sixth.
+print_disk() {
+  mount_point=$2
+  for column in 1 2 3 4 5 6; do
+    mount_point=${mount_point#"${mount_point%%[! ]*}"}
+    [ "$column" != 5 ] || type=${mount_point%% *}
+    mount_point=${mount_point#"${mount_point%% *}"}
+  done
+  echo "disk $1 $(mount_at_boot "${mount_point#"${mount_point%%[! ]*}"}" "$type" </dev/null) $2"
+}
+
 for directory; do
   path=$(on_host "$directory" </dev/null)
   if [ -z "$path" ]; then # not in a volume
@@ -168,9 +181,6 @@ for directory; do
   else
     usage=$(df --block-size=1 --output=size,avail,itotal,iavail,fstype,source,target -- "$(nearest_accessible "$path")" | tail -n 1)
   fi
-  printf '%s\n' "$usage" | {
-    read -r _ _ _ _ type _ mount_point
-    echo "disk $place $(mount_at_boot "$mount_point" "$type" </dev/null) $usage"
-  }
+  print_disk "$place" "$usage"
 done
 # include audit_storage.sh

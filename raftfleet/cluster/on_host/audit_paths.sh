@@ -59,8 +59,11 @@ if [ -n "$node_view" ] && command exec 9<"$node_view"; then
   done
 fi
 started=0
-[ -z "$life_pid" ] || started=$(awk -v hz="$(getconf CLK_TCK)" \
-  '/^btime/ {boot = $2} FILENAME != "/proc/stat" {sub(/.*\) /, ""); printf "%d", boot + $20 / hz + 1}' /proc/stat "/proc/$life_pid/stat")
+if [ -n "$life_pid" ] && read -r process_stat <"/proc/$life_pid/stat"; then
+  while read -r key booted && [ "$key" != btime ]; do :; done </proc/stat
+  start_time() { started=$((booted + ${20} / 100 + 1)); } # Linux reports hundredths of a second
+  start_time ${process_stat##*) }
+fi
 if { [ -z "$node_root" ] || [ "$login_uid" != 0 ]; } && can_be_node; then
   as_node "$describe" "$started" node "$node_uid" "$node_groups" "$node_root" "$@"
 else

@@ -1,7 +1,7 @@
 # Sets $life_pid to the PID of the node's process, or to "" if it is not running. It writes no record.
 encoded() { base64 -w 0; }
-# print_encoded KEY: prints the key, followed by standard input in base64.
-print_encoded() { printf '%s ' "$1"; encoded; echo; }
+# print_encoded KEY TEXT: prints the key, followed by the text in base64.
+print_encoded() { printf '%s ' "$1"; printf '%s\n' "$2" | base64 -w 0; echo; }
 life_pid=
 if command -v planned_setup >/dev/null; then # externally managed
   without_records

@@ -129,8 +129,8 @@ planned_setup() {
 $line_value" ;;
     esac
   done
-  printf '%s\n' "$commands" | print_encoded planned.command
-  printf '%s\n' "$environment$from_files" | print_encoded planned.environment
+  print_encoded planned.command "$commands"
+  print_encoded planned.environment "$environment$from_files"
 }
 
 # asked_at: prints when systemd began to stop the unit, which can be before or after the return of systemctl.
