@@ -56,6 +56,7 @@ _HINT_OFTEN = (
 _HINT_LATE = (
     "run the drill again with a lower `write_rate`, or from a machine that is closer to the nodes"
 )
+_HINT_RECOVERING = "use a health check or a client that avoids a node until it has recovered"
 _HINT_DONOR = (
     "if the stalled node was the donor, route clients around donors, or use a transfer method that "
     "does not block them, such as Galera's `wsrep_sst_method=mariabackup`"
@@ -123,22 +124,24 @@ def _finding(window: DrillFacts, outage: Outage, budget: float) -> Finding:
     if in_time or _may_take_any_time(window, outage) or _was_away(window, outage, budget):
         severity = Severity.NOTE
     node, cause = outage.via or None, outage.cause
-    hint = ""
-    if receiver := _transfer_during(window, outage):
-        text, hint = f"{text}; {receiver} was receiving a state transfer", _HINT_DONOR
+    remark, hint = _recovery_during(window, outage)
     return Finding(
-        _NAME, severity, text, node, t=outage.start, cause=cause, stated=stated, hint=hint
+        _NAME, severity, text + remark, node, t=outage.start, cause=cause, stated=stated, hint=hint
     )
 
 
-def _transfer_during(window: DrillFacts, outage: Outage) -> str:
-    """Return another node that received a state transfer while writes through one node stalled."""
-    receivers = (
-        event.progress.node
+def _recovery_during(window: DrillFacts, outage: Outage) -> tuple[str, str]:
+    """Return a remark and a hint if a recovery can explain why writes through one node stalled."""
+    work = [
+        event.progress
         for event in window.of(RecoveryProgressed)
-        if event.progress.activity == "state transfer" and outage.start <= event.t <= outage.end
-    )
-    return next((name for name in receivers if outage.via and name != outage.via), "")
+        if outage.via and outage.start <= event.t <= outage.end
+    ]
+    if own := [progress.activity for progress in work if progress.node == outage.via]:
+        return f"; the node was recovering ({', '.join(dict.fromkeys(own))})", _HINT_RECOVERING
+    if receivers := [progress.node for progress in work if progress.activity == "state transfer"]:
+        return f"; {receivers[0]} was receiving a state transfer", _HINT_DONOR
+    return "", ""
 
 
 def _may_take_any_time(window: DrillFacts, outage: Outage) -> bool:

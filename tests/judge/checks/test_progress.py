@@ -259,19 +259,19 @@ def test_an_outage_through_one_node_only_is_a_warning(ask: Ask) -> None:
     assert [(f.severity, f.node) for f in found] == [(Severity.WARNING, "n3")]
 
 
-@pytest.mark.parametrize(("receiver", "is_named"), [("n1", True), ("n3", False)])
-def test_a_node_that_stalls_during_a_state_transfer_can_be_its_donor(
-    ask, receiver, is_named
-) -> None:
+@pytest.mark.parametrize(
+    ("receiver", "remark", "hint"),
+    [("n1", "n1 was receiving", "donor"), ("n3", "recovering (state transfer)", "has recovered")],
+)
+def test_a_state_transfer_explains_a_stall_through_one_node(ask, receiver, remark, hint) -> None:
     cluster = story(budget={"outage": 1.0})
     for number in range(15):
         cluster.write("a", f"{number}", via="n2").write("b", f"{number}", "unknown", via="n3")
         progress = Progress(receiver, "state transfer", number)
         cluster.let(0.1).record(RecoveryProgressed(progress=progress, timeout=60, estimate=None))
     (finding,) = ask("progress", cluster.end().journal())
-    assert (f"{receiver} was receiving" in finding.message, "donor" in finding.hint) == (
-        is_named,
-    ) * 2
+    assert remark in finding.message
+    assert hint in finding.hint
 
 
 def test_without_writes_it_is_not_known(ask: Ask) -> None:
