@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.journal.progress import BYTES
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
@@ -15,6 +16,9 @@ __all__ = ["Advance", "ProgressTracker"]
 _Key = tuple[str, str, str, bool]
 _TOLERATED_RESTARTS: Final = 1
 """A failover or a broken connection can interrupt a healthy transfer once."""
+_LARGE_COPY: Final = 16 << 20
+_SAME_SIZE: Final = 0.1
+"""Two transfers are copies of the same data if they are large, and their sizes differ by less than this fraction."""
 
 
 class Advance(Record, frozen=True):
@@ -33,6 +37,22 @@ class _Attempt(Record):
     peak: int
     to_exceed: int
     restarts: int = 0
+    earlier_peak: int = 0
+    is_third_copy: bool = False
+    least_remaining: float = math.inf
+
+    def note_remainder(self, sample: Progress) -> bool:
+        """Return whether less work remains than ever before. Without a total, that is assumed."""
+        if sample.total is None or sample.unit == BYTES:
+            return True
+        remaining, earlier = sample.total - sample.done, self.least_remaining
+        self.least_remaining = min(remaining, earlier)
+        return remaining < earlier
+
+    @property
+    def has_copied_again(self) -> bool:
+        is_large = self.first.unit == BYTES and self.peak >= _LARGE_COPY
+        return is_large and math.isclose(self.peak, self.earlier_peak, rel_tol=_SAME_SIZE)
 
     def estimate(self, sample: Progress, now: float) -> float | None:
         """Use the rate at which the remainder shrinks, because writes can move the total."""
@@ -51,6 +71,9 @@ class ProgressTracker:
     all earlier attempts counts. Files also shrink for other reasons, such as a compaction, so the
     restart of an inferred activity cancels only its own progress. A crash cancels all progress that
     its node has made.
+
+    A node can also receive one snapshot after another, because the leader's log has moved on by the
+    end of each. Its position then rises, but counts only if the backlog is smaller than ever before.
     """
 
     def __init__(self) -> None:
@@ -76,6 +99,7 @@ class ProgressTracker:
         attempt = self._attempts.get(key)
         if attempt is None:
             self._attempts[key] = _Attempt(now, sample, sample.done, sample.done)
+            self._attempts[key].note_remainder(sample)
         elif (
             sample.attempt != attempt.first.attempt
             or 2 * sample.done < attempt.first.done + attempt.peak
@@ -85,7 +109,11 @@ class ProgressTracker:
             attempt.peak = max(attempt.peak, sample.done)
             if sample.done > attempt.to_exceed:
                 attempt.to_exceed = sample.done
-                self._advances[key] = Advance(now, sample, attempt.estimate(sample, now))
+                if attempt.note_remainder(sample) or not self._keeps_copying(sample.node):
+                    self._advances[key] = Advance(now, sample, attempt.estimate(sample, now))
+
+    def _keeps_copying(self, node: str) -> bool:
+        return any(each.is_third_copy for key, each in self._attempts.items() if key[0] == node)
 
     def note_crash(self, node: str) -> None:
         """Cancel a node's progress. Its next process has to get further than the last one did."""
@@ -105,7 +133,9 @@ class ProgressTracker:
                 if (key != _key(sample) if sample.inferred else key[0] != sample.node)
             }
             to_exceed = max(attempt.to_exceed, sample.done)
-        return _Attempt(now, sample, sample.done, to_exceed, restarts)
+        return _Attempt(
+            now, sample, sample.done, to_exceed, restarts, attempt.peak, attempt.has_copied_again
+        )
 
 
 def _key(sample: Progress) -> _Key:

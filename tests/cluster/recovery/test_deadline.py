@@ -63,6 +63,37 @@ def test_a_stall_shortly_before_the_limit_is_still_a_stall(recovery):
     assert (waited, deadline.unfinished) == (LIMIT - 5 + TIMEOUT, "")
 
 
+def snapshots(size, backlog):
+    """A node receives a snapshot every 25 s, which raises its position, as on Vault with a short log."""
+
+    def probe(t):
+        number = int(t // 25)
+        done = min(t % 25 / 20, 1) * size(number) * MB
+        received = transfer(done, attempt=str(number), subject="network", inferred=True)
+        position = 1000 * number
+        return [received, Progress("n1", "log replay", position, position + backlog(number), "")]
+
+    return probe
+
+
+def test_a_position_that_only_further_snapshots_raise_is_not_progress(recovery):
+    waited, deadline = wait(recovery, snapshots(lambda n: 560 + n / 10, lambda n: 1000 + n % 3))
+    assert (waited, deadline.unfinished) == (25 + TIMEOUT, "")
+    assert "the state transfer on n1 has started again" in deadline.explained("n1 lags")
+
+
+@pytest.mark.parametrize(
+    ("size", "backlog"),
+    [
+        pytest.param(lambda _: 560, lambda n: 100_000 - n, id="the backlog shrinks"),
+        pytest.param(lambda _: 3, lambda n: 1000 + n, id="small bursts"),
+        pytest.param(lambda n: 100 + 50 * (n % 2), lambda n: 1000 + n, id="different files"),
+    ],
+)
+def test_a_position_counts_beside_other_transfers(recovery, size, backlog):
+    assert wait(recovery, snapshots(size, backlog), 400)[0] == 400
+
+
 @pytest.mark.parametrize("cycle", [2, 3, 7, 13, 25, 31, 44])
 @pytest.mark.parametrize("growth", [0, 0.01])
 def test_a_transfer_that_starts_again_and_again_is_not_progress(recovery, cycle, growth):

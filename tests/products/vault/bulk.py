@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+from contextlib import closing
+from http.client import HTTPSConnection
+from urllib.parse import urlsplit
+
 from tests.products.real_size import BulkData
-from tests.products.vault.cluster import CONFIG
+from tests.products.vault.cluster import CONFIG, PORT
 from tests.products.waiting import eventually
 
 _SECRET = {"content": "x" * 100_000}
 # By default, the log keeps 10,000 entries, so that the backlog would need no snapshot.
-_SHORT_LOG = r'trailing_logs = 300\nsnapshot_threshold = 200\nsnapshot_interval = "2s"'
+_SHORT_LOG = "trailing_logs = 300"
 
 
 class Bulk(BulkData):
@@ -24,6 +28,14 @@ class Bulk(BulkData):
         for number in range(10 * numbers.start, 10 * numbers.stop):
             path = f"images/{number}"
             eventually(lambda p=path: "errors" not in self.cluster.request(p, _SECRET, host), 60)
+        # A snapshot truncates the log. Vault takes it before it begins to respond.
+        leader = urlsplit(self.cluster.api("sys/leader", host=host)["leader_address"]).hostname
+        with closing(
+            HTTPSConnection(leader, PORT, timeout=120, context=self.cluster.tls)
+        ) as client:
+            headers = {"X-Vault-Token": self.cluster.root_token}
+            client.request("GET", "/v1/sys/storage/raft/snapshot", headers=headers)
+            assert client.getresponse().status == 200
 
     def count(self) -> float:
         return len(self.cluster.api("images?list=true")["data"]["keys"]) / 10
