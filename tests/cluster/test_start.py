@@ -164,6 +164,16 @@ def test_a_node_that_never_listens_is_too_late_and_says_on_what(bench: Bench) ->
     assert f"tcp {port}" in bench.all(WaitEnded)[-1].last_seen
 
 
+def test_a_node_that_listens_on_another_port_has_that_port_in_the_hint(bench: Bench) -> None:
+    actual, expected = free_ports(2)
+    (node,) = bench.nodes(1, extra_ports=[actual])
+    cluster = bench.cluster(FakeSystem(), [node])
+    node.variables["toy_extra_ports"] = [expected]  # type: ignore[index]
+    with pytest.raises(NodeError, match=f"not listening on tcp {expected}") as caught:
+        cluster.start(["n1"], timeout=2.0)
+    assert f"The node listens on tcp {actual}." in caught.value.hint
+
+
 @pytest.mark.parametrize("asked", ["n1", "n2"])
 def test_a_node_that_no_view_names_a_voter_is_not_up(bench: Bench, asked: str) -> None:
     """Either its own view lacks it, or that of another live node."""

@@ -47,7 +47,8 @@ _NO_STATUS = "it does not answer"
 class Readiness(Record):
     """Checks whether a started node is up: listening on its ports and recognized as a member.
 
-    ``unmet`` describes why the node is not up yet, and is empty once it is.
+    ``unmet`` describes why the node is not up yet, and is empty once it is. While one of its
+    ports is closed, ``other_ports`` lists the unexpected TCP ports that it listens on.
     """
 
     process: NodeProcess
@@ -56,6 +57,7 @@ class Readiness(Record):
     steps: AfterStartSteps
     clock: Clock
     unmet: str = "its state is not known yet"
+    other_ports: tuple[int, ...] = ()
     _last_not_listening: float | None = None
     _due: float = -math.inf
     _looking: threading.Lock = field(default_factory=threading.Lock)
@@ -87,6 +89,7 @@ class Readiness(Record):
         closed = [*status.missing, *status.foreign]
         if closed:
             self._last_not_listening = status.asked_at
+        self.other_ports = status.unexpected if status.missing else ()
         self.unmet = self._not_ready(closed)
         if self.unmet:
             return False
@@ -445,5 +448,7 @@ class Starter:
         is_direct = readiness.process.shell.node.variables.get("api_via") != "ssh"
         if readiness.unmet == _NO_STATUS and is_direct:
             hint += ". The node listens on its ports. If a firewall blocks the controller, set `api_via: ssh`"
+        if others := ", ".join(map(str, readiness.other_ports)):
+            hint += f". The node listens on tcp {others}. If that replaces the closed port, set the product's variable for that port"
         problem = f"{name} is not up after {timeout:g} s: {deadline.explained(readiness.unmet)}"
         return NodeError(f"{problem}\n{readiness.explain()}", hint=hint)

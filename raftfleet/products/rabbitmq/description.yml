@@ -140,7 +140,7 @@ settings:
   ask:
     erlang: {file: scripts/settings.erl}
   rabbitmq_port: json.ports.amqp | default(json.ports['amqp/ssl'])
-  rabbitmq_distribution_port: json.ports.clustering
+  rabbitmq_distribution_port: json.ports.clustering | default(json.ports['clustering/ssl'])
   rabbitmq_data_dir: json.data_dir | regex_replace('/[^/]*@[^/]*$', '')
   rabbitmq_other_data_dirs: json.ra_dirs | select('match', '/') | reject('match', json.data_dir | regex_escape) | unique | list or none
   rabbitmq_logs: (json.logs + ['output'])[0] | regex_replace('@[^/]*[.]log$', '@*.log')
