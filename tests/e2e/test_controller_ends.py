@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import shutil
 import signal
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -149,6 +150,14 @@ def test_the_cluster_recovers_after_the_controller_of_a_drill_was_signalled(
     judged = json.loads(cluster.run("analyze", run, "--json").text)
     was_too_late = any(e["event"] == "run.ended" and not e["exit_code"] for e in events(run))
     assert judged["verdict"] == ("pass" if was_too_late else "inconclusive"), judged
+
+
+def test_the_next_drill_names_the_keys_of_a_killed_run(cluster: Fleet, tmp_path: Path) -> None:
+    run, _, _ = strike(cluster, "play.started", "killed", "drill", "a-remove")
+    shutil.copytree(run, tmp_path / run.name)  # in this directory, `heal` records no deletion
+    healed(cluster)
+    output = cluster.run("drill", "crash", "-i", cluster.inventory, "--runs", tmp_path)
+    assert f"test keys of {run.name} are still in the cluster" in " ".join(output.text.split())
 
 
 @only_in_soak
