@@ -15,7 +15,7 @@ from raftfleet.systems.facts.unknown import UnknownFactError
 from .user_data import parsed_fact
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Container, Mapping
 
 __all__ = ["ListedAccount", "differing_accounts", "start_passwords"]
 
@@ -33,6 +33,7 @@ class ListedAccount(msgspec.Struct, forbid_unknown_fields=True):
     password: Any = None
     salted: bool = False
     local: bool = False
+    replicated: bool = False
     scope: str = ""
 
 
@@ -52,10 +53,13 @@ def start_passwords(outcome: Any) -> tuple[StartPassword, ...]:
     )
 
 
-def differing_accounts(outcomes: Mapping[str, Any]) -> object:
+def differing_accounts(
+    outcomes: Mapping[str, Any], only: Container[str] | None = None
+) -> list[dict[str, Any]] | UnknownFactError | None:
     """Return the fact `differing_accounts`, given each node's outcome of `node_accounts`.
 
     The result has names only. It is an `UnknownFactError` if a node or a password was not compared.
+    With ``only``, the differences of other accounts are omitted.
     """
     listed, gaps = _parsed(outcomes)
     scopes = {node: {"", *(entry.scope for entry in listed[node])} for node in listed}
@@ -69,7 +73,8 @@ def differing_accounts(outcomes: Mapping[str, Any]) -> object:
         if nodes[1:] and not any(entry.temporary for entry in holders.values()):
             label = f"the {kind} {name}{scope and f' of {scope}'}"
             if difference := _difference(label, holders, nodes):
-                differences.append({"name": name, **difference})
+                if only is None or name in only:
+                    differences.append({"name": name, **difference})
             elif not _has_same_password(holders):
                 undecided.append(name)
     if undecided:
@@ -125,4 +130,10 @@ def _difference(
         affected = [node for group in groups[has_majority:] for node in group]
     else:
         return None
-    return {"text": text, "nodes": affected, "local": all(e.local for e in holders.values())}
+    entries = holders.values()
+    return {
+        "text": text,
+        "nodes": affected,
+        "local": all(entry.local for entry in entries),
+        "replicated": all(entry.replicated for entry in entries),
+    }

@@ -60,7 +60,7 @@ facts:
     secret: true
     value: none
   node_accounts:
-    about: The accounts that each node stores by itself, and that an audit compares between the nodes. It is none if the product replicates them.
+    about: The node's own accounts, or its copy of the replicated accounts. An audit compares them between the nodes.
     secret: true
     value: none
   stop_obstacles:
@@ -884,18 +884,26 @@ rules:
     fix_restarts: true
 
   accounts-differ:
-    about: An account is missing on a node, or has another password there. That is critical unless only local clients can use the account.
+    about: >-
+      An account is missing on a node, or has another password there. That is critical unless only local clients can use the account, or
+      the product replicates it.
     kind: drift
     for_each: differing_accounts
     nodes: items | map(attribute='nodes') | flatten
-    critical: items | rejectattr('local') | list
+    critical: &locks_clients_out items | rejectattr('local') | rejectattr('replicated') | list
     evidence: "{{ item.text }}"
     consequence: a client that moves to another node, for example after a failure, cannot log in there
+    causes:
+      replicated:
+        when: item.replicated
+        fix: >-
+          the cluster replicates its accounts, so check why the node is behind, and repair its replication. If the node is current, set
+          the account's password again through the leader
     fix: >-
       give the account the password that its clients use, on every node. Find out which password that is first, because the majority of
       the nodes can have the outdated one. If no client needs the account, delete it on every node
     refuses:
-      node-loss: items | rejectattr('local') | list
+      node-loss: *locks_clients_out
     follows_from: [cluster-split]
 
   versions-differ:

@@ -273,7 +273,7 @@ def _confirm_split(
 def _compare_accounts(
     nodes: Sequence[NodeFacts], readers: Callable[[], Sequence[NodeFacts]]
 ) -> object:
-    """Return `differing_accounts`. A difference is read again, because a client can be changing an account."""
+    """Return `differing_accounts`. A difference has to last for two readings, because clients change accounts."""
 
     def read(node: NodeFacts) -> tuple[str, Any]:
         node.renew_deadline()
@@ -282,8 +282,8 @@ def _compare_accounts(
         return node.node.name, None if is_down else outcome
 
     result = differing_accounts(dict(_on_each(nodes, read)))
-    if result.partial if isinstance(result, UnknownFactError) else result:
-        return differing_accounts(dict(_on_each(readers(), read)))
+    if earlier := result.partial if isinstance(result, UnknownFactError) else result:
+        return differing_accounts(dict(_on_each(readers(), read)), {e["name"] for e in earlier})
     return result
 
 

@@ -107,6 +107,7 @@ ACCOUNT: Final = {
     "password": "Any value that changes with its password, such as the stored hash. It is an empty string if the account has no password. Only a digest is stored, whose key never leaves raftfleet's memory. Without this value, the password is listed as not compared.",
     "salted": "`true` if the same password can have another value in `password`, for example after it was set again.",
     "local": "`true` if no client of another node can use the account, for example because it is limited to localhost. A difference between the nodes is then only a warning.",
+    "replicated": "`true` if the product replicates the account. A difference between the nodes is then only a warning, because the node can catch up.",
     "scope": "The part of the product that has the account, such as `the listener CLIENTS`. The account is expected only on the nodes that list any account in that scope.",
 }
 """The keys of each entry of the facts `state_accounts` and `node_accounts`."""
@@ -240,7 +241,7 @@ CLUSTER_FACTS: Final = {
     "in_drill": "Whether the facts are read for a drill or an observation, and not for an audit.",
     "in_procedure": "Whether the facts are read for an observation.",
     "own_key_names": "Up to 5,000 keys that the running drill may have created, for a product that counts them together with the user's keys.",
-    "differing_accounts": "Each entry of `node_accounts` that is missing on a node or has different passwords, with `name`, `text`, `nodes` and `local`. It is none unless several nodes list accounts.",
+    "differing_accounts": "Each entry of `node_accounts` that is missing on a node or has different passwords, with `name`, `text`, `nodes`, `local` and `replicated`. It is none unless several nodes list accounts.",
     "recommendations": "The recommended changes that follow from the settings alone. Each becomes a warning, unless a rule has its name.",
 }
 

@@ -53,6 +53,21 @@ def test_local_and_temporary_accounts_refuse_nothing() -> None:
     assert finding([SHOP | {"temporary": True}], [OTHER], []) is None
 
 
+def test_a_copy_of_replicated_accounts_is_compared_despite_its_salt() -> None:
+    current, stale = (passwords.replicated([entry | {"salted": True}]) for entry in (SHOP, OTHER))
+    assert finding(current, current, current, system="rabbitmq") is None
+    for behind in (stale, []):
+        result = finding(current, current, behind, system="rabbitmq")
+        assert (result.critical, result.nodes, result.refuses) == (False, ("n3",), ())
+        assert "check why the node is behind" in result.fix
+
+
+def test_robustmq_names_its_accounts_as_not_compared() -> None:
+    with pytest.raises(UnknownFactError, match="only the leader") as raised:
+        GivenNode("robustmq", simulated=False, in_drill=False)["node_accounts"]
+    assert compared(*[raised.value] * 3).unknown.gap == Gap.OUT_OF_SCOPE
+
+
 @pytest.mark.parametrize("other", [OTHER | {"salted": True}, SHOP | {"password": None}])
 def test_different_salts_and_hidden_passwords_are_not_compared(other) -> None:
     salted = SHOP | {"salted": True}
@@ -78,6 +93,8 @@ def test_a_rotation_between_the_readings_of_two_nodes_is_no_difference() -> None
 
     assert _compare_accounts(readers(SHOP, OTHER), lambda: readers(OTHER, OTHER)) == []
     assert _compare_accounts(readers(SHOP, OTHER), lambda: readers(SHOP, OTHER))
+    next_rotation = [account | {"name": "reports"} for account in (SHOP, OTHER)]
+    assert _compare_accounts(readers(SHOP, OTHER), lambda: readers(*next_rotation)) == []
 
 
 def test_a_digest_depends_on_the_process_and_on_the_account() -> None:

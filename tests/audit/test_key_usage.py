@@ -15,6 +15,7 @@ from raftfleet.cluster.on_host.audit_requirements import StartCheck
 from raftfleet.products.kafka.start_security import security_requirements
 from raftfleet.systems.facts.tls import key_usage
 from tests.audit import functions
+from tests.audit.given_facts import GivenNode
 from tests.audit.helpers import check_rule
 
 
@@ -133,3 +134,45 @@ def test_the_certificates_that_other_products_present_to_peers() -> None:
         assert usages_in(functions.redis.sentinel_requirements(tls | more, "")) == usages
     needs = functions.patroni.start_requirements({"etcd3": {"cert": "/c"}}, {}, "", {}, None)
     assert usages_in(needs) == ["clientAuth"]
+
+
+DISTRIBUTION = """\
+% [{server, [{certfile, "/old.pem"}]}].
+[{server, [{certfile, "/server.pem"}, {password, "100%"}, {verify, %s}]},
+ {client, [{certfile,"/client.pem"}, {customize_hostname_check, [{match_fun, f}]}, {verify, %s}]}].
+"""
+WITH_FILE = "-proto_dist inet_tls -ssl_dist_optfile /tls.config"
+SERVER, CLIENT = ("/server.pem", "serverAuth"), ("/client.pem", "clientAuth")
+
+
+def rabbitmq_needs(arguments: str, **given):
+    arguments = ["beam.smp", *arguments.split(), "-noshell"]
+    node = GivenNode("rabbitmq", arguments=arguments, unreadable_login_files=["/c"], **given)
+    needs = node["start_requirements"]
+    return [(need["value"], *need["usages"]) for need in needs if need["kind"] == "key_usage"]
+
+
+@pytest.mark.covers("distribution_file", "distribution_options", "certificate_usages")
+@pytest.mark.parametrize(
+    ("server", "client", "expected"),
+    [
+        ("verify_peer", "verify_peer", [SERVER, CLIENT]),
+        ("verify_none", "verify_peer", [SERVER]),
+        ("verify_none", "verify_none", []),
+    ],
+)
+def test_rabbitmq_needs_the_usages_that_its_peers_verify(server, client, expected) -> None:
+    text = DISTRIBUTION.replace("%s", server, 1).replace("%s", client)
+    assert rabbitmq_needs(WITH_FILE, distribution_options=text) == expected
+    options = (
+        f"-ssl_dist_opt server_certfile /server.pem server_verify {server} "
+        f"-ssl_dist_opt client_certfile /client.pem client_verify {client}"
+    )
+    assert rabbitmq_needs(f"-proto_dist inet_tls {options}") == expected
+    assert rabbitmq_needs(options) == []
+
+
+def test_rabbitmq_presents_its_other_certificates_only_as_a_server() -> None:
+    text = "ssl_options.certfile = /a.pem\nssl_options.cacertfile = /ca.pem\nmanagement.ssl.certfile = /b.pem"
+    expected = [("/a.pem", "serverAuth"), ("/b.pem", "serverAuth")]
+    assert rabbitmq_needs("", files={"rabbitmq.conf": text}) == expected

@@ -329,15 +329,31 @@ facts:
         file: scripts/objects.sh
         with: *session
     value: Patroni.objects(answer)
+  password_key: {secret: true, value: Passwords.server_key()}
   definitions_output:
     about: The roles, and the grants, table definitions and sequences of the same databases. Only drills and `observe` read them.
     needs: *psql
     ask:
       shell:
         file: scripts/definitions.sh
-        with: {<<: *session, key: Passwords.server_key()}
+        with: {<<: *session, key: password_key}
   state_launchers: "{'scripts': ['patroni', 'patroni.py'], 'clients': 'psql|dropdb|dropuser'}"
   state_accounts: {once: true, function: patroni.accounts}
+  node_accounts:
+    about: >-
+      The node's own copy of the roles, with keyed digests of their password hashes. Only an audit reads it, and not from a replica
+      that is delayed on purpose.
+    secret: true
+    applies: running and not in_drill
+    needs: *superuser
+    ask:
+      sql: >-
+        SELECT json_agg(json_build_object('kind', 'role', 'name', rolname,
+        'temporary', (rolvaliduntil BETWEEN now() - interval '1 hour' AND now() + interval '1 day') IS TRUE,
+        'password', encode(sha256(convert_to(concat({{ password_key }}, rolpassword), 'UTF8')), 'hex')))
+        FROM pg_authid WHERE rolname !~ '^pg_'
+        HAVING NOT pg_is_in_recovery() OR coalesce(current_setting('recovery_min_apply_delay', true), '0') = '0';
+    value: Passwords.replicated(answer | from_json) if answer else none
   state_schema: {function: patroni.schema}
   state_log: {function: patroni.replicated_log}
 

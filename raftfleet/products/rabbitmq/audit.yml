@@ -16,9 +16,18 @@ facts:
     'localhost') | list
   identities: {applies: running, function: rabbitmq.identities}
   start_requirements:
-    about: The node's cookie, data, definitions, listeners and host name.
+    about: The node's cookie, data, definitions, listeners, certificates and host name.
     function: rabbitmq.start_requirements
     if_unknown: {unreadable_login_files: [], reachable_node: null}
+  distribution_file: {function: rabbitmq.distribution_file}
+  distribution_options:
+    about: The file with the TLS options of the Erlang distribution.
+    secret: true
+    applies: distribution_file and supervisor != 'pod'
+    as_node: true
+    command: head -c 65536 -- {{ distribution_file | quote }}
+    value: answer if status == 0 else ''
+  certificate_usages: {secret: true, function: rabbitmq.certificate_usages}
   stored_membership:
     applies: running and not deployed
     needs: permission to run commands as `rabbitmq_system_user`
@@ -179,6 +188,13 @@ facts:
     needs: *system_user
     ask: {erlang: {file: scripts/accounts.erl}}
     value: Passwords.with_digests(answer | from_json)
+  node_accounts:
+    about: The node's own copy of those users. Only an audit reads it.
+    secret: true
+    applies: running and not in_drill
+    needs: *system_user
+    ask: {erlang: {file: scripts/accounts.erl}}
+    value: Passwords.replicated(answer | from_json)
 
   # --- the next stop ---------------------------------------------------------------------------------------------------
   stop_sequence: >-

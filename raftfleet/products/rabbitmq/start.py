@@ -68,6 +68,7 @@ def start_requirements(
     next_environment: Json,
     reachable_node: Json | None,
     unreadable_login_files: Sequence[str],
+    certificate_usages: Sequence[Json] = (),
 ) -> list[Json]:
     """Return the node's data, the definitions that it imports, its listeners and its host name."""
     node, data_directories = (
@@ -94,6 +95,7 @@ def start_requirements(
         ),
         *listen("listeners", listeners),
         *_plugin_listeners(config),
+        *certificate_usages,
         *listen("DIST_PORT", [_variable(config, next_environment, "DIST_PORT")], certain=False),
         *own_data(
             own,

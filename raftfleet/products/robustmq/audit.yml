@@ -83,6 +83,10 @@ facts:
     once: true
     applies: not simulated
     adapter: accounts
+  node_accounts:
+    secret: true
+    applies: not simulated and not in_drill
+    value: Passwords.not_compared('only the leader of RobustMQ lists its accounts')
 
   # --- the next stop ---------------------------------------------------------------------------------------------------
   stop_sequence: >-

@@ -11,12 +11,24 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from raftfleet.journal.audit import Gap
+
+from .unknown import UnknownFactError
+
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from .start import Json
 
-__all__ = ["KEY_ID", "digest", "of_node", "server_key", "with_digests"]
+__all__ = [
+    "KEY_ID",
+    "digest",
+    "not_compared",
+    "of_node",
+    "replicated",
+    "server_key",
+    "with_digests",
+]
 
 KEY_ID: Final = secrets.token_hex(4)
 """Identifies the keys. Digests with different keys cannot be compared."""
@@ -51,6 +63,16 @@ def with_digests(accounts: Iterable[Json]) -> list[Json]:
 def of_node(node_accounts: Iterable[Json]) -> list[Json]:
     """Return the fact `state_accounts` of a product whose nodes each store their own accounts."""
     return with_digests(node_accounts)
+
+
+def replicated(accounts: Iterable[Json]) -> list[Json]:
+    """Return `node_accounts` for a node's copy of replicated accounts. All copies have the same salts."""
+    return [{**account, "replicated": True, "salted": False} for account in accounts]
+
+
+def not_compared(reason: str) -> None:
+    """Make `node_accounts` unknown, for a product that does not list each node's accounts."""
+    raise UnknownFactError(reason, gap=Gap.OUT_OF_SCOPE)
 
 
 def server_key() -> str:

@@ -173,6 +173,35 @@ def test_a_cluster_that_cannot_fail_over(cluster: Cluster) -> None:
     assert findings["invalid-configuration"].nodes == cluster.nodes(primary, lagging)
 
 
+def test_a_replica_with_an_outdated_password(cluster: Cluster) -> None:
+    def set_delay(delay: str) -> None:
+        cluster.write_config(
+            delayed, postgresql={"recovery_conf": {"recovery_min_apply_delay": delay}}
+        )
+        cluster.hosts.on(delayed, "systemctl reload patroni")
+        cluster.until_true(
+            delayed, f"SELECT current_setting('recovery_min_apply_delay') = '{delay}'"
+        )
+
+    primary, paused, delayed = cluster.settled()
+    cluster.sql(primary, "CREATE ROLE reports LOGIN PASSWORD 'first'")
+    cluster.until_all("SELECT to_regrole('reports') IS NOT NULL")
+    set_delay("1h")
+    # Patroni would undo `pg_wal_replay_pause`.
+    replay = cluster.sql(paused, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")
+    cluster.hosts.on(paused, f"kill -STOP {replay}")
+    cluster.sql(primary, "ALTER ROLE reports PASSWORD 'second'")
+    finding = cluster.findings("outdated-password")["accounts-differ"]
+    cluster.hosts.on(paused, f"kill -CONT {replay}")
+    set_delay("0")
+    cluster.write_config(delayed)
+    cluster.sql(primary, "DROP ROLE reports")
+    cluster.until_all("SELECT to_regrole('reports') IS NULL")
+
+    assert (finding.items, finding.critical) == (("reports",), False)
+    assert finding.nodes == cluster.nodes(primary, paused)
+
+
 def test_synchronous_mode_and_a_watchdog_leave_no_weakness(cluster: Cluster) -> None:
     cluster.settled()
     cluster.on_each(lambda host: cluster.hosts.on(host, CREATE_WATCHDOG))

@@ -37,6 +37,8 @@ ONE_NODE: dict[str, dict[str, Any]] = {
     "events": {"x-queue-type": "stream", "x-initial-cluster-size": 1},
 }
 """A queue of each type that is stored only on the node through which it is declared."""
+WITH_TLS = "-proto_dist inet_tls -ssl_dist_optfile /etc/rabbitmq/distribution.config"
+"""The options with which Erlang connects to the nodes of `start_customized`."""
 _INVOICES = [b"invoice %d" % number for number in range(5)]
 _FILES = Path(__file__).with_name("files")
 _CACHE = Path("/var/cache/raftfleet-tests")
@@ -304,13 +306,14 @@ def start_customized(hosts: Hosts) -> None:
     hosts.give_certificates("/var/lib/rabbitmq/tls", "root", addresses=False)
     for host in hosts:
         hosts.put(host, "/etc/rabbitmq/conf.d/10-tls.conf", _file("customized/10-tls.conf"))
-        hosts.put(host, "/etc/rabbitmq/rabbitmq-env.conf", _file("customized/rabbitmq-env.conf"))
+        for name in ("rabbitmq-env.conf", "distribution.config"):
+            hosts.put(host, f"/etc/rabbitmq/{name}", _file(f"customized/{name}"))
         hosts.put(host, "/etc/systemd/system/mq.service", unit)
         _start_node(hosts, host, "mq", "mq")
     for host in hosts:
         hosts.until(host, "systemctl is-active mq")
     for host in ("n2", "n3"):
-        hosts.on(host, command_line("rabbitmqctl join_cluster bunny@n1"))
+        hosts.on(host, command_line("rabbitmqctl join_cluster bunny@n1", WITH_TLS))
 
 
 def rabbitmq_prefix(version: str = VERSION) -> str:
@@ -328,11 +331,11 @@ def rabbitmq_fleet(folder: Path, *options: str, **variables: object) -> Iterator
         yield fleet
 
 
-def command_line(command: str) -> str:
+def command_line(command: str, options: str = "") -> str:
     """Return the shell command that runs a CLI tool, such as `rabbitmqctl status`, on a host."""
     prefix = rabbitmq_prefix()
     return (
         f"HOME=/var/lib/rabbitmq PATH={prefix}/lib/rabbitmq/sbin:{prefix}/bin:$PATH LANG=C.UTF-8 "
-        "RABBITMQ_CTL_ERL_ARGS='+S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none' "
+        f"RABBITMQ_CTL_ERL_ARGS='+S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none {options}' "
         f"RABBITMQ_CONF_ENV_FILE=/etc/rabbitmq/rabbitmq-env.conf {command}"
     )

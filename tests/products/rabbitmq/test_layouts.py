@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import subprocess
 from typing import TYPE_CHECKING
 
 import pytest
@@ -15,6 +16,7 @@ from tests.e2e.test_idempotence import changed
 from tests.e2e.test_recommendations import Drill, apply_recommendation
 from tests.products.public_layout import check_layout, public_layout
 from tests.products.rabbitmq.cluster import (
+    WITH_TLS,
     command_line,
     rabbitmq_fleet,
     rabbitmq_prefix,
@@ -25,6 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    from tests.e2e.by_hand.hosts import Hosts
     from tests.e2e.conftest import Fleet
 
 
@@ -41,17 +44,21 @@ def test_a_cluster_with_tls_other_names_and_a_restricted_user(tmp_path: Path) ->
 
         def permit(write: str) -> None:
             permissions = f"'^raftfleet' '{write}' '^raftfleet'"
-            hosts.on("n1", command_line(f"rabbitmqctl set_permissions raftfleet {permissions}"))
+            hosts.on(
+                "n1", command_line(f"rabbitmqctl set_permissions raftfleet {permissions}", WITH_TLS)
+            )
 
         assert "set `rabbitmq_user` and `rabbitmq_password`" in note()
-        hosts.on("n1", command_line("rabbitmqctl add_user raftfleet secret"))
+        hosts.on("n1", command_line("rabbitmqctl add_user raftfleet secret", WITH_TLS))
         hosts.credentials(rabbitmq_user="raftfleet", rabbitmq_password="secret")
         permit("^raftfleet")
         assert "write access to exchange 'amq.default'" in note()
         permit(r"^(raftfleet|amq\.default$)")
 
         def leader() -> str:
-            command = command_line("rabbitmq-diagnostics metadata_store_status --formatter json")
+            command = command_line(
+                "rabbitmq-diagnostics metadata_store_status --formatter json", WITH_TLS
+            )
             (name,) = (
                 member["Node Name"]
                 for member in map(dict, json.loads(hosts.on("n1", command)))
@@ -61,6 +68,25 @@ def test_a_cluster_with_tls_other_names_and_a_restricted_user(tmp_path: Path) ->
 
         (result,) = hosts.crash(leader, "metadata")["drills"][0]["messaging"]
         assert result["acknowledged"] > 0
+        check_a_certificate_for_servers_only(hosts)
+
+
+def check_a_certificate_for_servers_only(hosts: Hosts) -> None:
+    """The audit reports a renewed certificate with which n3 can no longer connect to its peers."""
+    folder, path = hosts.fleet.folder / "tls", "/var/lib/rabbitmq/tls/server.crt"
+    renew = (
+        "openssl req -x509 -key n3.key -subj /CN=n3 -CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE "
+        "-addext subjectAltName=DNS:n3.example.test -addext extendedKeyUsage=serverAuth"
+    )
+    hosts.put("n3", path, subprocess.check_output(renew.split(), cwd=folder, text=True))
+    output = hosts.fleet.run("audit", "-i", hosts.fleet.inventory, "--json", folder / "audit.json")
+    finding = findings_of(stored_audits(folder / "audit.json")["rabbitmq"])["start-would-fail"]
+    assert finding.nodes == (hosts.ssh_address("n3"),), output.text
+    assert "extended key usage clientAuth" in finding.observations[0]
+    ping = command_line("rabbitmq-diagnostics ping -n bunny@n1", WITH_TLS)
+    hosts.on("n3", f"! {ping}")
+    hosts.put("n3", path, (folder / "n3.crt").read_text())
+    hosts.on("n3", ping)
 
 
 LIMIT_STOP = """\
