@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.audit.helpers import findings_of
-from tests.products.galera.cluster import DATA, Cluster, provider_options
+from tests.products.galera.cluster import DATA, PORT, Cluster, provider_options
 
 TABLES = """
 CREATE TABLE shop.stock (id INT PRIMARY KEY) ENGINE MyISAM; INSERT shop.stock VALUES (1);
@@ -102,7 +102,8 @@ def test_a_password_that_was_not_replicated_is_rejected_by_the_other_nodes(
     cluster: Cluster,
 ) -> None:
     def login(host: str) -> str:
-        return f"mariadb -h {cluster.hosts.addresses[host]} -u webshop -prebuilt -e 'DO 1'"
+        server = f"-h {cluster.hosts.addresses[host]} -P {PORT} --ssl"
+        return f"mariadb {server} -u webshop -prebuilt -e 'DO 1'"
 
     rotate = "ALTER USER webshop IDENTIFIED BY 'rebuilt'"
     cluster.sql("n1", f"CREATE USER webshop IDENTIFIED BY 'first'; SET wsrep_on = OFF; {rotate}")
