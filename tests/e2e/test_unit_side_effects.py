@@ -254,6 +254,17 @@ def test_a_kill_by_the_watchdog_is_reported_as_such(fleet: Fleet, fault: str, re
 
 
 @only_in_soak
+def test_a_kill_after_the_start_timeout_is_reported_as_such(fleet: Fleet) -> None:
+    allow(fleet, "ops ALL=(root) NOPASSWD: ALL\n")
+    silent = "TimeoutStartSec=3\nExecStart=\nExecStart=/usr/bin/env -u NOTIFY_SOCKET etcd"
+    on(fleet, "n2", write(DROP_IN, NO_RESTART + silent) + "systemctl daemon-reload")
+    # The start waits for the dependent units, and so for the timeout.
+    output = drill(fleet, ["raft_stop: {node: n2}", "raft_start: {node: n2}"], "--no-audit")
+    assert output.code == 3, output.text
+    assert "it was killed by systemd (TimeoutStartSec=)" in output.unwrapped
+
+
+@only_in_soak
 def test_a_dependent_is_restarted_after_the_node_crashed_by_itself(fleet: Fleet) -> None:
     allow(fleet, "ops ALL=(root) NOPASSWD: ALL\n")
     before = on(fleet, "n2", "systemctl show -P MainPID sidecar")

@@ -215,7 +215,7 @@ class NodeProcess:
             return
         if not (process and process.alive and same_process(known.incarnation, process.incarnation)):
             # A stop timeout proves nothing here: it also follows a crash that leaves children behind.
-            self._record_supervisor_kill(known.incarnation, "watchdog")
+            self._record_supervisor_kill(known.incarnation, "watchdog", "start-timeout")
             # Units with BindsTo= stop whatever ended the node, such as a crash on a failing disk.
             self.dependents.expect(self._supervision.dependents if self._supervision else ())
 

@@ -120,7 +120,7 @@ def _way_back(result: StateChanges) -> str:
         dict.fromkeys(c.node for c in result.changes if c.node and c.effect is Effect.DEGRADED)
     )
     if result.down:
-        return f"fix the error in the log of {nodes}, and start it. Stop no other node until then"
+        return f"fix the cause on {nodes}, and start it. Stop no other node until then"
     if nodes:
         return f"fix this error on {nodes}, and stop no other node until it is healthy and accepts writes"
     return (

@@ -224,7 +224,8 @@ class NodeSupervised(Event, frozen=True, kw_only=True, tag="node.supervised"):
 class SupervisorKilled(Event, frozen=True, kw_only=True, tag="node.supervisor_killed"):
     """systemd killed a node's process, according to the node's host.
 
-    ``reason`` is systemd's result for the unit: ``watchdog`` or ``timeout``.
+    ``reason`` is systemd's result for the unit: ``watchdog`` or ``timeout``. It is ``start-timeout``
+    if the process did not become ready in time.
     """
 
     node: str

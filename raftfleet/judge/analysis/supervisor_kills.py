@@ -13,11 +13,13 @@ if TYPE_CHECKING:
 
     from raftfleet.journal.values import Incarnation
 
-__all__ = ["SupervisorKills"]
+__all__ = ["START_TIMEOUT", "SupervisorKills"]
 
+START_TIMEOUT: Final = "killed by systemd (TimeoutStartSec=)"
 _SYSTEMD: Final = {
-    "watchdog": "systemd (WatchdogSec=)",
-    "timeout": "systemd (TimeoutStopSec=)",
+    "watchdog": "killed by systemd (WatchdogSec=)",
+    "timeout": "killed by systemd (TimeoutStopSec=)",
+    "start-timeout": START_TIMEOUT,
 }
 _UNRESPONSIVE: Final = frozenset({"pause", "hanging-disk"})
 """The faults under which a node cannot answer a health check."""
@@ -53,7 +55,7 @@ class SupervisorKills:
         """Return a phrase such as "killed by systemd" if the host reported that kill, or else ""."""
         for kill in self._reported:
             if kill.node == node and same_process(kill.incarnation, incarnation):
-                return f"killed by {_SYSTEMD.get(kill.reason, 'systemd')}"
+                return _SYSTEMD.get(kill.reason, "killed by systemd")
         return ""
 
     def inferred(self, node: str, earliest: float, latest: float) -> str:

@@ -9,9 +9,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.journal import events as ev
-from raftfleet.judge.analysis.exits import describe_status
+from msgspec.structs import replace
 
+from raftfleet.journal import events as ev
+from raftfleet.journal.progress import RecoveryProgressed
+from raftfleet.judge.analysis.exits import describe_status
+from raftfleet.judge.analysis.supervisor_kills import START_TIMEOUT
+
+from .exit_advice import HINT_START_TIMEOUT
 from .finding import Check, Examines, Finding, Severity
 from .standard import ALWAYS
 from .traits import Excuse, Stage, Trait, Traits
@@ -60,6 +65,11 @@ def _killed_by_supervisor(window: DrillFacts, process: NodeProcess) -> Iterator[
     if not window.inside(max(process.exited_index, process.vanished_index)):
         return
     earliest, latest = _end_of(process)
+    if activity := _interrupted_recovery(window, process, latest):
+        text = f"{process.node} was {process.supervisor_kill} during its {activity}"
+        finding = Finding(_NAME, Severity.VIOLATION, text, process.node, t=latest)
+        yield replace(finding, hint=HINT_START_TIMEOUT, has_cause=True)
+        return
     provoked = any(
         process.node in fault.targets and fault.intended <= latest and earliest <= fault.hi + _SOON
         for fault in window.faults
@@ -75,6 +85,16 @@ def _killed_by_supervisor(window: DrillFacts, process: NodeProcess) -> Iterator[
         if provoked
         else "",
     )
+
+
+def _interrupted_recovery(window: DrillFacts, process: NodeProcess, ended: float) -> str:
+    """Return the activity in which systemd's start timeout ended a process, or ""."""
+    activities = [
+        event.progress.activity
+        for event in window.of(RecoveryProgressed)
+        if event.progress.node == process.node and process.began <= event.t <= ended
+    ]
+    return activities[-1] if activities and process.supervisor_kill == START_TIMEOUT else ""
 
 
 def _end_of(process: NodeProcess) -> tuple[float, float]:

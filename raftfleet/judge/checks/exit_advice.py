@@ -7,8 +7,12 @@ from typing import Final
 from raftfleet.judge.analysis.exits import describe_status
 from raftfleet.judge.analysis.log_evidence import SIGNAL_BASE
 
-__all__ = ["exit_advice", "is_crash"]
+__all__ = ["HINT_START_TIMEOUT", "exit_advice", "is_crash"]
 
+HINT_START_TIMEOUT: Final = (
+    "if the node was still recovering, set `TimeoutStartSec=infinity` in a drop-in of its unit on every "
+    "host, and run `systemctl daemon-reload`. Otherwise check why it does not notify systemd that it is ready"
+)
 _CRASH: Final = (
     "the program itself crashed. Look for a core dump with `coredumpctl list` on its host, and check "
     "how the binary was built and which libraries it loads. Report it to the product's maintainers "

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.journal import events as ev
+from raftfleet.journal.progress import Progress, RecoveryProgressed
 from raftfleet.judge.verdict import Severity, Verdict, judge
 from raftfleet.testing.journal import Story
 
@@ -36,6 +37,22 @@ def test_a_watchdog_kill_is_a_violation_only_without_a_fault(
     ((actual, message),) = about_n2(ask, story.gone("n2", status=-6))
     assert actual is severity
     assert "killed by systemd (WatchdogSec=)" in message
+
+
+@pytest.mark.parametrize("receiver", ["n2", "n3"])
+def test_a_start_timeout_names_the_recovery_that_it_interrupted(ask: Ask, receiver: str) -> None:
+    story = Story().running().drill(CHECK).stop("n2", "KILL", status=-9).start("n2")
+    progress = Progress(receiver, "state transfer", 10**8)
+    story.let(3).record(RecoveryProgressed(progress=progress, timeout=60, estimate=None))
+    story.record(
+        ev.SupervisorKilled(node="n2", incarnation=story.lives["n2"], reason="start-timeout")
+    )
+    journal = story.gone("n2", status=-15).end().journal()
+    ((finding,), (start,)) = (ask(check, journal) for check in (CHECK, "starts"))
+    assert start.message.endswith("it was killed by systemd (TimeoutStartSec=)")
+    assert "killed by systemd (TimeoutStartSec=)" in finding.message
+    assert ("during its state transfer" in finding.message) is (receiver == "n2")
+    assert ("TimeoutStartSec=infinity" in finding.hint) is (receiver == "n2")
 
 
 def test_a_kill_after_the_stop_timeout_is_not_a_crash(ask: Ask) -> None:

@@ -13,6 +13,7 @@ from tests.products.real_size import BulkData
 from tests.products.waiting import eventually
 
 _VALUE = b64encode(b"x" * 250_000).decode()
+_DROP_IN = "/etc/systemd/system/etcd.service.d/start.conf"
 
 
 class Bulk(BulkData):
@@ -22,6 +23,9 @@ class Bulk(BulkData):
         # With the default of 5,000 entries, each member would also keep all values in its log.
         self.cluster.reconfigure("ETCD_SNAPSHOT_COUNT=100", "ETCD_SNAPSHOT_CATCHUP_ENTRIES=100")
         for host, own_address in self.cluster.hosts.addresses.items():
+            # etcd notifies systemd only after a snapshot, so the default of 90 s would interrupt it.
+            self.cluster.hosts.put(host, _DROP_IN, "[Service]\nTimeoutStartSec=infinity\n")
+            self.cluster.hosts.on(host, "systemctl daemon-reload")
             for address in (own_address, "127.0.0.1"):
                 watch = f"{LOGIN} ETCDCTL_ENDPOINTS=https://{address}:2379; etcdctl watch services"
                 self.cluster.hosts.on(host, f"systemd-run -q -p Restart=always sh -c '{watch}'")
