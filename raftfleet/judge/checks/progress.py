@@ -59,7 +59,7 @@ _HINT_LATE = (
 _HINT_RECOVERING = "use a health check or a client that avoids a node until it has recovered"
 _HINT_DONOR = (
     "if the stalled node was the donor, route clients around donors, or use a transfer method that "
-    "does not block them, such as Galera's `wsrep_sst_method=mariabackup`"
+    "does not block them"
 )
 _SLOTS = 4
 _MOST_ROUNDS = 3

@@ -346,13 +346,7 @@ facts:
     secret: true
     applies: running and not in_drill
     needs: *superuser
-    ask:
-      sql: >-
-        SELECT json_agg(json_build_object('kind', 'role', 'name', rolname,
-        'temporary', (rolvaliduntil BETWEEN now() - interval '1 hour' AND now() + interval '1 day') IS TRUE,
-        'password', encode(sha256(convert_to(concat({{ password_key }}, rolpassword), 'UTF8')), 'hex')))
-        FROM pg_authid WHERE rolname !~ '^pg_'
-        HAVING NOT pg_is_in_recovery() OR coalesce(current_setting('recovery_min_apply_delay', true), '0') = '0';
+    ask: {sql: {file: scripts/accounts.sql}}
     value: Passwords.replicated(answer | from_json) if answer else none
   state_schema: {function: patroni.schema}
   state_log: {function: patroni.replicated_log}

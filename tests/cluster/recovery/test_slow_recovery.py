@@ -76,7 +76,7 @@ def await_start(cluster, monkeypatch, launch=lambda **_: True):
 
     class Readiness(SimpleNamespace):
         def __init__(self, process, *_):
-            super().__init__(process=process, unmet="not listening", explain=str)
+            super().__init__(process=process, unmet="not listening", other_ports=(), explain=str)
 
         def look(self):
             self.unmet = "" if has_caught_up(cluster) else self.unmet

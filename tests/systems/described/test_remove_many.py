@@ -29,4 +29,4 @@ def test_the_keys_are_quoted_and_only_a_success_is_acknowledged(
 
 def test_a_description_without_the_query_sends_nothing() -> None:
     at = saying(node("n1"), AssertionError("no query is expected"))
-    assert system_named("zookeeper").writes.remove_many(at, ["a"], timeout=5) != Ack()
+    assert system_named("vault").writes.remove_many(at, ["a"], timeout=5) != Ack()
