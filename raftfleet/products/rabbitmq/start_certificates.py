@@ -43,10 +43,9 @@ def certificate_usages(
     # Since Erlang/OTP 26, which RabbitMQ 4 requires, a client verifies by default.
     for role, peer, default in (("server", "client", "verify_peer"), ("client", "server", "")):
         if options.get(f"{peer}_verify", default) == "verify_peer":
-            path, reason = options.get(f"{role}_certfile"), "the other nodes verify"
-            needs += key_usage(
-                path, f"the {role}'s certfile in {source}", **{f"{role}Auth": reason}
-            )
+            path, setting = options.get(f"{role}_certfile"), f"the {role}'s certfile in {source}"
+            usages = {f"{role}Auth": "the other nodes verify"}
+            needs += key_usage(path, setting, certain=True, **usages)
     return needs
 
 
