@@ -266,7 +266,6 @@ def patches() -> list[tuple[object, str, object]]:
     """Return what recording and replay replace in raftfleet. Both time responses in Unix time."""
     return [
         (import_module("raftfleet.audit.collect"), "NodeFacts", TracedFacts),
-        (import_module("raftfleet.systems.facts.passwords"), "_SERVER_KEY", "recorded"),
         (
             import_module("raftfleet.audit.host"),
             "SystemClock",

@@ -329,25 +329,24 @@ facts:
         file: scripts/objects.sh
         with: *session
     value: Patroni.objects(answer)
-  password_key: {secret: true, value: Passwords.server_key()}
   definitions_output:
     about: The roles, and the grants, table definitions and sequences of the same databases. Only drills and `observe` read them.
     needs: *psql
     ask:
       shell:
         file: scripts/definitions.sh
-        with: {<<: *session, key: password_key}
+        with: {<<: *session, key: Passwords.server_key()}
   state_launchers: "{'scripts': ['patroni', 'patroni.py'], 'clients': 'psql|dropdb|dropuser'}"
   state_accounts: {once: true, function: patroni.accounts}
   node_accounts:
     about: >-
-      The node's own copy of the roles, with keyed digests of their password hashes. Only an audit reads it, and not from a replica
+      The node's own copy of the roles, with digests of their password hashes. Only an audit reads it, and not from a replica
       that is delayed on purpose.
     secret: true
     applies: running and not in_drill
     needs: *superuser
     ask: {sql: {file: scripts/accounts.sql}}
-    value: Passwords.replicated(answer | from_json) if answer else none
+    value: Passwords.replicated(json) or none
   state_schema: {function: patroni.schema}
   state_log: {function: patroni.replicated_log}
 

@@ -1,6 +1,6 @@
 patroni:
   known-defects:
-    warning: 10.77.18.11, 10.77.18.12, 10.77.18.13
+    warning: 10.77.39.11, 10.77.39.12, 10.77.39.13
     evidence:
     - 'patroni#2689 affects 3.0.2 with PostgreSQL 15.18: a deposed leader can reacquire the lock, which loses the writes of the new leader (upgrade
       Patroni)'
@@ -10,7 +10,7 @@ patroni:
       and the old leader is promoted again (it is fixed in 3.3.7, or enable pre-vote in etcd, which makes it less likely)'
     fix_restarts: true
   no-watchdog:
-    warning: 10.77.18.11, 10.77.18.12, 10.77.18.13
+    warning: 10.77.39.11, 10.77.39.12, 10.77.39.13
     evidence:
     - watchdog.mode is off
     fix_restarts: true
