@@ -65,10 +65,8 @@ def _killed_by_supervisor(window: DrillFacts, process: NodeProcess) -> Iterator[
     if not window.inside(max(process.exited_index, process.vanished_index)):
         return
     earliest, latest = _end_of(process)
-    if activity := _interrupted_recovery(window, process, latest):
-        text = f"{process.node} was {process.supervisor_kill} during its {activity}"
-        finding = Finding(_NAME, Severity.VIOLATION, text, process.node, t=latest)
-        yield replace(finding, hint=HINT_START_TIMEOUT, has_cause=True)
+    if process.supervisor_kill == START_TIMEOUT:
+        yield _timed_out(window, process, latest)
         return
     provoked = any(
         process.node in fault.targets and fault.intended <= latest and earliest <= fault.hi + _SOON
@@ -87,14 +85,19 @@ def _killed_by_supervisor(window: DrillFacts, process: NodeProcess) -> Iterator[
     )
 
 
-def _interrupted_recovery(window: DrillFacts, process: NodeProcess, ended: float) -> str:
-    """Return the activity in which systemd's start timeout ended a process, or ""."""
+def _timed_out(window: DrillFacts, process: NodeProcess, ended: float) -> Finding:
+    """Return the violation for a start timeout, with the recovery that it interrupted."""
     activities = [
         event.progress.activity
         for event in window.of(RecoveryProgressed)
         if event.progress.node == process.node and process.began <= event.t <= ended
     ]
-    return activities[-1] if activities and process.supervisor_kill == START_TIMEOUT else ""
+    text = f"{process.node} was {START_TIMEOUT}"
+    finding = Finding(_NAME, Severity.VIOLATION, text, process.node, t=ended)
+    if not activities:
+        return finding
+    text += f" during its {activities[-1]}"
+    return replace(finding, message=text, hint=HINT_START_TIMEOUT, has_cause=True)
 
 
 def _end_of(process: NodeProcess) -> tuple[float, float]:

@@ -55,6 +55,15 @@ def test_a_start_timeout_names_the_recovery_that_it_interrupted(ask: Ask, receiv
     assert ("TimeoutStartSec=infinity" in finding.hint) is (receiver == "n2")
 
 
+def test_a_fault_does_not_excuse_a_start_timeout(ask: Ask) -> None:
+    story = Story().running().drill(CHECK).fault("partition", "n2").let(3)
+    story.record(
+        ev.SupervisorKilled(node="n2", incarnation=story.lives["n2"], reason="start-timeout")
+    )
+    findings = about_n2(ask, story.gone("n2", status=-15))
+    assert findings == [(Severity.VIOLATION, "n2 was killed by systemd (TimeoutStartSec=)")]
+
+
 def test_a_kill_after_the_stop_timeout_is_not_a_crash(ask: Ask) -> None:
     story = Story().running().drill("exits-graceful").stop("n2", "TERM", status=-9, lines=())
     story.record(ev.SupervisorKilled(node="n2", incarnation=story.lives["n2"], reason="timeout"))
