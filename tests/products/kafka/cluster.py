@@ -353,6 +353,8 @@ def kafka_fleet(
         fleet.inventory.write_text(yaml.safe_dump(inventory))
         install_jars(fleet, hosts, version)
         fleet.up()
+        # A new broker's first response can take longer than the clients' short timeout.
+        await_in_sync(client_config(fleet), sum("broker" in role for role in roles))
         yield fleet
 
 
