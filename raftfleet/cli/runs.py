@@ -52,7 +52,7 @@ def command(context: click.Context, runs: Path, cluster: str | None, *, everythi
     elif shown:
         click.echo("\n".join(run_table(shown)))
     if hidden := len(rows) - len(shown):
-        click.echo(f"{hidden} runs without a drill: --all shows them")
+        click.echo(f"runs without a drill: {hidden} (--all shows them)")
     elif not rows:
         click.echo(f"no runs in {runs}")
 

@@ -46,7 +46,7 @@ def test_drills_are_listed_with_verdict_and_worst_failover(
     assert first.split()[:2] == ["1-a-remove-aaaa", "pass"]
     assert " s " in first
     assert second.split()[:3] == ["2-crash-bbbb", "unfinished", "-"]
-    assert others == "1 runs without a drill: --all shows them"
+    assert others == "runs without a drill: 1 (--all shows them)"
 
 
 def test_prune_keeps_the_latest_run_and_unrelated_directories(
