@@ -181,13 +181,17 @@ def test_a_diverged_stream_does_not_block_drills(nats: Fleet) -> None:
 @pytest.mark.parametrize("drill", ["crash", "freeze-leader", "isolate-leader"])
 def test_only_the_old_leader_is_missing_writes(nats: Fleet, drill: str) -> None:
     """In 2.9.10 the old leader keeps unreplicated messages whose sequence numbers were reused."""
-    violations = violations_of(nats, drill)
-    has_diverged = "stores-equal" in {finding["check"] for finding in violations}
-    # With those messages, its last sequence number can also stay ahead of that of the other nodes.
-    blamed = {f["node"] for f in violations if not (has_diverged and f["check"] == "converges")}
-    assert blamed <= {failover["victim"] for failover in nats.summary()["failovers"]}
-    if drill == "isolate-leader" and "v2.9.10" in on(nats, "n1", "nats-server --version"):
-        assert has_diverged
+    is_expected = drill == "isolate-leader" and "v2.9.10" in on(nats, "n1", "nats-server --version")
+    # The defect is a race: the old leader sometimes truncates its log before it applies the messages.
+    for _ in range(4 if is_expected else 1):
+        violations = violations_of(nats, drill)
+        has_diverged = "stores-equal" in {finding["check"] for finding in violations}
+        # With those messages, its last sequence number can also stay ahead of the other nodes'.
+        blamed = {f["node"] for f in violations if not (has_diverged and f["check"] == "converges")}
+        assert blamed <= {failover["victim"] for failover in nats.summary()["failovers"]}
+        if has_diverged:
+            break
+    assert has_diverged or not is_expected
 
 
 @only_in_soak
