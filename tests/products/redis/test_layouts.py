@@ -24,6 +24,7 @@ from tests.products.redis.cluster import (
     redis_pair,
     start_redis,
 )
+from tests.products.waiting import eventually
 from tests.requirements import need
 
 if TYPE_CHECKING:
@@ -243,6 +244,9 @@ class TestBundledRole:
     ) -> None:
         for host in HOSTS:
             on(deployed, host, "redis-cli -p 26379 SENTINEL RESET mymaster")
+        # A drill is refused until the Sentinels have found each other, which takes two seconds.
+        check_quorum = "redis-cli -p 26379 SENTINEL CKQUORUM mymaster"
+        eventually(lambda: on(deployed, HOSTS[0], check_quorum).startswith("OK 3"))
         output = deployed.run("drill", "crash", "-i", deployed.inventory)
         assert output.code == 0, output.text
 
