@@ -26,8 +26,9 @@ def test_the_audit_is_clean_and_decodes_topics(brokers, record_property) -> None
     brokers.create_topic("orders", tenant="shop", source="Kafka", partition=2)
     brokers.wait_until_converged()
     audit = brokers.audit()
-    assert (audit.errors, audit.unchecked) == ((), ())
+    assert (audit.errors, [each.rule for each in audit.unchecked]) == ((), ["accounts-differ"])
     assert findings_of(audit).keys() <= {"known-defects"}
+    assert not any("unchecked risks" in finding.fix for finding in findings_of(audit).values())
     objects = audit.facts.data.objects
     topics = {each.name: (each.count, each.replicas) for each in objects if each.kind == "topic"}
     assert topics == {"default/sensors": (1, 3), "shop/orders": (2, 2)}

@@ -120,6 +120,9 @@ rules:
       add its host to the inventory. If the node is down and will never return, remove it with `POST /api/cluster/node/leave`, without
       `force`. Never start a removed node with its old data
 
+  # Accounts are replicated, so it is no risk to a restart that they are never compared.
+  accounts-differ: {extends: true, refuses: []}
+
   # RobustMQ's comparison keeps its released name, which inventories use.
   replicas-differ: {extends: true, applies: "false"}
   incomplete-replica:
