@@ -138,6 +138,12 @@ def broker_results(checkout: Checkout) -> dict[str, Progress]:
     return {checksum: broker_release(checksum).progress(checkout)[0] for checksum in checksums}
 
 
+def save(file: Path, results: dict[Path, Progress], checkout: Checkout) -> None:
+    """Export results, and those of all builds: the next machine may not have their binaries."""
+    builds = {broker_release(key).path: each for key, each in broker_results(checkout).items()}
+    saved_results.save(file, REPOSITORY, builds | results)
+
+
 def jobs(tests: list[str]) -> dict[str, list[str]]:
     """Divide tests into jobs, each of which has its own cluster. Drills and layouts take longest."""
     by_job = defaultdict(list)
@@ -233,7 +239,7 @@ def main() -> int:
         lines.append(f"{release}: {progress}")
         lines += [f"  {test}: {outdated.get(test, 'no result')}" for test in progress.remaining]
     if options.save:
-        saved_results.save(options.save, REPOSITORY, results)
+        save(options.save, results, checkout)
     if not (options.status or recording):
         update_table(products, results, checkout)
     if ROBUSTMQ in products and not builds:

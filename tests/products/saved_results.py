@@ -60,6 +60,7 @@ def restore(file: Path, root: Path) -> None:
         raise SystemExit(f"{file} is for commit {saved.commit}: fetch that commit first") from None
     for path, results in saved.results.items():
         with Progress.editing(root / path) as progress:
+            progress.due = progress.due or results.due
             progress.versions = progress.versions or results.versions
             for test in results.passed.keys() - progress.passed.keys():
                 result = progress.passed[test] = results.passed[test]

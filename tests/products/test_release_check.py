@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import yaml
 
-from tests.products import release_check, tested_versions
+from tests.products import release_check, saved_results, tested_versions
 from tests.products.progress import Passed, Progress
 from tests.products.release_check import CHECKED, REPOSITORY
 from tests.selection import recorder
@@ -101,7 +101,7 @@ def test_the_table_claims_only_what_has_passed(tmp_path, monkeypatch) -> None:
     ]
 
 
-def test_the_table_names_a_broker_only_while_its_results_are_valid(tmp_path, monkeypatch) -> None:
+def test_a_build_is_named_and_saved_while_its_results_are_valid(tmp_path, monkeypatch) -> None:
     (page := tmp_path / "page.md").write_text(tested_versions.HEADER)
     monkeypatch.setattr(tested_versions, "PAGE", page)
     monkeypatch.setattr(release_check, "STATE", tmp_path)
@@ -114,16 +114,22 @@ def test_the_table_names_a_broker_only_while_its_results_are_valid(tmp_path, mon
             progress.due, progress.versions = due, {"RobustMQ": "0.4.11"}
             progress.passed["a"] = Passed(1, "tested", str(evidence))
 
-    def row(digest: str = "tested") -> str:
+    def checkout_with(digest: str) -> release_check.Checkout:
         selection = SimpleNamespace(root=tmp_path, outdated=lambda *_: {})
-        checkout = release_check.Checkout(SimpleNamespace(of=lambda _: digest), selection)
-        tested_versions.update_broker(release_check.broker_results(checkout))
+        return release_check.Checkout(SimpleNamespace(of=lambda _: digest), selection)
+
+    def row(digest: str = "tested") -> str:
+        tested_versions.update_broker(release_check.broker_results(checkout_with(digest)))
         tested_versions.update("robustmq", [])
         return page.read_text().partition("real broker")[2]
 
     build = " | - | RobustMQ 0.4.11, SHA-256 `e3b0c44298fc`"
     assert row() == f"{build} |\n"
     assert row("changed") == " | - | none |\n"
+    saved = {}
+    monkeypatch.setattr(saved_results, "save", lambda *arguments: saved.update(arguments[-1]))
+    release_check.save(tmp_path / "saved", {}, checkout_with("tested"))
+    assert saved[tmp_path / "robustmq-sha256-e3b0c44298fc.json"].is_complete
 
 
 def test_only_recordings_need_the_tests_of_ci_and_the_weaknesses_of_secondary_releases() -> None:

@@ -46,7 +46,6 @@ def first(tmp_path):
 
 def valid_results(root):
     progress = Progress.load(root / "etcd.json")
-    progress.due = ["a", "b"]
     progress.discard_outdated("etcd", DIGESTS, Selection(root))
     return progress
 
