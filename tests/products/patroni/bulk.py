@@ -25,8 +25,10 @@ class Bulk(BulkData):
             series = f"generate_series({10 * first + 1}, {10 * min(first + 50, numbers.stop)})"
             insert = f"INSERT INTO images SELECT id, repeat('x', 100000) FROM {series} id"
             self.cluster.sql(until(primary, "a primary"), insert)
-        # A rewound node replays the WAL since the last checkpoint, which the load can have recycled.
-        self.cluster.sql(until(primary, "a primary"), "CHECKPOINT")
+        # A rewound node needs the WAL since the last checkpoint. That must not include the load, or
+        # the gigabyte that autovacuum would log for it, because the new primary retains only half.
+        for statement in ("VACUUM images", "CHECKPOINT"):
+            self.cluster.sql(until(primary, "a primary"), statement)
 
     def count(self) -> float:
         return int(self.cluster.sql(self.cluster.settled()[1], "SELECT count(*) FROM images")) / 10
