@@ -20,7 +20,7 @@ _KINDS: Final = {
     "raft_disk": ("slow-disk", "hanging-disk", "failing-disk"),
     "raft_fill_disk": ("fill-disk",),
     "raft_kill": ("kill",),
-    "raft_partition": ("partition", "partition-in", "partition-out"),
+    "raft_partition": ("partition", "partition-in", "partition-out", "blackhole"),
     "raft_pause": ("pause",),
     "raft_power_off": ("power-off",),
     "raft_reset_host": ("reset-host",),
