@@ -267,7 +267,7 @@ class Cluster(ProductCluster):
         for first in range(0, len(names), 25):
             batch = names[first : first + 25]
             wanted = [NewTopic(name, 10, 1, config=settings) for name in batch]
-            for future in admin.create_topics(wanted).values():
+            for future in admin.create_topics(wanted, request_timeout=60).values():
                 future.result()
             send(self.config, batch, *_INVOICES[:3])
         await_in_sync(self.config)
@@ -401,7 +401,7 @@ def create_topics(
         NewTopic(name, count, replica_assignment=[brokers] * count, config=settings)
         for name, (brokers, settings) in layouts.items()
     ]
-    for future in admin.create_topics(wanted).values():
+    for future in admin.create_topics(wanted, request_timeout=60).values():
         future.result()
 
 
