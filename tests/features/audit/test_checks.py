@@ -96,7 +96,10 @@ def test_a_defect_is_named_only_if_the_drill_met_its_conditions(
 ) -> None:
     story = Story().running().drill("exits-graceful")
     texts = dict.fromkeys(("reference", "symptom", "version", "remedy"), "db#1")
-    conditions = {"faults": ("raft_power_off", "raft_partition"), "requires": tuple(requires.split())}
+    conditions = {
+        "faults": ("raft_power_off", "raft_partition"),
+        "requires": tuple(requires.split()),
+    }
     story.record(DefectSuspected(checks=("exits-graceful",), **texts, **conditions))
     for concurrent in targets.split():
         for step in (story.fault, story.undo):
