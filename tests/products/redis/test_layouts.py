@@ -246,7 +246,7 @@ class TestBundledRole:
             on(deployed, host, "redis-cli -p 26379 SENTINEL RESET mymaster")
         # A drill is refused until the Sentinels have found each other, which takes two seconds.
         check_quorum = "redis-cli -p 26379 SENTINEL CKQUORUM mymaster"
-        eventually(lambda: on(deployed, HOSTS[0], check_quorum).startswith("OK 3"))
+        eventually(lambda: all(on(deployed, h, check_quorum).startswith("OK 3") for h in HOSTS))
         output = deployed.run("drill", "crash", "-i", deployed.inventory)
         assert output.code == 0, output.text
 
