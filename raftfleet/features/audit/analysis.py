@@ -23,11 +23,11 @@ _KINDS: Final = {
     "raft_partition": ("partition", "partition-in", "partition-out", "blackhole"),
     "raft_pause": ("pause",),
     "raft_power_off": ("power-off",),
-    "raft_reset_host": ("reset-host",),
+    "raft_reset_host": ("power-off",),
     "raft_slow_link": ("slow-link",),
     "raft_stop": ("stop",),
 }
-"""The faults and downtimes that each task module causes. Other modules can cause any of them."""
+"""The faults and downtimes that the journal records for each task module. Others can cause any."""
 
 
 def exposed_nodes(drill: DrillFacts, defect: DefectSuspected) -> frozenset[str]:

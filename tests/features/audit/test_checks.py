@@ -97,7 +97,7 @@ def test_a_defect_is_named_only_if_the_drill_met_its_conditions(
     story = Story().running().drill("exits-graceful")
     texts = dict.fromkeys(("reference", "symptom", "version", "remedy"), "db#1")
     conditions = {
-        "faults": ("raft_power_off", "raft_partition"),
+        "faults": ("raft_reset_host", "raft_partition"),  # a reset is recorded as a power-off
         "requires": tuple(requires.split()),
     }
     story.record(DefectSuspected(checks=("exits-graceful",), **texts, **conditions))
