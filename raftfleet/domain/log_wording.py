@@ -57,6 +57,7 @@ _FAILOVER: Final = re.compile(
     r"leader|follower|primary|standby|replica|\bpeer|quorum|election|\bterm\b|epoch|\braft|\bra\b"
     r"|learner|voter|\bdelet|coordinator|controller|heartbeat|\bwal.?stream|with recovery|node ?down|noproc|noconnection"
     r"|shut(?:ting|s)? ?down|\bstopp(?:ed|ing)|cancel|interrupted|terminating connection|\bclosed\b"
+    r"|\btimeline \d"  # a PostgreSQL node that has diverged, before it is rewound
 )
 _BROKEN_CONNECTION: Final = re.compile(r"connection ?(?:problem|fail|exception|error)|deadline")
 _UNREACHABLE: Final = re.compile(r"connection refused|no route to host|unreachable|dial .*timeout")

@@ -73,6 +73,8 @@ def test_several_errors_make_one_warning_that_quotes_a_root_cause() -> None:
         ('extension "postgis" is not available', True),
         ('relation "raftfleet" does not exist', False),
         ("Exception while sending packets in LearnerHandler", False),
+        ("requested starting point 0/1200000 on timeline 1 is not in this server's history", False),
+        ('relation "timeline" does not exist', True),
         ("[00] Streaming ibdata1", False),
         ("Error in process <0.1.0> with exit value:", False),
     ],
