@@ -31,6 +31,14 @@ def violations(cluster: Cluster, *words: str, codes: tuple[int, ...] = (3,)) -> 
     return messages
 
 
+def old_leader_overwrote_lock(cluster: Cluster) -> bool:
+    """Return whether the last drill met a defect of Patroni 3.0.2 (#2689, #3318), and named it."""
+    run = cluster.fleet.runs / "latest"
+    logs = (run / "logs").rglob("output.log")
+    is_logged = any(b"updated leader lock during demoting" in log.read_bytes() for log in logs)
+    return is_logged and "patroni#" in cluster.fleet.run("report", run).text
+
+
 @pytest.mark.in_ci
 def test_keys_are_read_in_batches(cluster: Cluster) -> None:
     output = cluster.fleet.run("check-system", "patroni", "-i", cluster.fleet.inventory)
@@ -80,11 +88,8 @@ def test_the_nodes_return_without_assistance(cluster: Cluster, drill: str) -> No
         try:
             passes(cluster.fleet, drill)
         except AssertionError:
-            # After a partition, the old leader can overwrite its successor's lock (#2689, #3318).
-            logs = (cluster.fleet.runs / "latest/logs").rglob("output.log")
-            if not any(b"updated leader lock during demoting" in log.read_bytes() for log in logs):
+            if not old_leader_overwrote_lock(cluster):
                 raise
-            assert "patroni#" in cluster.fleet.run("report", cluster.fleet.runs / "latest").text
             cluster.reinitialize_replicas()
             passes(cluster.fleet, drill)
     cluster.check_user_data()
@@ -101,8 +106,9 @@ def test_synchronous_replication_loses_no_writes(
             violated = violations(cluster, drill, codes=(0,))
         else:
             violated = violations(cluster, drill, "-e", "victim=leader", codes=(0, 3))
-        if drill == "freeze-leader" and "became leader again" in "".join(violated.values()):
-            cluster.reinitialize_replicas()  # patroni#2689 makes their timelines diverge
+        resumed = drill == "freeze-leader" and "became leader again" in "".join(violated.values())
+        if resumed or (drill == "isolate-leader" and old_leader_overwrote_lock(cluster)):
+            cluster.reinitialize_replicas()  # their timelines have diverged
         else:
             assert not LOSSES & violated.keys()
 
