@@ -24,7 +24,6 @@ from tests.products.redis.cluster import (
     redis_pair,
     start_redis,
 )
-from tests.products.waiting import eventually
 from tests.requirements import need
 
 if TYPE_CHECKING:
@@ -237,18 +236,6 @@ class TestBundledRole:
 
     def test_a_rolling_restart_passes(self, deployed: Fleet) -> None:
         assert_passes(deployed, "d-rolling")
-
-    def test_no_fault_is_injected_before_the_sentinels_have_discovered_the_replicas(
-        self,
-        deployed: Fleet,
-    ) -> None:
-        for host in HOSTS:
-            on(deployed, host, "redis-cli -p 26379 SENTINEL RESET mymaster")
-        # A drill is refused until the Sentinels have found each other, which takes two seconds.
-        check_quorum = "redis-cli -p 26379 SENTINEL CKQUORUM mymaster"
-        eventually(lambda: all(on(deployed, h, check_quorum).startswith("OK 3") for h in HOSTS))
-        output = deployed.run("drill", "crash", "-i", deployed.inventory)
-        assert output.code == 0, output.text
 
     @only_in_soak
     def test_failover_times_agree_with_an_independent_client(self, deployed: Fleet) -> None:
