@@ -75,6 +75,7 @@ def test_a_defect_is_named_only_for_its_own_checks(check: str, *, is_named: bool
     assert (named in finding.hint) is is_named
 
 
+@pytest.mark.parametrize("module", ["raft_power_off", "raft_reset_host"])  # both record a power-off
 @pytest.mark.parametrize(
     ("kind", "targets", "requires", "is_named"),
     [
@@ -92,14 +93,11 @@ def test_a_defect_is_named_only_for_its_own_checks(check: str, *, is_named: bool
     ],
 )
 def test_a_defect_is_named_only_if_the_drill_met_its_conditions(
-    kind: str, targets: str, requires: str, *, is_named: bool
+    module: str, kind: str, targets: str, requires: str, *, is_named: bool
 ) -> None:
     story = Story().running().drill("exits-graceful")
     texts = dict.fromkeys(("reference", "symptom", "version", "remedy"), "db#1")
-    conditions = {
-        "faults": ("raft_reset_host", "raft_partition"),  # a reset is recorded as a power-off
-        "requires": tuple(requires.split()),
-    }
+    conditions = {"faults": (module, "raft_partition"), "requires": tuple(requires.split())}
     story.record(DefectSuspected(checks=("exits-graceful",), **texts, **conditions))
     for concurrent in targets.split():
         for step in (story.fault, story.undo):
