@@ -1,4 +1,4 @@
-"""An executor that reuses the threads of earlier executors.
+"""Parallel calls, on an executor that reuses the threads of earlier executors.
 
 A drill works on all nodes in parallel about a hundred times. `ThreadPoolExecutor` would start new
 threads each time, and wait for each of them to be scheduled.
@@ -10,17 +10,29 @@ import os
 import queue
 import threading
 from collections import deque
-from concurrent.futures import Executor, Future
+from concurrent.futures import Executor, Future, wait
 from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar
 
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+from raftfleet.util.background import with_supervisor
 
-__all__ = ["ThreadPool", "end_idle_threads", "followed_by"]
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator
+
+__all__ = [
+    "ThreadPool",
+    "catching",
+    "end_idle_threads",
+    "followed_by",
+    "parallel_dict",
+    "parallel_map",
+    "submit",
+]
 
 T = TypeVar("T")
+Item = TypeVar("Item")
+Error = TypeVar("Error", bound=Exception)
 _Inbox: TypeAlias = "queue.SimpleQueue[Callable[[_Inbox], None] | None]"
 
 _IDLE_SECONDS: Final = 6.0
@@ -41,7 +53,7 @@ class ThreadPool(Executor):
         """Schedule a call, and return its future."""
         future: Future[T] = Future()
         with _lock:
-            self._calls.append((future, partial(fn, *args, **kwargs)))
+            self._calls.append((future, with_supervisor(partial(fn, *args, **kwargs))))
             if self._workers < self._size:
                 (_idle.popitem()[0] if _idle else _new_thread()).put(self._work)
                 self._workers += 1
@@ -68,6 +80,53 @@ class ThreadPool(Executor):
                     future.set_result(call())
                 except BaseException as error:  # noqa: BLE001 - the future raises it
                     future.set_exception(error)
+
+
+def parallel_map(
+    work: Callable[[Item], T], items: Iterable[Item], *, limit: int | None = None
+) -> list[T]:
+    """Call ``work`` for all items in parallel, at most ``limit`` at a time, and return the results.
+
+    Every call is made, and has ended when this function returns or raises the first item's error.
+    Only Ctrl-C skips the calls that have not started.
+    """
+    items = list(items)
+    with ThreadPool(limit or len(items), threading.current_thread().name) as pool:
+        futures = [pool.submit(work, item) for item in items]
+        try:
+            wait(futures)
+        finally:
+            for future in futures:
+                future.cancel()
+    return [future.result() for future in futures]
+
+
+def parallel_dict(
+    work: Callable[[Item], T], keys: Iterable[Item], *, limit: int | None = None
+) -> dict[Item, T]:
+    """Run `parallel_map`, and return the results by key."""
+    keys = list(keys)
+    return dict(zip(keys, parallel_map(work, keys, limit=limit), strict=True))
+
+
+def catching(expected: type[Error], work: Callable[[Item], T]) -> Callable[[Item], T | Error]:
+    """Wrap ``work`` for a parallel map, so that it returns an ``expected`` error as its result."""
+
+    def attempt(item: Item) -> T | Error:
+        try:
+            return work(item)
+        except expected as error:
+            return error
+
+    return attempt
+
+
+def submit(name: str, work: Callable[..., T], *args: Any) -> Future[T]:
+    """Start a single call that its caller can abandon, for example after a timeout.
+
+    Only the future receives the call's error. Use `Background` if nobody reads the result.
+    """
+    return ThreadPool(1, name).submit(work, *args)
 
 
 @contextmanager

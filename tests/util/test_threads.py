@@ -8,7 +8,7 @@ import threading
 import pytest
 
 from raftfleet.util import threads
-from raftfleet.util.threads import ThreadPool, followed_by
+from raftfleet.util.threads import ThreadPool, catching, followed_by, parallel_dict, parallel_map
 
 
 def threads_used(size, calls):
@@ -74,3 +74,29 @@ def test_a_forked_child_does_not_wait_for_the_idle_threads_of_its_parent():
     child.join(30)
     child.kill()
     assert child.exitcode == 0
+
+
+def test_a_parallel_map_runs_all_calls_concurrently_and_keeps_their_order():
+    together = threading.Barrier(3, timeout=30)
+    results = parallel_dict(lambda n: (together.wait(), n * n)[1], iter([3, 1, 2]))
+    assert list(results.items()) == [(3, 9), (1, 1), (2, 4)]
+    assert parallel_map(str, []) == []
+
+
+def test_a_parallel_map_makes_every_call_before_it_raises_the_first_error():
+    called = []
+
+    def undo(node):
+        called.append(node)
+        raise KeyError(node)
+
+    with pytest.raises(KeyError, match="n1"):
+        parallel_map(undo, ["n1", "n2", "n3"], limit=1)
+    assert called == ["n1", "n2", "n3"]
+
+
+def test_only_expected_errors_become_results():
+    number, error = parallel_map(catching(ValueError, int), ["1", "x"])
+    assert (number, type(error)) == (1, ValueError)
+    with pytest.raises(TypeError):
+        parallel_map(catching(ValueError, int), [None])
