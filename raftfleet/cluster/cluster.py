@@ -72,6 +72,10 @@ _DEFAULT_EXITS = ExitTimes(bound=30.0, watchdog=None, basis="usual")
 """Shutdown timeouts for a system whose adapter specifies none."""
 
 
+def _exit_times(system: System, nodes: Sequence[Node]) -> list[ExitTimes]:
+    return [system.timing.exits(node) for node in nodes] if system.timing else [_DEFAULT_EXITS]
+
+
 def display_name(group: str, nodes: Sequence[Node]) -> str:
     """Return the name of a cluster in journals and metrics.
 
@@ -98,7 +102,7 @@ def describe_cluster(
     in the nodes' logs, and the longest shutdown timeout of any node.
     """
     timing, logs = system.timing, system.logs
-    exits = [timing.exits(node) for node in nodes] if timing else [_DEFAULT_EXITS]
+    exits = _exit_times(system, nodes)
     watchdogs = [times.watchdog for times in exits if times.watchdog is not None]
     inapplicable = tuple(system.inapplicable)
     if system.messaging and system.writes is None:  # its messages are judged instead
@@ -197,8 +201,6 @@ class Cluster:
         after_start: Runs the action that a node needs after each start, such as unsealing.
         progress: Samples the progress of recovering nodes.
         recovery: Creates the deadlines of the waits that follow the progress of nodes.
-        stop_model: Predicts graceful stops and reads their progress. A drill sets it.
-        led: For each node, the Raft groups (with terms) that it led before its latest fault.
     """
 
     def __init__(
@@ -275,9 +277,9 @@ class Cluster:
             steps,
             elections,
         )
-        self.led: dict[str, Mapping[str, int]] = {}
-        self.dependent_nodes: _DependentNodes | None = None
-        self.stop_model: StopModel | None = None
+        self._led: dict[str, Mapping[str, int]] = {}
+        self._dependent_nodes: _DependentNodes | None = None
+        self._stop_model: StopModel | None = None
         self.broken_nodes = BrokenNodes(recorder, clock)
         limit = max(configured_seconds(node, RECOVERY_LIMIT) for node in nodes)
         self.progress = ProgressSampler(
@@ -404,13 +406,11 @@ class Cluster:
         def ask(name: str) -> None:
             shell, before = self._shells[name], self.recorder.cluster_state.node(name).incarnation
             if not self.clocks.is_known(shell.host):
-                read_clock = partial(self.clocks.read, shell, precise=False)
-                with followed_by(read_clock, overlap=self._accesses[name].is_distant):
+                with followed_by(partial(self.clocks.read, shell, precise=False), overlap=True):
                     self._processes[name].found()
                 return
             self._processes[name].found()
-            has_changed = self.recorder.cluster_state.node(name).incarnation != before
-            if has_changed:
+            if self.recorder.cluster_state.node(name).incarnation != before:
                 self.clocks.read(shell, precise=False)
 
         failed = on_each(self.names, ask)
@@ -433,15 +433,19 @@ class Cluster:
         on_each(self.names, read)
         return {name: settings[name] for name in self.names if name in settings}
 
+    def track_dependents(self, dependent_nodes: _DependentNodes) -> None:
+        """From now on, stop and start the nodes that depend on a node together with that node."""
+        self._dependent_nodes = dependent_nodes
+
     def restore_dependents(self, names: Sequence[str] = ()) -> None:
         """Restart the systemd units and nodes that stopped because they depend on the named nodes.
 
         ``names`` defaults to all nodes. Raises `NodeError` if a dependent unit or node does not
         start.
         """
-        if self.dependent_nodes:
+        if self._dependent_nodes:
             down = self.recorder.cluster_state.stopped_by_us
-            self.dependent_nodes.after_start([n for n in names or self.names if n not in down])
+            self._dependent_nodes.after_start([n for n in names or self.names if n not in down])
         try_all(self._processes[name].dependents.restore for name in names or self.names)
 
     # --- watching --------------------------------------------------------------------------
@@ -577,6 +581,7 @@ class Cluster:
         *,
         undo_later: bool = False,
         with_all: bool = False,
+        keep_led: bool = False,
     ) -> Stopped:
         """Send a signal to a node and wait up to ``grace`` seconds for it to exit.
 
@@ -585,11 +590,11 @@ class Cluster:
 
         If ``undo_later`` is true, the host restarts the node by itself if raftfleet crashes. If
         ``with_all`` is true, the other Kubernetes control plane components on the host are killed
-        too.
+        too. ``keep_led`` leaves `led_before_fault` unchanged, for a stop that completes a fault.
         """
         process = self.process(name)
-        if self.dependent_nodes:
-            self.dependent_nodes.before_stop(name, signal, undo_later=undo_later)
+        if self._dependent_nodes:
+            self._dependent_nodes.before_stop(name, signal, undo_later=undo_later)
         self._starter.forget(name)
         undo = self.lock.holder.lines() if self.lock and undo_later else ""
         expected, wait = None, None
@@ -598,8 +603,8 @@ class Cluster:
         stopped = process.stop(
             signal, grace, undo=undo, with_all=with_all, expected=expected, wait=wait
         )
-        if stopped.ending is not Ending.NOT_RUNNING:
-            self.led[name] = stopped.led
+        if stopped.ending is not Ending.NOT_RUNNING and not keep_led:
+            self._led[name] = stopped.led
         if stopped.ending is Ending.UNKNOWN:
             raise UnreachableError(
                 f"{name}: the connection to its host broke while it was being stopped, "
@@ -610,16 +615,16 @@ class Cluster:
             self.recovery.raise_if_unfinished()
         return stopped
 
+    def predict_stops(self, model: StopModel) -> None:
+        """From now on, use ``model`` to predict graceful stops and to read their progress."""
+        self._stop_model = model
+
     def _plan_exit(
         self, process: NodeProcess, grace: float
     ) -> tuple[float, ExpectedExit | None, ExitWait | None]:
         """Return the seconds to wait for a graceful exit, its prediction, and the wait's extension."""
-        timing, model, drill = (
-            self.system.timing,
-            self.stop_model,
-            self.recorder.cluster_state.drill,
-        )
-        exits = [timing.exits(node) for node in self.nodes] if timing else [_DEFAULT_EXITS]
+        model, drill = self._stop_model, self.recorder.cluster_state.drill
+        exits = _exit_times(self.system, self.nodes)
         times, expected, wait = max(exits, key=lambda entry: entry.bound), None, None
         if times.basis != "fixed":
             expected = expected_exit(times, model.longest_step(process.name) if model else None)
@@ -633,7 +638,11 @@ class Cluster:
 
     def remember_led(self, names: Sequence[str]) -> None:
         """Save which Raft groups these nodes lead now, to detect a failover after a fault."""
-        self.led |= {name: self.recorder.cluster_state.leads(name) for name in names}
+        self._led |= {name: self.recorder.cluster_state.leads(name) for name in names}
+
+    def led_before_fault(self, name: str) -> Mapping[str, int]:
+        """Return the Raft groups, with their terms, that a node led before its latest fault."""
+        return self._led.get(name, {})
 
     def check_wipe(self, names: Sequence[str]) -> None:
         """Raise `NodeError` if raftfleet is not allowed to empty a data directory of these nodes."""
@@ -673,7 +682,7 @@ class Cluster:
             led = self.recorder.cluster_state.leads(name)
             self._members.change(name, to, within, stop, undo=undo)
             if to is MemberState.ABSENT:
-                self.led[name] = led
+                self._led[name] = led
 
     # --- logs ------------------------------------------------------------------------------
 
@@ -721,13 +730,7 @@ class Cluster:
         earlier_errors = earlier_errors_of({name: self._logs[name] for name in names or self.names})
 
         def collect(name: str) -> None:
-            if self._accesses[name].is_distant:
-                with followed_by(self._processes[name].found, overlap=True):
-                    self._logs[name].collect(earlier_errors)
-                return
-            try:
-                self._processes[name].found()
-            finally:
+            with followed_by(self._processes[name].found, overlap=True):
                 self._logs[name].collect(earlier_errors)
 
         on_each(names or self.names, collect)

@@ -87,7 +87,8 @@ class Control:
         self.operations = Operations(cluster, self.waits)
         self.upgrades = Upgrades(cluster, self.waits)
         self.host_faults = HostFaults(cluster)
-        self.dependent_nodes = cluster.dependent_nodes = DependentNodes(self, neighbour)
+        self.dependent_nodes = DependentNodes(self, neighbour)
+        cluster.track_dependents(self.dependent_nodes)
         self.other_clusters: OtherClusters[Control] = OtherClusters(self)
         self.unassisted = Unassisted(
             cluster, lambda name: self.other_clusters.control(name).cluster, stop

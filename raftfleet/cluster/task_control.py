@@ -32,15 +32,20 @@ __all__ = ["FaultTrigger", "TaskControl"]
 class _Nodes(Protocol):
     """The part of `Cluster` that tasks use."""
 
-    led: dict[str, Mapping[str, int]]
-
     def data_folders(self, name: str) -> tuple[str, ...]: ...
     def check_wipe(self, names: Sequence[str]) -> None: ...
     def await_fresh_status(self) -> None: ...
     def start(self, names: Sequence[str]) -> tuple[str, ...]: ...
     def launch(self, name: str) -> object: ...
     def stop(
-        self, name: str, signal: str, grace: float, *, undo_later: bool, with_all: bool = False
+        self,
+        name: str,
+        signal: str,
+        grace: float,
+        *,
+        undo_later: bool,
+        with_all: bool = False,
+        keep_led: bool = False,
     ) -> Stopped: ...
 
 

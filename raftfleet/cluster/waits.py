@@ -212,7 +212,7 @@ class Waits:
         Returns None once every Raft group that it led has a new leader. Returns a message on
         timeout, or if ``victim`` turns out to be still the leader in its old term.
         """
-        led = self._cluster.led.get(victim, {})
+        led = self._cluster.led_before_fault(victim)
         named = sorted(g for g in led if not is_whole_cluster(g, self._cluster.system.name))
         self.until(
             _with_listed_leader(lambda state: failover(state, victim, led).pending_reason),

@@ -70,14 +70,12 @@ class PowerOff(HostFault):
         if not super().inject(control):
             control.cluster.start(self.targets)
             return False
-        led = {name: control.cluster.led.get(name, {}) for name in self.targets}
         failed = on_each(
             self.targets,
             lambda name: control.cluster.stop(
-                name, "KILL", _GRACE, undo_later=control.undoes_faults
+                name, "KILL", _GRACE, undo_later=control.undoes_faults, keep_led=True
             ),
         )
-        control.cluster.led |= led  # keep the leadership as of the power loss, not as of the kill
         for error in failed.values():
             raise error
         return True

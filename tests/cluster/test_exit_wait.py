@@ -115,7 +115,7 @@ def test_no_limit_of_the_user_is_extended(bench, monkeypatch, basis, given, plan
     system = FakeSystem(bound=60.0)
     monkeypatch.setattr(type(system.timing), "exits", lambda *_: ExitTimes(60, None, basis=basis))
     cluster = bench.cluster(system, bench.nodes(1))
-    cluster.stop_model = model_of(int, step=("lame duck mode", 100.0))
+    cluster.predict_stops(model_of(int, step=("lame duck mode", 100.0)))
     stop = cluster.process("n1").stop = Mock(return_value=Stopped("n1", Ending.NOT_RUNNING))
     cluster.stop("n1", "TERM", given)
     assert (stop.call_args.args[1], stop.call_args.kwargs["wait"] is not None) == plan

@@ -62,6 +62,8 @@ class Scene:
         self.recovery = Recovery(self.recorder, self.clock)
         self.settings = SimpleNamespace(wait_timeout=60.0)
         self.led = {"n1": {"main": 1}}
+        self.led_before_fault = lambda name: self.led.get(name, {})
+        self.track_dependents = lambda _: None
         self.waits = Waits(cast("Cluster", self), self.stop)
         self.defect: Exception | None = None
         self.plan: list[tuple[float, Callable[[], None]]] = []

@@ -175,7 +175,6 @@ class DryRunCluster:
         self._votes = system.votes(self.nodes[0])
         self.arbitrators = self._votes.arbitrators or 0
         self._led: dict[str, str] = {}
-        self.led: dict[str, Mapping[str, int]] = {}
         self._seen = seen or healthy(system, self.nodes)
         self._members = {node.name: MemberState.VOTER for node in self.nodes}
         self._members |= dict.fromkeys(view.learners, MemberState.LEARNER)
@@ -363,13 +362,21 @@ class DryRunCluster:
         """Do nothing, because a dry run does not need to lock the cluster against other runs."""
 
     def stop(
-        self, name: str, signal: str, grace: float, *, undo_later: bool, with_all: bool = False
+        self,
+        name: str,
+        signal: str,
+        grace: float,
+        *,
+        undo_later: bool,
+        with_all: bool = False,
+        keep_led: bool = False,
     ) -> Stopped:
         """Simulate stopping a node: record the step and mark the node as down.
 
         ``undo_later`` is true if the node is to be restarted at the end of the drill. ``with_all`` also
         stops the Kubernetes control plane on the node's host.
         """
+        del keep_led
         with self._noting_refusal():
             units = self.supervision.before_stop(name, signal, undo_later=undo_later)
         if signal == "KILL" and self.view.led_by(name):

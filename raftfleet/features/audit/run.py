@@ -54,6 +54,7 @@ class AuditRun(FeatureRun):
         super().__init__(run)
         self._events: list[Event] = []
         self._persistent: set[tuple[str, str]] = set()
+        self._stops: AuditedStops | None = None
 
     def check(self) -> None:
         """Raise an error for an invalid audit file, or if an ignored finding names no rule."""
@@ -147,11 +148,13 @@ class AuditRun(FeatureRun):
     def join(self, control: Control, drill: Declaration) -> StopWatcher:
         """Record the known defects and the unchecked rules that `admit` has found."""
         watcher = StopWatcher(self.run.recorder, self.run.clock, partial(self._diagnose, control))
-        if control.cluster.stop_model is None:
+        if self._stops is None:
             rules = partial(self.run.audit_rules, control.system)
-            model = AuditedStops(self._stop_target(control), rules, self.run.signals.stop.is_set)
-            self.run.recorder.subscribe(model.note)
-            control.cluster.stop_model = model
+            self._stops = AuditedStops(
+                self._stop_target(control), rules, self.run.signals.stop.is_set
+            )
+            self.run.recorder.subscribe(self._stops.note)
+            control.cluster.predict_stops(self._stops)
         self._persistent.clear()
         events, self._events = self._events, []
         for event in events if drill.leaves != "down" else ():
