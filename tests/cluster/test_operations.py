@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
+from unittest.mock import MagicMock
 
 import pytest
 
@@ -12,6 +13,7 @@ from raftfleet.journal.events import OperationEnded
 from raftfleet.systems.protocol import Ack, Refused, Switchover, Unknown
 
 from .test_member_changes import cluster, system  # noqa: F401 - fixtures
+from .test_waits import Scene
 
 if TYPE_CHECKING:
     from raftfleet.cluster import Cluster
@@ -61,3 +63,17 @@ def test_a_request_that_moves_nothing_is_recorded_as_failed(
     command = Scripted(system, outcome, moves=False)
     assert problem in Operations(cluster, Waits(cluster)).switch_over(command, "n1", "n2", 0.1)
     assert problem in bench.only(OperationEnded).problem
+
+
+@pytest.mark.parametrize(("is_final", "requests"), [(True, 1), (False, 20)])
+def test_a_refusal_ends_the_wait_long_before_its_timeout(is_final: bool, requests: int) -> None:
+    scene = Scene()
+    scene.say("n1", 1)
+    scene.access = MagicMock()
+    scene.system.groups = scene.recorder.cluster_state.groups
+    began, command = scene.clock.monotonic(), MagicMock(command="promote", may_lose=False)
+    command.request.return_value = Refused("Switchover failed", is_final=is_final)
+    problem = Operations(scene, scene.waits).switch_over(command, "n1", "", None)
+    assert problem.endswith("the request failed: Switchover failed")
+    assert command.request.call_count == requests
+    assert scene.clock.monotonic() - began < requests

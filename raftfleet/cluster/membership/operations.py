@@ -32,6 +32,8 @@ __all__ = ["Conditional", "Operations", "why_unsupported"]
 
 _CHECK_TIMEOUT: Final = 10.0
 _RETRY_AFTER: Final = 1.0
+_RETRIES_END: Final = 20.0
+"""A product can refuse until it has noticed that a node is back, which takes Patroni up to 10 s."""
 
 
 @runtime_checkable
@@ -98,11 +100,12 @@ class Operations:
         """Ask a leader to transfer its leadership, and wait until another node is leader.
 
         ``candidate`` is the intended new leader, or "" to let the product choose. A refused request
-        is retried. Returns "" on success, and otherwise the reason for the failure.
+        is retried briefly, or until a given ``timeout``. Returns "" on success, and otherwise the reason for the failure.
         """
         cluster = self._cluster
         within = cluster.settings.wait_timeout if timeout is None else timeout
         deadline = Deadline.after(within, cluster.clock)
+        retries = Deadline.after(min(within, timeout or _RETRIES_END), cluster.clock)
         target = cluster.access(candidate).node if candidate else None
         request = partial(command.request, cluster.access(leader), target)
 
@@ -123,9 +126,12 @@ class Operations:
             while True:
                 self._recorder.record(began)
                 outcome = _attempt(request, deadline.left)
-                if not isinstance(outcome, Refused) or deadline.left < 2 * _RETRY_AFTER:
+                is_retried = isinstance(outcome, Refused) and not outcome.is_final
+                if not is_retried or retries.left < 2 * _RETRY_AFTER:
                     break
                 self._waits.sleep_for(_RETRY_AFTER, f"a retry of {command.command}")
+            if isinstance(outcome, Refused) and outcome.is_final:  # it can have demoted the leader
+                self._waits.leaders(deadline.left)
             left = 0.0 if isinstance(outcome, Refused) else max(deadline.left, _RETRY_AFTER)
             if self._waits.until(unchanged, f"a new leader in place of {leader}", left):
                 self._waits.agreement()

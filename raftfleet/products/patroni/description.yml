@@ -287,6 +287,7 @@ switchover:
           + cluster.json.members | selectattr('host', 'equalto', candidate_address) | map(attribute='name') | list + [candidate])[0] }}
   acknowledged: status in [200, 202]
   refused: status in [400, 401, 403, 412]
+  failed: answer if status == 503 and answer is search('failed') else none    # otherwise the outcome is unknown
 
 maintenance:
   vacuum:                          # the whole database `patroni_database`

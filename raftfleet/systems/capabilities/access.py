@@ -65,10 +65,12 @@ class Refused:
     """The outcome of a write that was rejected and definitely had no effect.
 
     ``leader`` is the id or address:port of the leader, if the response redirected the client to it.
+    ``is_final`` is set if the product has attempted an operation and given up, so it is not retried.
     """
 
     reason: str
     leader: str = ""
+    is_final: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -58,7 +58,9 @@ class _Operation:
             values = values | self._preliminary(client, until)
         except AccessError as error:
             return Refused(f"a query under `also` failed: {error}")
-        outcome, _ = send_change(client, self._part, values, _left(until))
+        outcome, result = send_change(client, self._part, values, _left(until))
+        if result and (failure := result.text(self._part.failed)):
+            return Refused(failure, is_final=True)
         confirm = self._part.confirm
         if confirm is None or not isinstance(outcome, Ack):
             return outcome

@@ -44,6 +44,20 @@ def test_a_switchover_names_its_candidate(response: str, outcome: type[WriteOutc
     assert query.send == 'PROMOTE "n2"'
 
 
+@pytest.mark.parametrize(
+    ("status", "text", "is_final"),
+    [(503, "Switchover failed", True), (412, "no good candidates", False), (503, "unknown", None)],
+)
+def test_patroni_is_not_asked_again_after_it_has_given_up(status, text, is_final) -> None:
+    def respond(query: Query) -> str:
+        return '{"members": []}' if query.path == "/cluster" else text
+
+    at = saying(node("n1"), respond, status)
+    outcome = system_named("patroni").switchover.request(at, node("n2"), timeout=30)
+    assert text in outcome.reason
+    assert getattr(outcome, "is_final", None) is is_final
+
+
 def test_a_required_candidate_must_appear_in_the_query() -> None:
     with pytest.raises(SourceError, match=r"switchover\.ask must contain"):
         described(STORE + SWITCHOVER.replace(" {{ candidate }}", ""))

@@ -126,6 +126,7 @@ class OperationSection(WriteSection):
 
     leader = revision = ""  # not valid keys of a command
     confirm: ConfirmSection | None = None
+    failed: str = ""
     also = key(preliminary_queries)
     """Named queries that are sent first. They must change nothing, because they also run to decide whether a drill applies."""
     unavailable = key(_preliminary)
@@ -135,12 +136,14 @@ class OperationSection(WriteSection):
 class SwitchoverSection(OperationSection, heading="`switchover`"):
     """The command for a planned leader change: `switchover` in a YAML system description.
 
-    The query goes to the leader, and a refused query is sent again. The nodes' status confirms the
-    leader change.
+    The query goes to the leader, and a refused query is sent again for up to 20 s. The nodes' status
+    confirms the leader change.
     """
 
     name = key(plain_text("switchover"))
     """The command's name in plans and verdicts."""
+    failed = key(result)
+    """An expression for the reason if the product has attempted the switchover and given up. The query is then not sent again."""
     needs_candidate = key(switch)
     """`true` if the query has to name the new leader. Otherwise `candidate` and `candidate_address` are empty unless the drill sets `to`."""
     may_lose = key(switch)
