@@ -11,6 +11,8 @@ import pytest
 
 from raftfleet.audit import stop_facts
 from raftfleet.audit.stop_diagnosis import Diagnosis
+from raftfleet.cluster.process.exit_wait import ExitWait
+from raftfleet.cluster.recovery.deadline import Recovery
 from raftfleet.features.audit.stop_model import AuditedStops
 from raftfleet.features.audit.stop_watcher import StopWatcher
 from raftfleet.journal import Recorder
@@ -25,6 +27,7 @@ from .helpers import rules_of
 from .test_next_stop import REPLICA, STOP, reader
 
 MIB = 1024**2
+NO_PROCESS = 2**22 + 1
 
 
 def progress(system: str, **facts) -> dict[str, int]:
@@ -37,14 +40,49 @@ def test_redis_reports_the_size_of_its_final_snapshot(tmp_path) -> None:
         environment = jinja2.Environment()
         environment.filters["quote"] = shlex.quote
         request = environment.from_string(rules_of("redis").facts["saved_bytes"].request)
-        command = f"node_pid=7; {request.render(data_directories=[str(tmp_path)])}"
+        command = f"node_pid={NO_PROCESS}; {request.render(data_directories=[str(tmp_path)])}"
         output = subprocess.run(["sh", "-c", command], capture_output=True, text=True, check=False)
         return progress("redis", saved_bytes=output.stdout.strip())
 
     (tmp_path / "temp-8.rdb").write_bytes(b"of a background save")
     assert saved() == {}
-    (tmp_path / "temp-7.rdb").write_bytes(b"x" * 4711)
+    (tmp_path / f"temp-{NO_PROCESS}.rdb").write_bytes(b"x" * 4711)
     assert saved() == {"save": 4711}
+
+
+@pytest.mark.root
+def test_redis_names_its_snapshot_after_the_pid_in_its_own_namespace(tmp_path) -> None:
+    (tmp_path / "temp-1.rdb").write_bytes(b"x" * 4711)
+    environment = jinja2.Environment()
+    environment.filters["quote"] = shlex.quote
+    request = environment.from_string(rules_of("redis").facts["saved_bytes"].request)
+    # Without a new /proc, its first field is the PID on the host.
+    command = (
+        f"read node_pid _ </proc/self/stat; {request.render(data_directories=[str(tmp_path)])}"
+    )
+    assert subprocess.check_output(["unshare", "--pid", "--fork", "sh", "-c", command]) == b"4711\n"
+
+
+@pytest.mark.parametrize(
+    ("megabytes", "latest"),
+    [
+        pytest.param([400, 300, 200, 100], 3, id="shrinks"),
+        pytest.param([400, 400, 399, 400], 0, id="hung"),
+        pytest.param([400, 500, 400, 500, 400, 500, 400, 500, 400], 0, id="another process writes"),
+    ],
+)
+def test_a_sync_advances_while_the_dirty_pages_shrink(megabytes, latest) -> None:
+    recovery = Recovery(Recorder(None, clock := FakeClock()), clock)
+    wait, began = ExitWait("n1", model := MagicMock(), recovery), clock.monotonic()
+    wait._deadline = recovery.deadline(60)
+    for unwritten in megabytes:
+        node = stop.stopping_node(f"write_bytes: 0\nunwritten {(unwritten + 2) * 1024}")
+        done = progress("galera", stopping_node=node, ports={"client": 3306})["sync"]
+        model.progress.return_value = [Progress("n1", "sync", done, inferred=True)]
+        wait.sample()
+        clock.advance(1)
+    advance = recovery.tracker.latest
+    assert (advance.t - began if advance else 0) == latest
 
 
 @pytest.mark.covers("stop_progress", "process_io")

@@ -23,6 +23,12 @@ describe() {
   done
 }
 describe "$node_pid" $members 2>/dev/null
+# A thread in fsync is in the state D, and its writes were counted when it made the pages dirty.
+for pid in $seen; do
+  grep -qs '^State:.D' "/proc/$pid"/task/*/status || continue
+  awk '/^(Dirty|Writeback):/ { kilobytes += $2 } END { printf "unwritten %.0f\n", kilobytes }' /proc/meminfo
+  break
+done
 grep -s '^write_bytes:' "/proc/$node_pid/io"
 find "/proc/$node_pid/fd" -lname '*/temp-*' -printf 'file %l\n' 2>/dev/null
 cat "/proc/$node_pid/net/tcp" "/proc/$node_pid/net/tcp6" 2>/dev/null | awk '$4 == "01" && n++ < 2000 { print "connection", $2, $3 } $4 == "0A" { print "listening", $2 }'

@@ -1,6 +1,7 @@
 # Prints how much data a node stores, and which data files, connections and helper processes it is working with. It changes nothing.
 # Input: "$@" are the node's data directories, as the node sees them. $helpers lists names of processes.
 # Output: `now`; `process PID`; `size KILOBYTES`; `helper NAME PID BYTES`, with the bytes that it has read and written;
+# `disk PID BYTES`, with the bytes that each process has read from disk; `sudo refused`, after which the caller sets $without_root;
 # `received INODE BYTES` for the busiest TCP connections; and
 # for each open data file `length FD BYTES MTIME`, `path FD PATH`, `fdinfo FD:pos: BYTES` and `fdinfo FD:flags: OCTAL`.
 # include as_node.sh
@@ -23,9 +24,10 @@ for member in $(printf "%s\n" $pids | sort -un); do
   case " $helpers " in *" $name "*)
     { read -r _ read && read -r _ written; } <"$member/io" && echo "helper $name $member $((read + written))" ;;
   esac
-  descriptors="$descriptors $member/fd"
+  descriptors="$descriptors $member/fd" counters="$counters $member/io"
 done
-[ -n "$descriptors" ] || exit
+[ -n "$descriptors" ] || exit 0
+grep -H "^read_bytes:" $counters | sed "s/^/disk /; s,/io:read_bytes:,,"
 { find $descriptors -lname "socket:*" -printf "%l\n"; ${root:+nsenter -n -t "$pid"} ss -tien state established; } |
   grep -oE "^socket:.[0-9]+| ino:[0-9]+|bytes_received:[0-9]+" | tr -d "[" | awk -F : "
     /^socket/ {owned[\$2]} /^ ino/ {inode = \$2} /^bytes/ && (inode in owned) {print \"received\", inode, \$2}" |
@@ -37,7 +39,8 @@ for directory; do
   printf "%s\n" $files | xargs stat -L -c "length %n %s %Y"
   find $files -printf "path %p %l\n"
   printf "%s\n" $files | sed s/fd/fdinfo/ | xargs grep -HE "^(pos|flags):" | sed "s/^/fdinfo /; s,/fdinfo/,/fd/,"
-done'
+done
+exit 0'
 echo "now $(date +%s)"
 [ -z "$life_pid" ] || echo "process $life_pid"
 # A unit can recover the data in ExecStartPre=, as Galera's does.
@@ -45,8 +48,13 @@ echo "now $(date +%s)"
 cd /
 # Only root can inspect a process with capabilities, such as MariaDB's CAP_IPC_LOCK, which its helpers inherit.
 set -- "$node_root" "$life_pid" "$helpers" "$@"
+inspect_as_root() {
+  [ -n "$sudo" ] && [ -z "$without_root" ] && sudo -n -l /bin/sh -c : >/dev/null || return
+  # `sudo -l` also succeeds for a command that needs a password, if another rule has NOPASSWD.
+  sudo -n /bin/sh -c "$inspect" sh "$@" || { echo "sudo refused" && return 1; }
+}
 if [ "$login_uid" = 0 ]; then sh -c "$inspect" sh "$@"
-elif [ -n "$sudo" ] && sudo -n -l /bin/sh -c : >/dev/null; then sudo -n /bin/sh -c "$inspect" sh "$@"
+elif inspect_as_root "$@"; then :
 elif can_be_node; then as_node "$inspect" "$@"
 else sh -c "$inspect" sh "$@"
 fi 2>/dev/null

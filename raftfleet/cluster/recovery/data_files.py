@@ -23,6 +23,8 @@ _FASTER: Final = 1.25
 """By which factor a node's data has to outgrow that of its peers, which are read at other moments."""
 _COPIES: Final = 2
 """How often a connection can deliver a peer's data before it is considered to repeat itself."""
+_PASSES: Final = 4
+"""How often a starting node can read its data from disk before it is considered to repeat itself."""
 _APPEND: Final = 0o2000
 """Linux's `O_APPEND`, which can differ from the controller's."""
 _LOG_SUFFIXES: Final = (".log", ".err", ".csv", ".json")
@@ -45,6 +47,7 @@ class DataFiles(Record, frozen=True):
         size: The bytes in its data directories, without its open log files.
         helpers: For each name of a helper process, the bytes read and written by each PID.
         received: The bytes that each of its busiest TCP connections has received, by inode.
+        disk_reads: The bytes that each of its processes has read from disk, by PID.
     """
 
     process: str = ""
@@ -52,6 +55,7 @@ class DataFiles(Record, frozen=True):
     files: tuple[OpenFile, ...] = ()
     helpers: Mapping[str, Mapping[int, int]] = {}
     received: Mapping[str, int] = {}
+    disk_reads: Mapping[str, int] = {}
 
     @classmethod
     def of(cls, reply: Reply, since: int) -> DataFiles:
@@ -78,7 +82,8 @@ class DataFiles(Record, frozen=True):
             helpers.setdefault(name, {})[int(pid)] = int(count)
         size = max(0, 1024 * int(reply.last("size", "0")) - sum(logs.values()))
         received = {inode: int(count) for inode, count in _rows(reply.all("received"), 2)}
-        return cls(reply.last("process"), size, tuple(files), helpers, received)
+        disk_reads = {pid: int(count) for pid, count in _rows(reply.all("disk"), 2)}
+        return cls(reply.last("process"), size, tuple(files), helpers, received, disk_reads)
 
 
 def _rows(lines: Collection[str], width: int) -> Iterator[list[str]]:
@@ -124,6 +129,7 @@ class _Node(Record):
     """The inode of the connection on which the current transfer has begun."""
     received: _Growth = field(default_factory=_Growth)
     read: dict[str, int] = field(default_factory=dict)
+    read_from_disk: int = 0
     helpers: dict[str, dict[int, int]] = field(default_factory=dict)
 
 
@@ -168,6 +174,7 @@ class FileProgress:
                 samples += _of_connections(name, node, reading, traffic, max([0, *sizes.values()]))
             if name in starting:
                 samples.append(_sample(name, "log replay", _read(node, reading), reading.process))
+                samples.append(_of_disk_reads(name, node, reading))
                 samples += self._of_helpers(name, node, reading)
             node.previous, node.stored.size = reading, reading.size
         return samples
@@ -209,6 +216,16 @@ def _of_connections(
             yield Progress(
                 name, "state transfer", done, None, BYTES, node.connection, "network", inferred=True
             )
+
+
+def _of_disk_reads(name: str, node: _Node, reading: DataFiles) -> Progress:
+    """Return the progress of asynchronous reads and of page faults, which move no file offset."""
+    before = node.previous.disk_reads
+    node.read_from_disk += sum(
+        max(0, count - before.get(pid, count)) for pid, count in reading.disk_reads.items()
+    )
+    done = min(node.read_from_disk, _PASSES * reading.size) // _STEP * _STEP
+    return Progress(name, "log replay", done, None, BYTES, reading.process, "disk", inferred=True)
 
 
 def _read(node: _Node, reading: DataFiles) -> int:

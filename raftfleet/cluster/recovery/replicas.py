@@ -70,7 +70,10 @@ class Backlogs:
 
 
 class PromotionLag:
-    """Finds, during one wait, the replicas that lag too far for the product to promote them.
+    """Finds, during one wait, the replicas whose replay lags by more than the product's limit.
+
+    The product can still promote a replica that has received the entries, but it then accepts writes
+    only after it has replayed them.
 
     Nodes are polled at different moments, so a busy replica often appears to lag. A replica that was
     once seen within the limit is therefore not reported again.
@@ -102,7 +105,7 @@ class PromotionLag:
                         self._within.add(name)
         self.lagging = lagging
         texts = (
-            f"{name} cannot be promoted, because its lag of {lag} exceeds the limit of {limit}"
+            f"the replay on {name} lags by {lag}, which exceeds the limit of {limit} for failovers"
             for name, lag in lagging.items()
         )
         return "; ".join(texts) or None

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.systems.facts.stop import Entry, obstacle, wait, written
+from raftfleet.systems.facts.stop import Entry, obstacle, sync_progress, wait, written
 from raftfleet.systems.facts.unknown import UnknownFactError
 
 if TYPE_CHECKING:
@@ -140,7 +140,8 @@ def stop_progress(stopping_node: Mapping[str, Any], checkpointer_io: str | None)
             done["WAL transfer"] = min(position, done.get("WAL transfer", position))
         elif kind == "archiver" and (name := _ARCHIVED.search(title)):
             done["WAL archiving"] = (int(name[1], 16) << 32) + int(name[2], 16) * _SEGMENT
-    return [{"activity": name, "done": count, "counter": True} for name, count in done.items()]
+    entries = [{"activity": name, "done": count, "counter": True} for name, count in done.items()]
+    return entries + (sync_progress(stopping_node) if checkpointer_io else [])
 
 
 def _in_shutdown(stopping_node: Mapping[str, Any]) -> list[tuple[str, str, str]]:

@@ -181,8 +181,8 @@ progress:
       done: fields.current_save_keys_processed
       total: fields.current_save_keys_total
       unit: keys
-    state transfer:
-      when: fields.master_sync_in_progress == '1'
+    state transfer:                 # Valkey 9.1 resets the counter while it loads the snapshot
+      when: fields.master_sync_in_progress == '1' and fields.master_sync_read_bytes != '0'
       done: fields.master_sync_read_bytes
       total: fields.master_sync_total_bytes
     loading of the snapshot: &loading

@@ -126,7 +126,7 @@ def stopping_node(output: str) -> Entry:
     rows = re.findall(r"(?m)^process (\d+) (\S) \((.*?)\) ?(.*?) *$", output)
     sockets = re.findall(r"(?m)^connection \w+:(\w+) (\w+):\w+$", output)
     return {
-        **dict(re.findall(r"(?m)^(main|control) (\d+)$", output)),
+        **dict(re.findall(r"(?m)^(main|control|unwritten) (\d+)$", output)),
         "processes": [dict(zip(("pid", "state", "name", "title"), r, strict=True)) for r in rows],
         "connections": [(int(port, 16), _address(peer)) for port, peer in sockets],
         "listening": [int(port, 16) for port in re.findall(r"(?m)^listening \w+:(\w+)$", output)],
@@ -177,7 +177,19 @@ def flush_progress(
     in_use = {*stopping_node["listening"], *(port for port, _ in stopping_node["connections"])}
     if not in_use.isdisjoint(ports.values()):
         return []
-    return [{"activity": "flush", "done": written(process_io, _FLUSH_STEP), "counter": True}]
+    flush = {"activity": "flush", "done": written(process_io, _FLUSH_STEP), "counter": True}
+    return [flush, *sync_progress(stopping_node)]
+
+
+def sync_progress(stopping_node: Mapping[str, Any]) -> list[Entry]:
+    """Return the progress of an `fsync`: the host's dirty pages shrink while the node waits for I/O.
+
+    The counter is negative, so that it rises. Only a new minimum of dirty pages is progress.
+    """
+    if "unwritten" not in stopping_node:
+        return []
+    unwritten = 1024 * int(stopping_node["unwritten"]) // _FLUSH_STEP * _FLUSH_STEP
+    return [{"activity": "sync", "done": -unwritten, "counter": True}]
 
 
 def client_waits(

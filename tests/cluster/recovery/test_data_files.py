@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import os
 import shlex
+import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
+from raftfleet.cluster import on_host
 from raftfleet.cluster.recovery.data_files import DataFiles, FileProgress, OpenFile
 from raftfleet.cluster.recovery.tracker import ProgressTracker
 from tests.cluster.bench import until
@@ -86,6 +90,10 @@ def test_a_transfer_into_memory_is_seen_on_its_connection(own, advances):
     assert idle <= 3 if advances else idle >= ROUNDS - 15
 
 
+def from_disk(count):
+    return DataFiles("7", 500 * MB, disk_reads={"7": count})
+
+
 def reading(path, offset, *, is_old=True):
     return DataFiles("7", 0, (OpenFile(path, 500 * MB, offset, is_old),))
 
@@ -98,6 +106,9 @@ def reading(path, offset, *, is_old=True):
         pytest.param(lambda n: reading("dump", (n % 5 + 1) * MB), False, id="reads it again"),
         pytest.param(lambda n: reading(f"wal/{n % 3}", 0), False, id="opens the same files"),
         pytest.param(lambda n: reading("wal", n * MB, is_old=False), False, id="appends"),
+        pytest.param(lambda n: from_disk(n * MB), True, id="reads asynchronously"),
+        pytest.param(lambda _: from_disk(300 * MB), False, id="has stopped reading"),
+        pytest.param(lambda n: from_disk(n * 200 * MB), False, id="keeps reading all its data"),
         pytest.param(lambda n: DataFiles(helpers={"pg_rewind": {9: n * MB}}), True, id="helper"),
         pytest.param(lambda _: DataFiles(helpers={"pg_rewind": {9: MB}}), False, id="hung helper"),
         pytest.param(
@@ -140,3 +151,27 @@ def test_the_host_reports_the_files_connections_and_helpers_of_a_real_process(be
     assert (files.size // MB, [*files.helpers]) == (3, ["tail"])
     assert [*files.received.values()] == [5000]
     assert files.process == str(bench.recorder.cluster_state.node("n1").incarnation.pid)
+    assert files.process in files.disk_reads
+
+
+SUDO = """#!/bin/sh
+case $* in
+  "-n -l"*) ;;
+  "-n -u"*) shift 4; exec "$@" ;;
+  *) echo "sudo: a password is required" >&2; exit 1 ;;
+esac
+"""
+
+
+@pytest.mark.parametrize(("without_root", "is_refused"), [("", True), ("yes", False)])
+def test_the_node_user_reads_the_files_if_sudo_needs_a_password_for_root(
+    tmp_path, without_root, is_refused
+):
+    (tmp_path / "sudo").write_text(SUDO)
+    (tmp_path / "sudo").chmod(0o755)
+    directory = Path(on_host.__file__).parent
+    script = "".join((directory / name).read_text() for name in ("as_node.sh", "progress.sh"))
+    variables = {"PATH": f"{tmp_path}:{os.defpath}", "sudo": "sudo -n", "own_uid": "4711"}
+    variables |= {"life_pid": str(os.getpid()), "without_root": without_root}
+    output = subprocess.check_output(["sh", "-c", script, "sh", tmp_path], env=variables, text=True)
+    assert ("\nsize " in output, "sudo refused" in output) == (True, is_refused)

@@ -214,7 +214,7 @@ def test_no_drill_begins_while_the_product_would_not_promote_a_replica(monkeypat
         waits=cluster.waits, nodes=(), stopped=(), cluster=cluster, _awaits_after_start=bool
     )
     control.view = SimpleNamespace(up=("n1", "n2", "n3"), down=(), quorum=2)
-    assert "n3 cannot be promoted" in Control.await_steady(control, control.view)
+    assert "the replay on n3 lags" in Control.await_steady(control, control.view)
 
 
 def gate_of(cluster, monkeypatch, touched=("n3",)):

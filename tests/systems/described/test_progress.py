@@ -23,6 +23,7 @@ SAVING = (
         (f"{SYNCING}master_sync_total_bytes:900\r\n", [("state transfer", 700, 900)]),
         (f"{SYNCING}master_sync_total_bytes:-1\r\n", [("state transfer", 700, None)]),
         (SYNCING + LOADING, [("state transfer", 700, None), ("loading of the snapshot", 300, 900)]),
+        (SYNCING.replace("700", "0") + LOADING, [("loading of the snapshot", 300, 900)]),
         (f"role:master\r\n{LOADING}", [("loading of local data", 300, 900)]),
         (f"slave0:ip=n2,state=wait_bgsave,offset=0\r\n{SAVING}", [("snapshot", 5, 9, "keys")]),
         (f"slave0:ip=n2,state=online,offset=7\r\n{SAVING}", []),
