@@ -962,6 +962,14 @@ rules:
     item: item.reference
     evidence: "{{ item.reference }} affects {{ item.version }}: {{ item.symptom }} ({{ item.remedy }})"
     consequence: "{{ items | map(attribute='triggered_by', default='a fault or an upgrade') | unique | join(' or ') }} can trigger these defects"
+    causes:
+      no-fix:
+        when: item.remedy is match('no fixed release')
+        fix: no release is known to fix {{ item.reference }}. Keep current backups, and follow that report
+        fix_restarts: false
+      workaround:
+        when: item.remedy is not match('it is fixed in|upgrade')
+        fix: no release is known to fix {{ item.reference }}, so {{ item.remedy }}
     fix: >-
       take a backup, and upgrade to the newest patch release of the running minor version. If a fix needs a later version, continue from
       there as its release notes describe

@@ -740,6 +740,13 @@ rules:
           `GRANT EXECUTE ON FUNCTION pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean), pg_read_binary_file(text),
           pg_read_binary_file(text, bigint, bigint, boolean) TO "{{ item[2] | regex_replace('^the role | is not allowed .*', '') }}"`.
           The role can then read every file in the data directory
+      no-password:
+        when: item[2] is search('has no password')
+        fix: >-
+          on the primary, give the role a password with `\password "{{ item[2] | regex_replace('^the role | has no password.*', '') }}"` in
+          psql. Set the same password for that role in `postgresql.authentication` on every member, and reload Patroni.
+          {% if item[0] == 'rewind' %}If a superuser has to stay without a password, create a separate role for
+          `postgresql.authentication.rewind` instead{% endif %}
       pg-hba:
         when: item[2] is search('pg_hba')
         fix: add an entry for this role and address to the existing `pg_hba` of every member, and reload Patroni

@@ -91,3 +91,21 @@ def test_all_defects_of_a_version_make_one_warning() -> None:
     assert finding is not None
     assert (finding.items, finding.critical) == (("db#1", "db#2"), False)
     assert check_rule("etcd", "known-defects", {"known_defects": []}) is None
+
+
+@pytest.mark.parametrize(
+    ("remedy", "advice", "upgrades"),
+    [
+        ("it is fixed in 1.0.1, or enable pre-vote", "take a backup", True),
+        ("set `sync_interval: always`", "set `sync_interval: always`", False),
+        ("no fixed release is known", "no release is known to fix db#1", False),
+    ],
+)
+def test_an_upgrade_is_advised_only_if_a_release_has_the_fix(
+    remedy: str, advice: str, *, upgrades: bool
+) -> None:
+    defect = {"reference": "db#1", "symptom": "data is lost", "version": "1.0.0", "remedy": remedy}
+    finding = check_rule("etcd", "known-defects", {"known_defects": [defect]})
+    assert finding is not None
+    assert advice in finding.fix
+    assert ("upgrade to" in finding.fix) is upgrades

@@ -701,3 +701,16 @@ def test_the_fix_for_a_rewind_role_without_privileges_grants_them() -> None:
     fix = check_rule("patroni", "peer-login-fails", facts, facts).fix
     assert "GRANT EXECUTE ON FUNCTION pg_ls_dir" in fix
     assert 'TO "password_app"`' in fix
+
+
+@pytest.mark.parametrize(
+    ("verifier", "advice"),
+    [(None, '`\\password "postgres"`'), ("md5" + "0" * 32, "Do not change the role's password")],
+)
+def test_only_a_role_without_a_password_is_given_one(verifier: str | None, advice: str) -> None:
+    plan = planned_logins(verifiers={"postgres": verifier})
+    output = "0|psql: error: fe_sendauth: no password supplied\ncomplete"
+    facts = {"refused_logins": patroni.refused_logins(plan, output, CREDENTIALS), "leader": False}
+    fix = check_rule("patroni", "peer-login-fails", facts, facts).fix
+    assert advice in fix
+    assert ("give the role a password" in fix) is (verifier is None)

@@ -81,11 +81,13 @@ def login_plan(
             continue
         if password and _matches(password, user, login_policy["verifiers"].get(user) or ""):
             libpq["PGPASSWORD"] = password
+        has_no_password = login_policy["verifiers"].get(user, "") is None
         for peer in peers[:_MOST_PEERS]:
             libpq |= {"PGHOST": peer["host"], "PGPORT": peer.get("port", 5432)}
             words = (f"{k}={b64encode(str(v).encode()).decode()}" for k, v in libpq.items())
             line = " ".join((purpose, *words))
-            plan["attempts"].append({"purpose": purpose, "member": peer["name"], "line": line})
+            attempt = {"purpose": purpose, "member": peer["name"], "line": line}
+            plan["attempts"].append(attempt | {"has_no_password": has_no_password})
     return plan
 
 
@@ -101,7 +103,9 @@ def refused_logins(
         credentials = peer_credentials[attempt["purpose"]]
         if "no password supplied" in error:
             user = credentials["PGUSER"]
-            if "PGPASSWORD" in credentials:
+            if attempt["has_no_password"]:
+                error = f"the role {user} has no password, but the login requires one"
+            elif "PGPASSWORD" in credentials:
                 error = (
                     f"the password of {user} is wrong or has expired, or the role does not exist"
                 )
