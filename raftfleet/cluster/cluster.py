@@ -13,7 +13,7 @@ from raftfleet.journal.events import ClusterDescribed
 from raftfleet.journal.values import ExpectedExit, MemberState
 from raftfleet.systems.protocol import PARTS, AccessError, ExitTimes
 from raftfleet.systems.releases import warn_if_too_old
-from raftfleet.util.threads import ThreadPool, followed_by
+from raftfleet.util.threads import alongside, parallel_dict
 
 from .api.helper_session import EVERY
 from .api.settings import access_to
@@ -349,9 +349,7 @@ class Cluster:
                 return self.system.version(self._accesses[name], timeout=_VERSION)
             return ""
 
-        with ThreadPool(len(names), "version") as pool:
-            versions = dict(zip(names, pool.map(ask, names), strict=True))
-        reported = {name: version for name, version in versions.items() if version}
+        reported = {name: version for name, version in parallel_dict(ask, names).items() if version}
         for name, version in reported.items():
             self.recorder.record(ev.NodeVersion(node=name, version=version))
             warn_if_too_old(self.system.name, version)
@@ -406,7 +404,7 @@ class Cluster:
         def ask(name: str) -> None:
             shell, before = self._shells[name], self.recorder.cluster_state.node(name).incarnation
             if not self.clocks.is_known(shell.host):
-                with followed_by(partial(self.clocks.read, shell, precise=False), overlap=True):
+                with alongside(partial(self.clocks.read, shell, precise=False)):
                     self._processes[name].found()
                 return
             self._processes[name].found()
@@ -730,7 +728,7 @@ class Cluster:
         earlier_errors = earlier_errors_of({name: self._logs[name] for name in names or self.names})
 
         def collect(name: str) -> None:
-            with followed_by(self._processes[name].found, overlap=True):
+            with alongside(self._processes[name].found):
                 self._logs[name].collect(earlier_errors)
 
         on_each(names or self.names, collect)

@@ -22,9 +22,9 @@ if TYPE_CHECKING:
 
 __all__ = [
     "ThreadPool",
+    "alongside",
     "catching",
     "end_idle_threads",
-    "followed_by",
     "parallel_dict",
     "parallel_map",
     "submit",
@@ -130,19 +130,12 @@ def submit(name: str, work: Callable[..., T], *args: Any) -> Future[T]:
 
 
 @contextmanager
-def followed_by(work: Callable[[], object], *, overlap: bool) -> Iterator[None]:
-    """Run ``work`` after the block or, with ``overlap``, in a thread during the block.
-
-    Either way, it has ended when the ``with`` statement does, and its error is raised there.
-    """
-    if overlap:
-        with ThreadPool(1, threading.current_thread().name) as pool:
-            future = pool.submit(work)
-            yield
-        future.result()
-    else:
+def alongside(work: Callable[[], object]) -> Iterator[None]:
+    """Run ``work`` in a thread during the block. Wait for it as the block ends, and raise its error."""
+    with ThreadPool(1, threading.current_thread().name) as pool:
+        future = pool.submit(work)
         yield
-        work()
+    future.result()
 
 
 def end_idle_threads() -> None:

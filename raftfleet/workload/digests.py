@@ -10,10 +10,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
-from raftfleet.systems.capabilities.access import is_distant
 from raftfleet.systems.protocol import AccessError
 from raftfleet.util.clock import Deadline
-from raftfleet.util.threads import ThreadPool, followed_by
+from raftfleet.util.threads import alongside, parallel_dict, parallel_map
 
 from .verification import REQUEST_TIMEOUT, format_size
 
@@ -73,10 +72,9 @@ class DigestReader:
         if largest > self._settings.max_size:
             size, limit = format_size(largest), format_size(self._settings.max_size)
             self._skip(revisions, f"{size} of data exceed compare_data_max_size ({limit})", number)
-        elif 0 < largest <= _SMALL and any(is_distant(self._accesses[n]) for n in revisions):
+        elif 0 < largest <= _SMALL and revisions:
             until = min(revisions.values())
-            with ThreadPool(len(revisions), "digests") as pool:
-                list(pool.map(lambda name: self._hash(digests, [name], until, number), revisions))
+            parallel_map(lambda name: self._hash(digests, [name], until, number), revisions)
         elif revisions:
             self._hash(digests, list(revisions), min(revisions.values()), number)
 
@@ -92,19 +90,18 @@ class DigestReader:
                 sizes.append(self._system.data_size(access, timeout=REQUEST_TIMEOUT) or 0)
 
             try:
-                with followed_by(read_size, overlap=is_distant(access)):
+                with alongside(read_size):
                     revision = digests.reached(access, timeout=REQUEST_TIMEOUT)
             except AccessError as error:
                 return str(error)
             return revision or "no revision with a digest was reported"
 
         revisions: dict[str, int] = {}
-        with ThreadPool(len(nodes), "revisions") as pool:
-            for name, result in zip(nodes, pool.map(read_revision, nodes), strict=True):
-                if isinstance(result, str):
-                    self._skip([name], result, number)
-                else:
-                    revisions[name] = result
+        for name, result in parallel_dict(read_revision, nodes).items():
+            if isinstance(result, str):
+                self._skip([name], result, number)
+            else:
+                revisions[name] = result
         return revisions, max(sizes)
 
     def _hash(self, digests: Digests, nodes: Sequence[str], until: int, number: int) -> None:

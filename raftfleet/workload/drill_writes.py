@@ -9,11 +9,10 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 from raftfleet.errors import NodeError, TaskError, UnreachableError
 from raftfleet.journal.agreement import awaits_quorum
-from raftfleet.systems.capabilities.access import is_distant
 from raftfleet.systems.protocol import needed
 from raftfleet.util.clock import Deadline
 from raftfleet.util.reasons import Cause, causes_of
-from raftfleet.util.threads import followed_by
+from raftfleet.util.threads import alongside
 
 from .participants import Participants, Producer
 from .traffic import Rates, Traffic
@@ -366,11 +365,8 @@ class DrillWrites:
                 )  # the reads would slow the node, and miss writes that it will get
             if traffic.under_way or not self.has_quorum():
                 return self._read_live_nodes(traffic), problem
-            if any(is_distant(self._cluster.access(name)) for name in self._cluster.names):
-                with followed_by(self.participants.read_back, overlap=True):
-                    return self._read_live_nodes(traffic), problem
-            self.participants.read_back()
-            return self._read_live_nodes(traffic), problem
+            with alongside(self.participants.read_back):
+                return self._read_live_nodes(traffic), problem
 
     def _read_live_nodes(self, traffic: Traffic) -> dict[str, int]:
         down = self._down()

@@ -14,10 +14,9 @@ from msgspec.structs import replace
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import awaits_quorum
 from raftfleet.journal.values import MissingKeys
-from raftfleet.systems.capabilities.access import is_distant
 from raftfleet.systems.protocol import AccessError, needed
 from raftfleet.util.clock import Deadline
-from raftfleet.util.threads import ThreadPool, followed_by
+from raftfleet.util.threads import ThreadPool, alongside, parallel_dict
 
 from .digests import DigestReader
 from .verification import REQUEST_TIMEOUT
@@ -81,13 +80,8 @@ class ReadBack:
         """Read the workload's keys from these nodes; return each node's count of lost writes."""
         self.round += 1
         number = self.round
-        is_far = any(is_distant(self._accesses[name]) for name in nodes)
-        with (
-            followed_by(lambda: self._digests.read(nodes, number), overlap=is_far),
-            ThreadPool(len(nodes), "read") as pool,
-        ):
-            counts = list(pool.map(lambda name: self._node(name, number, keys), nodes))
-        return dict(zip(nodes, counts, strict=True))
+        with alongside(lambda: self._digests.read(nodes, number)):
+            return parallel_dict(lambda name: self._node(name, number, keys), nodes)
 
     def _node(self, name: str, number: int, keys: WrittenKeys) -> int:
         sent = self._clock.monotonic()

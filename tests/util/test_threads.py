@@ -8,7 +8,7 @@ import threading
 import pytest
 
 from raftfleet.util import threads
-from raftfleet.util.threads import ThreadPool, catching, followed_by, parallel_dict, parallel_map
+from raftfleet.util.threads import ThreadPool, alongside, catching, parallel_dict, parallel_map
 
 
 def threads_used(size, calls):
@@ -28,15 +28,9 @@ def test_a_pool_runs_calls_concurrently_in_the_threads_of_the_previous_pool():
     assert threads_used(3, 3) == first
 
 
-def test_work_follows_a_block_or_overlaps_it():
-    started, order = threading.Event(), []
-    with followed_by(lambda: order.append("work"), overlap=False):
-        order.append("block")
-    assert order == ["block", "work"]
-    with (
-        pytest.raises(ZeroDivisionError),
-        followed_by(lambda: started.set() or 1 / 0, overlap=True),
-    ):
+def test_work_runs_alongside_a_block_and_its_error_is_raised_afterwards():
+    started = threading.Event()
+    with pytest.raises(ZeroDivisionError), alongside(lambda: started.set() or 1 / 0):
         assert started.wait(30)
 
 

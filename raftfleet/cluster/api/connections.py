@@ -106,7 +106,7 @@ class NodeAccess:
             return Answer(response.status, {}, response.text.encode())
         until = time.monotonic() + timeout
         with self._connection(port, timeout) as connection:
-            if method != "GET" or not self.is_distant:
+            if method != "GET":
                 return connection.exchange(method, path, body, headers or {}, until)
             # TCP needs several round trips for a long response, such as a node's metrics.
             accepting = {"Accept-Encoding": "gzip", **(headers or {})}

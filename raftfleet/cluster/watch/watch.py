@@ -84,7 +84,7 @@ class ClusterWatch:
                     self.observer.stop()
                     self._activities.stop()
                     # A drill's faults can have left connections that only seem to be open.
-                    self.close(keep_distant=not self._has_drilled)
+                    self.close(keep_idle=not self._has_drilled)
 
     def follow_logs(self) -> None:
         """Start tailing the nodes' logs. Tailing ends when status polling ends."""
@@ -107,15 +107,10 @@ class ClusterWatch:
             if self._peers:
                 self._peers.stop()
 
-    def close(self, *, keep_distant: bool = False) -> None:
+    def close(self, *, keep_idle: bool = False) -> None:
         """Wait until the sampling has ended, and close the connections to the nodes' APIs.
 
-        ``keep_distant`` keeps the idle connections to distant nodes, which are slow to open again.
+        ``keep_idle`` keeps the idle connections, which take several round trips to open again.
         """
-
-        def disconnect(name: str) -> None:
-            access = self._accesses[name]
-            access.close(keep_idle=keep_distant and access.is_distant)
-
         self._stopping.close()
-        on_each(self._accesses, disconnect)
+        on_each(self._accesses, lambda name: self._accesses[name].close(keep_idle=keep_idle))
