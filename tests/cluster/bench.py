@@ -73,6 +73,12 @@ class Bench:
     folder: Path
     recorder: Recorder
     clock: SystemClock = field(default_factory=SystemClock)
+    clusters: list[Cluster] = field(default_factory=list)
+
+    def close(self) -> None:
+        """Close the clusters' idle connections."""
+        for cluster in self.clusters:
+            cluster.close()
 
     @property
     def state(self) -> Path:
@@ -119,6 +125,7 @@ class Bench:
             root=str(self.state),
             holder=holder,
         )
+        self.clusters.append(cluster)
         cluster.describe()
         return cluster
 

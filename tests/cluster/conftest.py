@@ -24,7 +24,8 @@ if TYPE_CHECKING:
 @pytest.fixture
 def bench(tmp_path: Path) -> Iterator[Bench]:
     with Recorder(tmp_path / "run", SystemClock()) as recorder:
-        yield Bench(tmp_path, recorder)
+        yield (bench := Bench(tmp_path, recorder))
+        bench.close()
     end_lives(tmp_path / "state")
     left = [thread.name for thread in threading.enumerate() if thread.name.startswith("observe")]
     assert left == []

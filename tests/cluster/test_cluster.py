@@ -240,6 +240,7 @@ def fleet(hosts: Sandbox, ssh: dict[str, Transport], tmp_path: Path) -> Iterator
         cluster = Cluster("raft", system, nodes, ssh, recorder, SystemClock())
         cluster.describe()
         yield Fleet(cluster, recorder, hosts, ssh)
+        cluster.close()
     assert not [thread for thread in threading.enumerate() if thread.name.startswith("observe")]
 
 

@@ -153,18 +153,10 @@ def test_each_missing_write_to_a_register_counts() -> None:
     assert cluster.read_back() == {"n1": 0, "n2": 3, "n3": 4}
 
 
-def test_nodes_are_hashed_one_after_another() -> None:
-    cluster = Cluster()
-    cluster.read_back()
-    assert cluster.hashed == [(name, threading.get_ident()) for name in NAMES]
-    assert len(events_of(cluster.recorder, ev.StoreDigested)) == 3
-
-
 @pytest.mark.parametrize(("size", "threads"), [(1_000_000, 3), (50_000_000, 1), (0, 1)])
-def test_distant_nodes_are_hashed_concurrently_only_if_their_data_is_known_to_be_small(
-    monkeypatch: pytest.MonkeyPatch, size: int, threads: int
+def test_nodes_are_hashed_concurrently_only_if_their_data_is_known_to_be_small(
+    size: int, threads: int
 ) -> None:
-    monkeypatch.setattr(NodeAccess, "distance", 0.1)
     cluster, together = Cluster(), threading.Barrier(threads, timeout=30)
     cluster.sizes, read = dict.fromkeys(NAMES, size), cluster.read
     cluster.read = lambda *args, **options: (together.wait(), read(*args, **options))[1]
@@ -175,7 +167,7 @@ def test_distant_nodes_are_hashed_concurrently_only_if_their_data_is_known_to_be
 
 def test_no_node_starts_hashing_while_another_may_still_be_busy() -> None:
     cluster = Cluster()
-    cluster.hanging = "n2"
+    cluster.hanging, cluster.sizes["n1"] = "n2", 50_000_000
     cluster.read_back()
     assert [name for name, _ in cluster.hashed] == ["n1", "n2"]
     assert "n2 may still be hashing" in cluster.missed("digest")["n3"]

@@ -209,6 +209,7 @@ class ClusterMonitor:
 
     def __enter__(self) -> Self:
         self.cluster.describe()
+        self._stack.callback(self.cluster.close)
         self._stack.enter_context(self.cluster.observing())
         self._thread.start()
         return self

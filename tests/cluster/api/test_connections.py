@@ -120,17 +120,16 @@ def test_a_connection_is_reused(serve: Serve) -> None:
 
 
 @pytest.mark.parametrize(
-    ("distance", "sent", "expected"),
+    ("sent", "expected"),
     [
-        (0.0, gzip.compress(b"text"), b"text"),
-        (0.1, gzip.compress(b"text"), b"text"),
-        (0.1, gzip.compress(b"text")[:-4], "damaged"),
-        (0.1, b"text", "cannot be decompressed"),
+        (gzip.compress(b"text"), b"text"),
+        (gzip.compress(b"text")[:-4], "damaged"),
+        (b"text", "cannot be decompressed"),
     ],
-    ids=["near", "distant", "truncated", "not gzip"],
+    ids=["complete", "truncated", "not gzip"],
 )
-def test_only_a_distant_node_is_allowed_to_compress_its_response(
-    serve: Serve, monkeypatch: pytest.MonkeyPatch, distance: float, sent: bytes, expected: object
+def test_a_node_is_allowed_to_compress_its_response(
+    serve: Serve, sent: bytes, expected: object
 ) -> None:
     def compressing(peer: Peer, connection: socket.socket) -> None:
         is_allowed = b"Accept-Encoding: gzip\r\n" in peer.read(connection)
@@ -139,14 +138,13 @@ def test_only_a_distant_node_is_allowed_to_compress_its_response(
             b"HTTP/1.1 200 OK\r\n%bContent-Length: %d\r\n\r\n%b" % (header, len(body), body)
         )
 
-    monkeypatch.setattr(NodeAccess, "distance", distance)
     peer, access = serve(compressing)
     if isinstance(expected, str):
         with pytest.raises(AccessError, match=expected):
             get(access)
     else:
         assert get(access) == expected
-    assert (b"gzip" in peer.requests[0]) == bool(distance)
+    assert b"gzip" in peer.requests[0]
 
 
 def test_idle_connections_can_be_kept(serve: Serve) -> None:

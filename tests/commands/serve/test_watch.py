@@ -57,7 +57,8 @@ class Gate:
 def bench(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bench]:
     folder = tmp_path_factory.mktemp("watch")
     with Recorder(folder / "run", SystemClock()) as recorder:
-        yield Bench(folder, recorder)
+        yield (bench := Bench(folder, recorder))
+        bench.close()
     end_lives(folder / "state")
 
 
