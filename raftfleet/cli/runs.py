@@ -10,6 +10,7 @@ import click
 
 from raftfleet.errors import UsageError
 from raftfleet.util.clock import seconds_in
+from raftfleet.util.sizes import format_size
 
 from .json_option import json_option, print_json, refuse_json, wants_json
 from .options import RUNS
@@ -112,7 +113,7 @@ def prune(runs: Path, keep: int | None, older_than: float | None, *, dry_run: bo
         for folder in removed:
             shutil.rmtree(folder)
     done = "would remove" if dry_run else "removed"
-    click.echo(f"{done} {len(removed)} of {len(folders)} runs, {size / 1e6:.1f} MB")
+    click.echo(f"{done} {len(removed)} of {len(folders)} runs, {format_size(size)}")
 
 
 def _needed(runs: Path, folders: Sequence[Path]) -> Iterator[tuple[str, str]]:

@@ -6,6 +6,8 @@ from typing import Final
 
 import msgspec
 
+from raftfleet.util.sizes import format_size
+
 from .events import Event
 
 __all__ = ["BYTES", "Progress", "RecoveryProgressed"]
@@ -43,7 +45,7 @@ class Progress(msgspec.Struct, frozen=True, omit_defaults=True):
         else:
             numbers = [self.done] if self.total is None else [self.done, self.total]
             if self.unit == BYTES:
-                amount = " of ".join(map(_size, numbers))
+                amount = " of ".join(map(format_size, numbers))
             else:
                 amount = " of ".join(f"{number:,}" for number in numbers) + f" {self.unit}"
         left = "" if estimate is None else f", about {_duration(estimate)} left"
@@ -60,11 +62,6 @@ class RecoveryProgressed(Event, frozen=True, kw_only=True, tag="cluster.recovery
     progress: Progress
     timeout: float
     estimate: float | None = None
-
-
-def _size(count: int) -> str:
-    unit, factor = ("GB", 1e9) if count >= 1e9 else ("MB", 1e6) if count >= 1e5 else ("kB", 1e3)
-    return f"{count / factor:.1f} {unit}"
 
 
 def _duration(seconds: float) -> str:

@@ -2,7 +2,7 @@
 
 The hash covers both the drill's keys and the data of other applications. Hashing takes CPU time and
 can delay a node's commits. To keep the cluster responsive, nodes are hashed one at a time, and
-large databases are skipped. Distant nodes with little data are hashed concurrently.
+large databases are skipped. Nodes with little data are hashed concurrently.
 """
 
 from __future__ import annotations
@@ -12,9 +12,10 @@ from typing import TYPE_CHECKING
 from raftfleet.journal import events as ev
 from raftfleet.systems.protocol import AccessError
 from raftfleet.util.clock import Deadline
+from raftfleet.util.sizes import format_size
 from raftfleet.util.threads import alongside, parallel_dict, parallel_map
 
-from .verification import REQUEST_TIMEOUT, format_size
+from .verification import REQUEST_TIMEOUT
 
 if TYPE_CHECKING:
     import threading

@@ -6,8 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import UsageError
 from raftfleet.util.record import Record
-
-from .verification import bytes_in
+from raftfleet.util.sizes import parse_size
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -69,7 +68,7 @@ def value_size_of(variables: Mapping[str, object]) -> int:
     given = variables.get("write_value_size")
     if given is None or given == "":
         return 0
-    size = bytes_in(given)
+    size = parse_size(given)
     if size is None or not 0 < size <= _MAX_VALUE_SIZE:
         raise UsageError(
             f"`write_value_size` must be a size from 1 byte to 1MiB, not {given!r}",

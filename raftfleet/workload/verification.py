@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-import re
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import UsageError
 from raftfleet.inventory.booleans import as_boolean
 from raftfleet.util.clock import seconds_in
 from raftfleet.util.record import Record
+from raftfleet.util.sizes import format_size, parse_size
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["REQUEST_TIMEOUT", "VARIABLES", "Verification", "bytes_in", "format_size"]
+__all__ = ["REQUEST_TIMEOUT", "VARIABLES", "Verification"]
 
 VARIABLES: Final = ("compare_data", "compare_data_max_size", "read_back_timeout")
 """The playbook variables that configure how the nodes' data is verified after a drill."""
@@ -21,8 +21,6 @@ REQUEST_TIMEOUT: Final = 20.0
 """The timeout in seconds of one verification request. Listing thousands of keys can be slow."""
 
 _SECONDS_PER_KEY: Final = 0.5
-_MB: Final = 10**6
-_SIZE: Final = re.compile(r"(\d+(?:\.\d+)?) *(?:([KMGT])(I)?)?B?")
 
 
 class Verification(Record, frozen=True):
@@ -36,7 +34,7 @@ class Verification(Record, frozen=True):
 
     timeout: float | None = None
     compare_data: bool = True
-    max_size: int = 100 * _MB
+    max_size: int = 100_000_000
 
     @classmethod
     def from_variables(cls, variables: Mapping[str, object]) -> Verification:
@@ -62,15 +60,7 @@ class Verification(Record, frozen=True):
         if not self.compare_data:
             return "do not hash the nodes' data (compare_data is false)"
         limit = format_size(self.max_size)
-        return f"hash one node's data at a time, if at most {limit} (compare_data_max_size)"
-
-
-def format_size(size: int) -> str:
-    """Format a number of bytes with a decimal unit, such as MB."""
-    for unit, factor in (("GB", 1000 * _MB), ("MB", _MB), ("kB", 1000)):
-        if size >= factor:
-            return f"{size / factor:.4g} {unit}"
-    return f"{size} B"
+        return f"hash each node's data, if at most {limit} (compare_data_max_size)"
 
 
 def _timeout(given: object) -> float | None:
@@ -93,20 +83,10 @@ def _enabled(given: object) -> bool:
 
 
 def _size(given: object) -> int:
-    size = bytes_in(given)
+    size = parse_size(given)
     if size is None:
         raise UsageError(
             f"`compare_data_max_size` must be a size, not {given!r}",
             hint="for example: 500MB or 2GiB. To skip comparing the nodes' data, set `compare_data=false`",
         )
     return size
-
-
-def bytes_in(given: object) -> int | None:
-    """Return the number of bytes in a size such as 256, 500MB or 2GiB, or None if it is invalid."""
-    match = _SIZE.fullmatch(str(given).strip().upper())
-    if match is None:
-        return None
-    number, prefix, binary = match.groups()
-    power = "KMGT".index(prefix) + 1 if prefix else 0
-    return int(float(number) * (1024 if binary else 1000) ** power)

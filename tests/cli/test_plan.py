@@ -433,7 +433,7 @@ def test_a_plan_names_the_pod_and_all_that_a_control_plane_loses(
 @pytest.mark.parametrize(
     ("variables", "line"),
     [
-        ([], "hash one node's data at a time, if at most 100 MB (compare_data_max_size)"),
+        ([], "hash each node's data, if at most 100 MB (compare_data_max_size)"),
         (["-e", "compare_data_max_size=2GB"], "if at most 2 GB"),
         (["-e", "compare_data=false"], "do not hash the nodes' data"),
     ],

@@ -85,7 +85,7 @@ def test_the_overall_limit_and_an_interruption_leave_the_shutdown_unfinished(wai
 
 def test_a_counter_shows_only_the_work_of_the_shutdown(waited) -> None:
     _, wait = waited(lambda t: 10**12 + t * 10**6, counter=True)
-    assert "save on n1, 599.0 MB" in wait.unfinished
+    assert "save on n1, 599 MB" in wait.unfinished
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ from raftfleet.inventory import mark_of
 from raftfleet.journal.log_rules import HARMLESS_LINES, LogRule, LogVerdict
 from raftfleet.systems.log_rules import check_regex
 from raftfleet.systems.setting_errors import mark_at, setting_error
-from raftfleet.workload.verification import bytes_in
+from raftfleet.util.sizes import parse_size
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -61,7 +61,7 @@ def max_log_size(node: Node) -> int:
     Raises `UsageError` if `raft_log_max_size` is invalid.
     """
     value = node.variables.get(_MAX_SIZE, DEFAULT_MAX_SIZE)
-    size = bytes_in(value)
+    size = parse_size(value)
     if size is None or size < _SMALLEST:
         raise setting_error(
             f"{node.name}: `{_MAX_SIZE}` must be a size of at least 1kB, not {value!r}",

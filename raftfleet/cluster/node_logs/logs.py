@@ -27,7 +27,7 @@ from raftfleet.systems.log_tally import Line
 from raftfleet.systems.protocol import OUTPUT
 from raftfleet.util.clock import Deadline, SystemClock
 from raftfleet.util.redaction import mask_concealed
-from raftfleet.workload.verification import format_size
+from raftfleet.util.sizes import format_size
 
 from .log_download import Excerpt, download_file, download_output, parse_within, shares, time_limit
 from .log_listing import Listing, LogFile

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.domain.state.settings_state import Difference
 from raftfleet.journal.user_data import TOTAL, plural
+from raftfleet.util.sizes import format_size
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -28,7 +29,7 @@ def size_differences(first: DataState, second: DataState) -> Iterator[Difference
         if (first.totalled and name not in old) or (second.totalled and name not in new):
             continue
         low, high = sorted((old[name], new[name]))
-        few, shown = (_FEW_BYTES, _bytes) if name == _SIZE else (_FEW_ITEMS, "{:,}".format)
+        few, shown = (_FEW_BYTES, format_size) if name == _SIZE else (_FEW_ITEMS, "{:,}".format)
         if high >= max(_FACTOR * low, low + few):
             yield Difference("data", name, shown(old[name]), shown(new[name]))
     before, after = _fewest_replicas(first), _fewest_replicas(second)
@@ -56,8 +57,3 @@ def _totals(data: DataState) -> Counter[str]:
 def _fewest_replicas(data: DataState) -> dict[str, int]:
     counts = {(e.replicas, e.kind) for e in data.objects if e.replicas and not e.temporary}
     return {kind: replicas for replicas, kind in sorted(counts, reverse=True)}
-
-
-def _bytes(size: int) -> str:
-    units = (("TB", 1e12), ("GB", 1e9), ("MB", 1e6), ("kB", 1e3))
-    return next((f"{size / n:.1f} {unit}" for unit, n in units if size >= n), f"{size} bytes")

@@ -15,6 +15,7 @@ from raftfleet.journal.timing_events import DistanceMeasured
 from raftfleet.journal.values import REBOOT, Role
 from raftfleet.judge.analysis.exits import describe_status
 from raftfleet.util.redaction import one_line
+from raftfleet.util.sizes import format_size
 from raftfleet.util.suggestions import runnable
 
 from .diffs import diff_lines
@@ -35,7 +36,6 @@ __all__ = ["ClusterLines", "LiveConsole", "recap_lines"]
 _LONG_WAIT, _PROGRESS_EVERY = 5.0, 30.0
 """The seconds after which the progress of a wait gets its first line, and each further line."""
 _MOST_ELECTIONS = 3
-_MEGABYTE = 1_000_000
 _SHOW_TASK_PATH = 2  # the verbosity at which each task's file and line are shown
 _SHOW_COMMANDS = 3  # the verbosity at which connections and remote commands are shown
 
@@ -138,7 +138,7 @@ class LiveConsole:
             return
         amount = ""
         if event.done is not None and event.total:
-            amount = f" {event.done / _MEGABYTE:.1f} of {event.total / _MEGABYTE:.1f} MB"
+            amount = f" {format_size(event.done)} of {format_size(event.total)}"
         text = f"  {event.host}: {one_line(event.text)}{amount}"
         if self._verbose:
             self._terminal.line(text, "dim")

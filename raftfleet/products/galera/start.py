@@ -10,6 +10,7 @@ from raftfleet.systems.facts.identities import literal
 from raftfleet.systems.facts.peers import at, bound, joined, split
 from raftfleet.systems.facts.start import Json, listen, need, own_data, present, setting_paths
 from raftfleet.systems.facts.tls import peer_files
+from raftfleet.util.sizes import BINARY, parse_size
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -97,15 +98,10 @@ def _growth(running: Json, planned: Json, data: Sequence[str]) -> Iterator[Json]
     """Return the space for the files that the next start would enlarge."""
     files = {"gcache.size": "gcache.dir", "innodb_log_file_size": "innodb_log_group_home_dir"}
     for name, location in files.items():
-        growth = _bytes(planned.get(name, "")) - _bytes(running.get(name, ""))
-        if growth > 0 and data and name in running:
+        new, old = (parse_size(options.get(name), BINARY) or 0 for options in (planned, running))
+        if new > old and data and name in running:
             directory = os.path.join(data[0], planned.get(location, ""))  # noqa: PTH118 - remote
-            yield need("space", directory, f"the larger {name}", size=growth, certain=False)
-
-
-def _bytes(text: str) -> int:
-    size = re.fullmatch(r"(\d+)([KMGT]?)", text.upper())
-    return int(size[1]) << 10 * " KMGT".index(size[2] or " ") if size else 0
+            yield need("space", directory, f"the larger {name}", size=new - old, certain=False)
 
 
 def start_conflicts(

@@ -22,6 +22,7 @@ from raftfleet.systems.facts.start import (
 )
 from raftfleet.systems.facts.tls import not_compared, peer_files
 from raftfleet.systems.facts.unknown import UnknownFactError
+from raftfleet.util.sizes import BINARY, parse_size
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -74,11 +75,6 @@ def _first(block: Json, *names: str) -> Any:
 def _is_complete(block: object) -> bool:
     """Return whether a setting that is not in this block is known not to be set."""
     return isinstance(block, dict) and bool(block) and "include" not in block
-
-
-def _bytes(value: object) -> int | None:
-    size = re.fullmatch(r"(\d+)([KMGT]?)I?B?", str(value).upper())
-    return int(size[1]) << 10 * " KMGT".index(size[2] or " ") if size else None
 
 
 def start_requirements(
@@ -202,8 +198,8 @@ def _limits(config: Json, varz: Json, disks: Sequence[Json]) -> Iterator[str]:
     given = _first(jetstream, "max_file_store", "max_file")
     memory = _first(jetstream, "max_memory_store", "max_mem_store", "max_mem")
     limits = {
-        "storage": ("max_file_store", _bytes(given)),
-        "memory": ("max_memory_store", _bytes(memory)),
+        "storage": ("max_file_store", parse_size(given, BINARY)),
+        "memory": ("max_memory_store", parse_size(memory, BINARY)),
     }
     if given is None and _is_complete(jetstream):
         is_recent = (*map(int, re.findall(r"\d+", varz["version"])[:2]),) >= _NATS_COUNTS_OWN_DATA
@@ -215,8 +211,8 @@ def _limits(config: Json, varz: Json, disks: Sequence[Json]) -> Iterator[str]:
         needed = max(stats.get(f"reserved_{kind}", 0), stats.get(kind, 0))
         if limit is not None and limit < needed:
             yield f"{source} would be {limit // MEBIBYTE} MiB, but the streams need {needed // MEBIBYTE} MiB"
-    payload = _bytes(config.get("max_payload"))
-    pending = _bytes(config.get("max_pending", _DEFAULT_MAX_PENDING))
+    payload = parse_size(config.get("max_payload"), BINARY)
+    pending = parse_size(config.get("max_pending", _DEFAULT_MAX_PENDING), BINARY)
     if payload and pending and payload > pending:
         yield f"max_payload is {config['max_payload']}, but must not exceed max_pending ({pending} bytes)"
 

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.systems.facts.peers import at, joined, split
 from raftfleet.systems.facts.start import (
-    MEBIBYTE,
     Json,
     listen,
     need,
@@ -19,6 +18,7 @@ from raftfleet.systems.facts.start import (
     setting_paths,
 )
 from raftfleet.systems.facts.tls import key_usage, not_compared
+from raftfleet.util.sizes import BINARY, parse_size
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -93,7 +93,8 @@ def _server_requirements(next_server: Json) -> list[Json]:
             logs["log_directory"] = f"{directory}/postgresql.log"
     else:
         data_logs = []
-    size = re.fullmatch(r"(\d+) *([MGT])B", str(next_server.get("shared_buffers")))
+    buffers = str(next_server.get("shared_buffers"))
+    size = parse_size(buffers, BINARY) if buffers.endswith("B") else 0  # a bare number counts pages
     return [
         *own_data(data, "pg_wal", "global", "global/pg_control"),
         *own_data(
@@ -117,11 +118,7 @@ def _server_requirements(next_server: Json) -> list[Json]:
             for path in sockets
         ),
         *setting_paths("output", logs, "log_directory", certain=False),
-        need(
-            "memory",
-            int(size[1]) * MEBIBYTE * 1024 ** "MGT".index(size[2]) if size else 0,
-            "shared_buffers",
-        ),
+        need("memory", size or 0, "shared_buffers"),
     ]
 
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.systems.facts.peers import at, split
 from raftfleet.systems.facts.start import MEBIBYTE, Json, listen, need, own_data, setting_paths
 from raftfleet.systems.facts.tls import key_usage
+from raftfleet.util.sizes import BINARY, parse_size
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -209,8 +210,7 @@ def _buffer(command: str) -> int:
 
 
 def _heap(command: str) -> int:
-    number, unit = [("0", "k"), *re.findall(r" -Xmx(\d+)([kKmMgG])", command)][-1]
-    return int(number) << 10 * " kmg".index(unit.lower())
+    return parse_size(["", *re.findall(r" -Xmx(\d+[kKmMgG])", command)][-1], BINARY) or 0
 
 
 def peer_addresses(

@@ -13,7 +13,7 @@ from raftfleet.journal.events import WritesRemoved
 from raftfleet.journal.load_events import LoadRead, LoadSampled, LoadStarted, LoadThrottled
 from raftfleet.journal.values import MissingKeys
 from raftfleet.systems.protocol import AccessError
-from raftfleet.workload.verification import format_size
+from raftfleet.util.sizes import format_size
 
 from .padding import PaddedSystem
 from .plan import Plan

@@ -41,7 +41,7 @@ def test_a_wait_continues_while_the_node_advances(recovery):
     reports = recovery.recorder.journal().of(RecoveryProgressed)
     assert len(reports) == 200
     assert reports[49].progress.describe(reports[49].estimate) == (
-        "state transfer on n1, 100.0 MB of 400.0 MB, about 5 min left"
+        "state transfer on n1, 100 MB of 400 MB, about 5 min left"
     )
     assert decode(encode(reports[49])) == reports[49]
 
@@ -150,7 +150,7 @@ def test_the_limit_ends_a_wait_that_is_still_advancing(recovery):
     assert waited == LIMIT
     assert recovery.unfinished == (
         "the recovery was still advancing after 600 s (`raft_recovery_limit`): "
-        "state transfer on n1, 600.0 MB of 700.0 MB, about 100 s left"
+        "state transfer on n1, 600 MB of 700 MB, about 100 s left"
     )
     assert causes_of(deadline.explained("n1 lags")) == (Cause.RECOVERY_UNFINISHED,)
 

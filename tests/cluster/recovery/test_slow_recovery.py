@@ -327,6 +327,6 @@ def test_the_screen_shows_the_activity_its_progress_and_an_estimate(terminal_typ
             cluster.clock.advance(1)
     lines = [line for line in paper.getvalue().splitlines() if "state transfer" in line]
     assert len(lines) == 4
-    assert lines[1].endswith("state transfer on n3, 360.0 MB of 1.0 GB, about 64 s left")
+    assert lines[1].endswith("state transfer on n3, 360 MB of 1 GB, about 64 s left")
     if terminal_type is InteractiveTerminal:
-        assert "state transfer on n3, 500.0 MB of 1.0 GB, about 50 s left" in terminal.displayed
+        assert "state transfer on n3, 500 MB of 1 GB, about 50 s left" in terminal.displayed

@@ -105,7 +105,7 @@ def test_two_clusters_differ_by_topic(compare) -> None:
         "the number of nodes per zone: no zones in a, 2+1 in b",
         "Restart=no in b",
         "the number of rows: 50 in a, 5,000 in b",
-        "the size of the data: 8.2 kB in a, 3.0 GB in b",
+        "the size of the data: 8.192 kB in a, 3 GB in b",
         "other settings\n  work_mem: 4MB in a, 8MB in b",
     ):
         assert expected in text

@@ -226,7 +226,7 @@ def test_on_a_terminal_there_are_colours_and_progress_that_goes_away(screen: io.
     progress = ev.TaskProgress(task=1, host="n1", text="sending", done=5_000_000, total=9_000_000)
     shown([progress, result(status="changed")], Terminal(screen))
     text = screen.getvalue()
-    assert text.startswith("  n1: sending 5.0 of 9.0 MB\r")
+    assert text.startswith("  n1: sending 5 MB of 9 MB\r")
     assert "\x1b[33mchanged: [n1]" in text
 
 

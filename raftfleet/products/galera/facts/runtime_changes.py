@@ -7,6 +7,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.playbook.templating.filters.numbers import FILTERS
+from raftfleet.util.sizes import BINARY, parse_quantity
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -54,8 +55,8 @@ _SWITCHES: Final = {"on": 1, "yes": 1, "true": 1, "off": 0, "no": 0, "false": 0}
 def _meaning(value: str) -> object:
     """Return an object that is equal for all spellings of a value."""
     text = value.lower()
-    if size := re.fullmatch(r"(\d+(?:[.]\d+)?)([kmgt]?)", text):
-        return float(size[1]) * 1024 ** " kmgt".index(size[2] or " ")
+    if (size := parse_quantity(text, BINARY)) is not None:
+        return size
     if re.match(r"pt?\d", text):
         with suppress(ValueError):
             return FILTERS["iso8601_seconds"](value.upper())

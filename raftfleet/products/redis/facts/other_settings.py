@@ -7,6 +7,8 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.util.sizes import DECIMAL_WITHOUT_B, parse_quantity
+
 from .configuration import is_newer
 
 if TYPE_CHECKING:
@@ -57,9 +59,8 @@ def _defaults(info: Mapping[str, str], supervisor: str) -> dict[str, str]:
 
 
 def _number(word: str) -> str | float:
-    if not (size := re.fullmatch(r"(-?\d+(?:[.]\d+)?)([kmg]?)(b?)", word)):
-        return word
-    return float(size[1]) * float((1024 if size[3] else 1000) ** " kmg".index(size[2] or " "))
+    size = parse_quantity(word, DECIMAL_WITHOUT_B)
+    return word if size is None else size
 
 
 def _meaning(name: str, value: str) -> object:
