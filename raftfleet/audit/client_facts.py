@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.journal.audit import Facts, Gap, Unknown
+from raftfleet.journal.audit import Facts, Gap, UnknownFact
 from raftfleet.systems.facts.peers import joined
 
 if TYPE_CHECKING:
@@ -19,7 +19,9 @@ _VIA: Final = "an entry of `raft_endpoints` with `via`, which names a host of th
 def client_facts(facts: ClusterFacts) -> Facts:
     """Return `unreachable_client_addresses`. It is none if the product advertises no address."""
     if (probes := facts.client_probes) is None:
-        why = Unknown("the stored audit has no probes of client addresses", gap=Gap.OUT_OF_SCOPE)
+        why = UnknownFact(
+            "the stored audit has no probes of client addresses", gap=Gap.OUT_OF_SCOPE
+        )
         return Facts({}, {UNREACHABLE: why})
     machines = {node.values.get("machine") for node in facts.nodes.values()}
     failed = [address for address in probes.addresses if not address.reached]
@@ -37,7 +39,7 @@ def client_facts(facts: ClusterFacts) -> Facts:
             )
         else:
             reason = f"{probes.source} cannot connect to {name}, which can be private to the application's network"
-            gaps.append(Unknown(reason, _VIA, gap=Gap.OUT_OF_SCOPE))
+            gaps.append(UnknownFact(reason, _VIA, gap=Gap.OUT_OF_SCOPE))
     values = {UNREACHABLE: broken if probes.addresses else None}
     return Facts(values, {UNREACHABLE: gaps[0]} if gaps else {})
 

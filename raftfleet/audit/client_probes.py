@@ -9,7 +9,7 @@ import msgspec
 
 from raftfleet.cluster.api.routes import is_loopback
 from raftfleet.errors import RaftfleetError
-from raftfleet.journal.audit import ClientAddress, ClientProbes, Unknown
+from raftfleet.journal.audit import ClientAddress, ClientProbes, UnknownFact
 from raftfleet.journal.masking import masked_value
 from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.transport.local import SocketTunnel
@@ -96,11 +96,11 @@ def probe_client_addresses(nodes: Sequence[NodeFacts], clients: ClientHosts) -> 
     return ClientProbes(clients.name, (*map(described, addresses),), masked_value((*gaps,)))
 
 
-def _entries(node: NodeFacts) -> tuple[list[_Entry], Unknown | None]:
+def _entries(node: NodeFacts) -> tuple[list[_Entry], UnknownFact | None]:
     """Return the addresses that a node advertises, and why there can be others."""
     node.renew_deadline()
     entries, why = node.outcome("client_addresses"), None
     if isinstance(entries, UnknownFactError):
         why, entries = entries.unknown, entries.partial
     parsed = parsed_fact(entries or [], list[_Entry], "client_addresses")
-    return ([], Unknown(parsed)) if isinstance(parsed, str) else (parsed or [], why)
+    return ([], UnknownFact(parsed)) if isinstance(parsed, str) else (parsed or [], why)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from raftfleet.journal.audit import Facts, Unknown
+from raftfleet.journal.audit import Facts, UnknownFact
 
 from .client_facts import client_facts
 from .links import link_facts
@@ -39,7 +39,7 @@ def with_derived(facts: ClusterFacts) -> Facts:
     return Facts(values, unknown)
 
 
-def _first_unknown(facts: ClusterFacts, name: str) -> Unknown | None:
+def _first_unknown(facts: ClusterFacts, name: str) -> UnknownFact | None:
     return next((node.unknown[name] for node in facts.nodes.values() if name in node.unknown), None)
 
 

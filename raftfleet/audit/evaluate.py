@@ -92,7 +92,10 @@ def _claims(
     """Return each rule's claim. A finding overrides missing evidence, which overrides a pass."""
     return {
         **{name: claims.Holds(name, examined) for name, examined in evidence.items()},
-        **{e.rule: claims.Unknown(e.rule, e.explanation or "unknown") for e in reversed(unchecked)},
+        **{
+            e.rule: claims.UnknownClaim(e.rule, e.explanation or "unknown")
+            for e in reversed(unchecked)
+        },
         **{f.rule: claims.Violated(f.rule, f.observations[0]) for f in findings},
     }
 

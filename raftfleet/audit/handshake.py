@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
-from raftfleet.journal.audit import Gap, Unknown
+from raftfleet.journal.audit import Gap, UnknownFact
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
@@ -17,10 +17,10 @@ Json: TypeAlias = "Mapping[str, Any]"
 _IP_ADDRESS: Final = re.compile(r"[\d.]+|.*:.*")
 
 
-def tls_gaps(networks: Collection[Json]) -> Iterator[Unknown]:
+def tls_gaps(networks: Collection[Json]) -> Iterator[UnknownFact]:
     """Yield the reasons why a link with an open port can still fail its TLS handshake."""
     yield from (
-        Unknown(*network["tls_unknown"]) for network in networks if "tls_unknown" in network
+        UnknownFact(*network["tls_unknown"]) for network in networks if "tls_unknown" in network
     )
     reasons = [network["tls_not_compared"] for network in networks if "tls_not_compared" in network]
     secured = [network["tls"] for network in networks if "tls" in network]
@@ -32,7 +32,7 @@ def tls_gaps(networks: Collection[Json]) -> Iterator[Unknown]:
         t.get("checks_name") and not (t["names"] or t.get("ignores_common_name")) for t in secured
     ):
         reasons.append("a certificate has no subjectAltName, and its common name is not compared")
-    yield from (Unknown(reason, gap=Gap.OUT_OF_SCOPE) for reason in reasons)
+    yield from (UnknownFact(reason, gap=Gap.OUT_OF_SCOPE) for reason in reasons)
 
 
 def handshake_problem(probe: Json, source: Json, target: Json, nodes: Collection[Json]) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
-from raftfleet.journal.audit import Facts, Gap, Unknown
+from raftfleet.journal.audit import Facts, Gap, UnknownFact
 from raftfleet.systems.facts.links import AT_LISTENER, LinkCause
 from raftfleet.systems.facts.peers import WILDCARDS
 
@@ -57,7 +57,7 @@ def link_facts(facts: ClusterFacts) -> Facts:
         name: node["peer_probes"] for name, node in nodes.items() if node.get("peer_probes")
     }
     if any(network["has_fault"] for network in networks.values()):
-        return Facts({}, dict.fromkeys(_NAMES, Unknown("a fault of raftfleet is active")))
+        return Facts({}, dict.fromkeys(_NAMES, UnknownFact("a fault of raftfleet is active")))
     unknown = unknown or next(tls_gaps(networks.values()), None)
     links = [*_links(nodes, networks)]
     # A node that was not probed can still be reachable, unless it is down.
@@ -76,23 +76,23 @@ def link_facts(facts: ClusterFacts) -> Facts:
     return Facts(values if links else dict.fromkeys(_NAMES), gaps)
 
 
-def _untested(nodes: Mapping[str, Json], links: Sequence[Json]) -> Unknown | None:
+def _untested(nodes: Mapping[str, Json], links: Sequence[Json]) -> UnknownFact | None:
     """Return the gap that the nodes without a tested link leave, if any node was probed."""
     tested = {link[end] for link in links for end in ("source", "target")}
     names = [name for name in nodes if name not in tested]
     if names and len(nodes) > 1 and any(node["peer_probes"] for node in nodes.values()):
-        return Unknown(f"no link of {', '.join(names)} was tested", gap=Gap.OUT_OF_SCOPE)
+        return UnknownFact(f"no link of {', '.join(names)} was tested", gap=Gap.OUT_OF_SCOPE)
     return None
 
 
-def _ambiguous(networks: Mapping[str, Json], links: Sequence[Json]) -> Unknown | None:
+def _ambiguous(networks: Mapping[str, Json], links: Sequence[Json]) -> UnknownFact | None:
     """Return the gap of a link whose reset can come from either a closed port or a firewall."""
     for link in links:
         if link["unbound"] and not link["problem"]:
             for node in (link["target"], link["source"]):
                 if str(link["port"]) in networks[node].get("resets", ()):
                     reason = f"a firewall rule on {node} can reset connections to port {link['port']}, which looks like a closed port"
-                    return Unknown(reason, gap=Gap.OUT_OF_SCOPE)
+                    return UnknownFact(reason, gap=Gap.OUT_OF_SCOPE)
     return None
 
 

@@ -11,7 +11,7 @@ from raftfleet.domain.state.replica_comparison import (
     divergences,
 )
 from raftfleet.journal import claims
-from raftfleet.journal.audit import Facts, Gap, Unknown
+from raftfleet.journal.audit import Facts, Gap, UnknownFact
 from raftfleet.journal.replicas import Sample
 from raftfleet.systems.facts.replicas import in_earlier_audit
 
@@ -30,11 +30,11 @@ def replica_facts(facts: ClusterFacts) -> Facts:
         return _of_earlier_release(facts)
     if not (readings.samples or readings.equal or readings.unread):
         return Facts({_NAME: None})
-    if isinstance(claim := compare_replicas(readings), claims.Unknown):
+    if isinstance(claim := compare_replicas(readings), claims.UnknownClaim):
         if readings.internal_error:
-            return Facts(unknown={_NAME: Unknown(readings.internal_error, internal=True)})
+            return Facts(unknown={_NAME: UnknownFact(readings.internal_error, internal=True)})
         gap = Gap.UNREADABLE if readings.unread else Gap.OUT_OF_SCOPE
-        return Facts(unknown={_NAME: Unknown(claim.reason, gap=gap)})
+        return Facts(unknown={_NAME: UnknownFact(claim.reason, gap=gap)})
     diverged = divergences(readings)
     # A node is replaced as a whole, so all its data has to be known to exist elsewhere.
     is_complete = len(diverged) == len(readings.samples) and not (
@@ -58,4 +58,4 @@ def _of_earlier_release(facts: ClusterFacts) -> Facts:
     if (result := compare_scope("the metadata", [Sample(0, replicas)])).sightings:
         return Facts({_NAME: [_entry(result, is_complete=False)]})
     reason = "the stored audit does not have the facts for this rule"
-    return Facts(unknown={_NAME: Unknown(reason, gap=Gap.OUT_OF_SCOPE)})
+    return Facts(unknown={_NAME: UnknownFact(reason, gap=Gap.OUT_OF_SCOPE)})

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from raftfleet.errors import nearest_hint
 from raftfleet.inventory import load_yaml, mark_of
-from raftfleet.journal.audit import Gap, Hazard, Trigger, Unknown
+from raftfleet.journal.audit import Gap, Hazard, Trigger, UnknownFact
 from raftfleet.playbook.templating.check_syntax import cached_on_disk, names_in
 from raftfleet.products import product_file
 from raftfleet.systems.described.adapter import Described
@@ -141,7 +141,7 @@ class RuleSet(Record, frozen=True):
     defects: tuple[Defect, ...] = ()
     restart_procedure: str = ""
     recommendations_with_restart: tuple[str, ...] = ()
-    undefined: Mapping[str, Unknown] = {}
+    undefined: Mapping[str, UnknownFact] = {}
     """The facts that have only a placeholder as their value, because nothing reads them."""
     is_subset: bool = False
     reads_data: bool = True
@@ -278,18 +278,21 @@ def _check_references(section: Section, rules: Mapping[str, Rule]) -> None:
                 raise section.error(name, f"cannot follow from {other!r}", hint)
 
 
-def _undefined(system: System, facts: Mapping[str, Fact]) -> Iterator[tuple[str, Unknown]]:
+def _undefined(system: System, facts: Mapping[str, Fact]) -> Iterator[tuple[str, UnknownFact]]:
     """Yield each fact that is not read for this product, with the way to define it."""
     for name, fact in facts.items():
         if subject := fact.placeholder_for:
             names = ", ".join(f"`{n}`" for n, f in facts.items() if f.placeholder_for == subject)
             needs = f"{names} in audit/{system.name}.yml"
-            yield name, Unknown(f"the audit has not examined {subject}", needs, gap=Gap.UNDEFINED)
+            yield (
+                name,
+                UnknownFact(f"the audit has not examined {subject}", needs, gap=Gap.UNDEFINED),
+            )
     if not (
         system.description.discovery.files if isinstance(system, Described) else system.discovery
     ):
         reason = "the audit has not examined the configuration files"
-        why = Unknown(reason, "`discovery.files` in the description", gap=Gap.UNDEFINED)
+        why = UnknownFact(reason, "`discovery.files` in the description", gap=Gap.UNDEFINED)
         yield from ((name, why) for name in _FROM_CONFIGURATION if name not in facts)
 
 

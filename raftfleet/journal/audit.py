@@ -31,6 +31,7 @@ __all__ = [
     "Trigger",
     "Unchecked",
     "Unknown",
+    "UnknownFact",
 ]
 
 _LISTED: Final = 5
@@ -52,7 +53,7 @@ class Gap(enum.StrEnum):
     OUT_OF_SCOPE = "out-of-scope"
 
 
-class Unknown(msgspec.Struct, frozen=True, omit_defaults=True):
+class UnknownFact(msgspec.Struct, frozen=True, omit_defaults=True):
     """The reason why a fact could not be read. ``needs`` names the missing privilege, if any.
 
     ``internal`` is true if the reason is an error in raftfleet.
@@ -71,7 +72,7 @@ class Facts(msgspec.Struct, frozen=True):
     """
 
     values: dict[str, Any] = {}
-    unknown: dict[str, Unknown] = {}
+    unknown: dict[str, UnknownFact] = {}
 
 
 class AcceptedFinding(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -132,7 +133,7 @@ class ClientProbes(msgspec.Struct, frozen=True):
 
     source: str
     addresses: tuple[ClientAddress, ...] = ()
-    gaps: tuple[Unknown, ...] = ()
+    gaps: tuple[UnknownFact, ...] = ()
 
 
 class ClusterFacts(msgspec.Struct, frozen=True, kw_only=True):
@@ -353,7 +354,7 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Unchecked(msgspec.Struct, frozen=True, kw_only=True):
-    """A rule that could not be evaluated on ``nodes``. `Unknown` describes the other fields."""
+    """A rule that could not be evaluated on ``nodes``. `UnknownFact` describes the other fields."""
 
     rule: str
     nodes: tuple[str, ...]
@@ -437,3 +438,6 @@ class Audit(msgspec.Struct, frozen=True, kw_only=True):
         }
         text = ", ".join([*parts, *(f"{n} {label}" for label, n in optional.items() if n)])
         return f"INCOMPLETE, because a login failed: {text}" if self.facts.denials else text
+
+
+Unknown = UnknownFact

@@ -14,7 +14,17 @@ import msgspec
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = ["Claim", "Evidence", "Holds", "Unknown", "Violated", "decide", "unknowns", "worst"]
+__all__ = [
+    "Claim",
+    "Evidence",
+    "Holds",
+    "Unknown",
+    "UnknownClaim",
+    "Violated",
+    "decide",
+    "unknowns",
+    "worst",
+]
 
 
 class Evidence(msgspec.Struct, frozen=True):
@@ -48,7 +58,7 @@ class Violated(_Outcome, frozen=True):
     problem: str
 
 
-class Unknown(_Outcome, frozen=True):
+class UnknownClaim(_Outcome, frozen=True, tag="unknown"):
     """A claim that was not tested, or whose evidence is missing or incomplete.
 
     Attributes:
@@ -74,7 +84,7 @@ class Unknown(_Outcome, frozen=True):
         return "not compared" if self.comparison else "not tested"
 
 
-Claim: TypeAlias = Holds | Violated | Unknown
+Claim: TypeAlias = Holds | Violated | UnknownClaim
 
 
 def decide(
@@ -88,20 +98,25 @@ def decide(
     """Return the outcome of a claim.
 
     ``problem`` describes a violation, which counts even if other evidence is missing. ``missing``
-    states why the evidence is incomplete. ``comparison`` is that of `Unknown`.
+    states why the evidence is incomplete. ``comparison`` is that of `UnknownClaim`.
     """
     if problem:
         return Violated(subject, problem)
     if missing or evidence.count < 1:
-        return Unknown(subject, missing or f"no {evidence.noun} was observed", comparison)
+        return UnknownClaim(subject, missing or f"no {evidence.noun} was observed", comparison)
     return Holds(subject, evidence)
 
 
 def worst(first: Claim, *others: Claim) -> Claim:
     """Return the first violated claim, or else the first unknown claim, or else ``first``."""
-    return min((first, *others), key=lambda claim: (Violated, Unknown, Holds).index(type(claim)))
+    return min(
+        (first, *others), key=lambda claim: (Violated, UnknownClaim, Holds).index(type(claim))
+    )
 
 
-def unknowns(claims: Iterable[Claim]) -> tuple[Unknown, ...]:
+def unknowns(claims: Iterable[Claim]) -> tuple[UnknownClaim, ...]:
     """Return the unknown claims in their order, without duplicates."""
-    return tuple(dict.fromkeys(claim for claim in claims if isinstance(claim, Unknown)))
+    return tuple(dict.fromkeys(claim for claim in claims if isinstance(claim, UnknownClaim)))
+
+
+Unknown = UnknownClaim

@@ -6,7 +6,7 @@ from functools import cache
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.audit import evaluate, load_rules
-from raftfleet.journal.audit import Audit, AuditFinding, ClusterFacts, Facts, Unknown
+from raftfleet.journal.audit import Audit, AuditFinding, ClusterFacts, Facts, UnknownFact
 from raftfleet.judge.report.audit_file import read_audits
 from raftfleet.systems import system_named
 
@@ -20,10 +20,10 @@ NOW = 1_800_000_000
 
 
 def cluster_facts(system: str, *nodes: dict[str, Any], **shared: Any) -> ClusterFacts:
-    """Return the facts of the nodes n1, n2 and so on. A value can be `Unknown`."""
+    """Return the facts of the nodes n1, n2 and so on. A value can be `UnknownFact`."""
 
     def facts(values: dict[str, Any]) -> Facts:
-        unknown = {name: why for name, why in values.items() if isinstance(why, Unknown)}
+        unknown = {name: why for name, why in values.items() if isinstance(why, UnknownFact)}
         return Facts({name: values[name] for name in values.keys() - unknown.keys()}, unknown)
 
     names = [f"n{number}" for number in range(1, len(nodes) + 1)]

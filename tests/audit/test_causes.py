@@ -11,7 +11,7 @@ from raftfleet.audit import evaluate, load_rules
 from raftfleet.audit.collect import _confirm_split
 from raftfleet.commands.init.split import join_split_clusters
 from raftfleet.errors import SourceError
-from raftfleet.journal.audit import Unknown
+from raftfleet.journal.audit import UnknownFact
 from raftfleet.judge.report.audit import audit_markdown
 from raftfleet.systems import system_named, system_names
 from raftfleet.util.redaction import secrets_in
@@ -70,7 +70,7 @@ def test_a_split_cluster_is_one_finding(system: str) -> None:
     (finding,) = evaluate(cluster_facts(system, *nodes), rules).findings
     assert (finding.rule, finding.critical, len(finding.nodes)) == ("cluster-split", True, 3)
     assert "have the same ID (7)" in finding.observations[0]
-    nodes[2]["own_cluster"] = Unknown("no status")
+    nodes[2]["own_cluster"] = UnknownFact("no status")
     assert "cluster-split" not in evaluate(cluster_facts(system, *nodes), rules).passed
 
 

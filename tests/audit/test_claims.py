@@ -15,7 +15,7 @@ from raftfleet.cli import run
 from raftfleet.features.audit.events import RisksUnchecked
 from raftfleet.features.audit.result import DrillAudit
 from raftfleet.journal import claims
-from raftfleet.journal.audit import Gap, Unknown
+from raftfleet.journal.audit import Gap, UnknownFact
 from raftfleet.judge.history.finding_changes import finding_changes
 from raftfleet.judge.report.audit import audit_json, audit_junit, read_audits, unchecked_lines
 from raftfleet.systems import system_named, system_names
@@ -37,7 +37,7 @@ WHILE_RUNNING = {"copies": {"applies": "running", "value": "0"}}
         ([3, 3], claims.Holds("mine", claims.Evidence(4, "item"))),
         ([], claims.Holds("mine", claims.Evidence(2, "node"))),
         ([1], claims.Violated("mine", "low")),
-        (DENIED, claims.Unknown("mine", "denied (needs root)")),
+        (DENIED, claims.UnknownClaim("mine", "denied (needs root)")),
         (None, None),
     ],
 )
@@ -64,7 +64,9 @@ def test_stopping_a_node_does_not_resolve_its_finding(tmp_path, applies) -> None
 
 
 def test_no_rule_about_nodes_passes_if_a_node_was_not_found(tmp_path) -> None:
-    audit = audited(own_rules(tmp_path, when="copies < 2"), 3, cluster_size=Unknown("not found"))
+    audit = audited(
+        own_rules(tmp_path, when="copies < 2"), 3, cluster_size=UnknownFact("not found")
+    )
     assert unchecked_lines(audit) == ["mine: not found"]
 
 
@@ -160,4 +162,4 @@ def test_a_limit_of_both_audits_does_not_excuse_a_new_finding(tmp_path) -> None:
 def test_a_drill_names_the_risks_that_its_audit_did_not_check() -> None:
     event = RisksUnchecked(cluster="dcs", rules={"cannot-rejoin": "needs root"})
     (claim,) = DrillAudit(unchecked=(event,)).claims
-    assert claim == claims.Unknown("audit rule cannot-rejoin of the cluster dcs", "needs root")
+    assert claim == claims.UnknownClaim("audit rule cannot-rejoin of the cluster dcs", "needs root")

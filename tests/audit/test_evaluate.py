@@ -15,7 +15,7 @@ from raftfleet.audit.acceptance import unmatched_items
 from raftfleet.cli import run
 from raftfleet.errors import RaftfleetError
 from raftfleet.inventory import load_yaml
-from raftfleet.journal.audit import AcceptedFinding, Unknown
+from raftfleet.journal.audit import AcceptedFinding, UnknownFact
 from raftfleet.judge.report.audit import audit_json, audit_junit, audit_markdown
 from raftfleet.playbook.templating import Scope
 from raftfleet.project.audit_settings import parse_accepted_findings
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.audit import Audit
 
 TEXTS = {"about": "Low.", "kind": "data", "evidence": "low", "consequence": "loss", "fix": "add"}
-DENIED = Unknown("denied", "root")
+DENIED = UnknownFact("denied", "root")
 TODAY = dt.datetime.fromtimestamp(NOW, tz=dt.UTC).date()
 FACTS = {"copies": "0", "topics": {"once": True, "value": "[]"}}
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from raftfleet.audit import evaluate
-from raftfleet.journal.audit import Unknown
+from raftfleet.journal.audit import UnknownFact
 from tests.audit import functions
 from tests.audit.functions import peers
 from tests.audit.helpers import check_rule, cluster_facts, rules_of
@@ -71,7 +71,7 @@ def test_a_node_that_is_down_has_no_broken_links() -> None:
     assert not check_rule("etcd", "peer-unreachable", *facts)
 
 
-@pytest.mark.parametrize("probes", [Unknown("hidden"), {"probes": [], "has_fault": True}])
+@pytest.mark.parametrize("probes", [UnknownFact("hidden"), {"probes": [], "has_fault": True}])
 def test_a_hidden_node_or_an_active_fault_leaves_the_rule_unchecked(probes) -> None:
     facts = nodes("12 13 21 23")
     facts[2]["peer_probes"] = probes

@@ -11,7 +11,7 @@ from raftfleet.journal.claims import (
     Claim,
     Evidence,
     Holds,
-    Unknown,
+    UnknownClaim,
     Violated,
     decide,
     unknowns,
@@ -19,7 +19,11 @@ from raftfleet.journal.claims import (
 )
 
 SOME, NOTHING = Evidence(1200, "write"), Evidence(0, "write")
-HOLDS, UNKNOWN, VIOLATED = Holds("a", SOME), Unknown("a", "n1 is down"), Violated("a", "3 lost")
+HOLDS, UNKNOWN, VIOLATED = (
+    Holds("a", SOME),
+    UnknownClaim("a", "n1 is down"),
+    Violated("a", "3 lost"),
+)
 
 
 def test_a_claim_cannot_hold_without_evidence():
@@ -33,12 +37,12 @@ def test_a_claim_cannot_hold_without_evidence():
 
 def test_an_unknown_claim_needs_a_reason():
     with pytest.raises(ValueError, match="without a reason"):
-        Unknown("a", "")
+        UnknownClaim("a", "")
 
 
 def test_a_violation_outweighs_missing_evidence_which_outweighs_evidence():
     assert decide("a", SOME) == HOLDS
-    assert decide("a", NOTHING) == Unknown("a", "no write was observed")
+    assert decide("a", NOTHING) == UnknownClaim("a", "no write was observed")
     assert decide("a", SOME, missing="n1 is down") == UNKNOWN
     assert decide("a", NOTHING, problem="3 lost", missing="n1 is down") == VIOLATED
 

@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from raftfleet.audit import evaluate
-from raftfleet.journal.audit import Facts, Unknown
+from raftfleet.journal.audit import Facts, UnknownFact
 from raftfleet.judge.history.finding_changes import finding_changes
 from tests.audit.helpers import rules_of
 from tests.products import PRODUCTS
@@ -42,7 +42,7 @@ def only_open_rules(audit):
     return rules_of(audit.facts.system).only(lambda rule: rule.name in names)
 
 
-def without(facts: Facts, name: str, why: Unknown | None) -> Facts:
+def without(facts: Facts, name: str, why: UnknownFact | None) -> Facts:
     values = {key: value for key, value in facts.values.items() if key != name}
     return Facts(values, facts.unknown | ({name: why} if why and name in facts.values else {}))
 
@@ -52,7 +52,7 @@ def test_a_removed_fact_closes_no_rule(product: str) -> None:
     for audit in (result.audit for result in weak_clusters(product)):
         facts, rules = audit.facts, only_open_rules(audit)
         for name in some(rng, rules.needed - FROM_INVENTORY, SAMPLES):
-            why = rng.choice([Unknown("denied"), None])
+            why = rng.choice([UnknownFact("denied"), None])
             targets = some(rng, facts.nodes, rng.randint(1, 3))
             nodes = facts.nodes | {node: without(facts.nodes[node], name, why) for node in targets}
             less = replace(facts, nodes=nodes, shared=without(facts.shared, name, why))

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from raftfleet.journal.claims import Evidence, Holds, Unknown, Violated
+from raftfleet.journal.claims import Evidence, Holds, UnknownClaim, Violated
 from raftfleet.journal.user_data import TOTAL, plural, with_totals
 from raftfleet.util.record import Record
 
@@ -79,7 +79,7 @@ class DataChange(Record, frozen=True):
     effect: Effect
     text: str
     node: str = ""
-    unknown: Unknown | None = None
+    unknown: UnknownClaim | None = None
     key: Key | None = None
     by_client: bool = False
     doubt: str = ""
@@ -209,7 +209,7 @@ class _Comparison:
         yield _claim(OBJECTS, Evidence(len(pairs), "object"), reason)
         counted = [pair for pair in pairs if _has_items(*pair)]
         if pairs and not counted:
-            yield Unknown(_COUNTS, "none were reported", comparison=True, minor=True)
+            yield UnknownClaim(_COUNTS, "none were reported", comparison=True, minor=True)
         elif compared := [old for old, new in counted if not why_not_compared(old, new)]:
             noun = "estimated item count" if any(e.is_estimated for e in compared) else "item count"
             yield Holds(_COUNTS, Evidence(len(compared), noun))
@@ -461,12 +461,14 @@ def not_compared(
     effect: Effect = Effect.NOT_COMPARED,
 ) -> DataChange:
     """Return a change that leaves the claim about ``subject`` open."""
-    return DataChange(effect, text, node, Unknown(subject, reason or text, comparison=True))
+    return DataChange(effect, text, node, UnknownClaim(subject, reason or text, comparison=True))
 
 
 def _claim(subject: str, evidence: Evidence, otherwise: str) -> Claim:
     return (
-        Holds(subject, evidence) if evidence.count else Unknown(subject, otherwise, comparison=True)
+        Holds(subject, evidence)
+        if evidence.count
+        else UnknownClaim(subject, otherwise, comparison=True)
     )
 
 

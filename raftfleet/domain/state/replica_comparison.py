@@ -7,7 +7,7 @@ from collections import defaultdict
 from itertools import combinations
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.journal.claims import Claim, Evidence, Unknown, decide
+from raftfleet.journal.claims import Claim, Evidence, UnknownClaim, decide
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
@@ -58,7 +58,7 @@ def compare_replicas(readings: ReplicaReadings) -> Claim:
     missing += ["some samples were not stored"] * readings.omitted
     if not (results or readings.equal or missing):
         reason = "no node reports counts at a position"
-        return Unknown("replicas", reason, comparison=True, minor=True)
+        return UnknownClaim("replicas", reason, comparison=True, minor=True)
     return decide(
         "replicas",
         Evidence(readings.equal + len(results), "data set"),

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from raftfleet.journal import events as ev
-from raftfleet.journal.claims import Unknown
+from raftfleet.journal.claims import UnknownClaim
 from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 from raftfleet.judge.checks.statuses import STATUSES
 from raftfleet.judge.checks.traits import Excuse, Stage, Traits
@@ -35,9 +35,9 @@ def _observed(noun: str, count: Callable[[DrillFacts], int]) -> Examines:
     )
 
 
-def _not_of_restores(drill: DrillFacts) -> Iterator[Unknown]:
+def _not_of_restores(drill: DrillFacts) -> Iterator[UnknownClaim]:
     if any(started.read_from for started in drill.of(ev.ProcedureStarted)):
-        yield Unknown("the source", "a restore is allowed to stop it")
+        yield UnknownClaim("the source", "a restore is allowed to stop it")
 
 
 def _succeeds(drill: DrillFacts) -> Iterator[Finding]:

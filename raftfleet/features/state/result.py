@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from raftfleet.domain.state.data_changes import DataChange, Effect
 from raftfleet.domain.state.settings_state import causes
-from raftfleet.journal.claims import Claim, Unknown
+from raftfleet.journal.claims import Claim, UnknownClaim
 from raftfleet.journal.history_events import Moment, StateRecorded
 from raftfleet.journal.user_data import DataState
 from raftfleet.judge.analysis.contribution import USER_DATA, Contribution, DataLoss, LossKind
@@ -113,8 +113,8 @@ class StateChanges(FeatureResult, frozen=True):
         return next(iter([*(change.text for change in self.stopped_by), *damage]), "")
 
 
-def _not_compared(reason: str) -> Unknown:
-    return Unknown(WHOLE_STATE, reason, comparison=True)
+def _not_compared(reason: str) -> UnknownClaim:
+    return UnknownClaim(WHOLE_STATE, reason, comparison=True)
 
 
 def _last_error(drill: DrillFacts, node: str, until: float) -> str:

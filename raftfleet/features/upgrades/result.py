@@ -7,7 +7,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Final, Self
 
 from raftfleet.journal import events as ev
-from raftfleet.journal.claims import Unknown
+from raftfleet.journal.claims import UnknownClaim
 from raftfleet.judge.analysis.feature_results import FeatureResult
 from raftfleet.util.reasons import LAST_LINES
 from raftfleet.util.record import Record
@@ -82,10 +82,12 @@ class Upgrades(FeatureResult, frozen=True):
         )
 
     @property
-    def claims(self) -> list[Unknown]:
+    def claims(self) -> list[UnknownClaim]:
         """The upgraded nodes that reported no version afterwards."""
         nodes = ", ".join(sorted({step.node for step in self.steps if step.ended and not step.new}))
-        return [Unknown("versions", f"{nodes} reported none", comparison=True)] if nodes else []
+        return (
+            [UnknownClaim("versions", f"{nodes} reported none", comparison=True)] if nodes else []
+        )
 
 
 def _began_during(outage: Outage, lo: float, hi: float) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.journal.claims import Evidence, Holds, Unknown, Violated, decide, unknowns
+from raftfleet.journal.claims import Evidence, Holds, UnknownClaim, Violated, decide, unknowns
 
 from .detection import RUNS_TO_COMPARE
 
@@ -50,7 +50,7 @@ def regression_claims(history: History) -> list[Claim]:
     """Return the claims of all series and earlier regressions. There is at least one."""
     earlier = (Violated(f"{c.cluster} {c.drill}: {c.name}", c.summary) for c in history.earlier)
     claims = [*series_claims(history), *earlier]
-    return claims or [Unknown("timings", "no run measured a timing", comparison=True)]
+    return claims or [UnknownClaim("timings", "no run measured a timing", comparison=True)]
 
 
 def regressions_text(history: History) -> str:

@@ -8,7 +8,7 @@ from statistics import median
 from textwrap import shorten
 from typing import TYPE_CHECKING
 
-from raftfleet.journal.claims import Unknown
+from raftfleet.journal.claims import UnknownClaim
 from raftfleet.judge.history import read_history
 from raftfleet.judge.history.regression_claims import series_claims
 
@@ -42,7 +42,7 @@ def _samples(history: History, cluster: str) -> Iterator[Sample]:
     for drill, runs in Counter(run.drill for run in history.runs).items():
         yield Sample("raftfleet_history_runs", (cluster, drill), runs)
     comparisons = Counter(
-        (cluster, series.drill, claim.reason if isinstance(claim, Unknown) else "compared")
+        (cluster, series.drill, claim.reason if isinstance(claim, UnknownClaim) else "compared")
         for series, claim in zip(history.series, series_claims(history), strict=True)
     )
     for comparison, count in comparisons.items():

@@ -11,7 +11,7 @@ import msgspec
 from msgspec.structs import asdict
 
 from raftfleet.domain.drill_names import listed_name
-from raftfleet.journal.claims import Unknown
+from raftfleet.journal.claims import UnknownClaim
 from raftfleet.judge.history import Status
 from raftfleet.judge.history.detection import RUNS_TO_COMPARE
 from raftfleet.judge.history.regression_claims import (
@@ -80,7 +80,7 @@ def _row(series: Series, claim: Claim) -> list[str]:
         _trend(series),
     )
     # The last line of the output counts the timings with too few runs.
-    if isinstance(claim, Unknown) and series.total >= RUNS_TO_COMPARE:
+    if isinstance(claim, UnknownClaim) and series.total >= RUNS_TO_COMPARE:
         remarks = [claim.reason]
     return [*names, *figures, ", another ".join(remarks)]
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.journal.claims import Evidence, Holds, Unknown, Violated, unknowns
+from raftfleet.journal.claims import Evidence, Holds, UnknownClaim, Violated, unknowns
 from raftfleet.journal.product_terms import in_product_terms
 from raftfleet.judge.checks.aborted_drills import why_not_started
 from raftfleet.judge.checks.all_checks import CHECKS
@@ -62,16 +62,16 @@ def check_claims(
             yield Violated(name, problem)
         elif name in untested:
             is_inherent = window.drill.leaves == "down" and name not in window.drill.disables
-            yield Unknown(
+            yield UnknownClaim(
                 name, untested[name], minor=is_inherent and window.drill.allow_quorum_loss
             )
         elif gap := _first(window, findings, Severity.GAP):
-            yield Unknown(name, gap, minor=True)  # the verdict shows the finding
+            yield UnknownClaim(name, gap, minor=True)  # the verdict shows the finding
         elif reason := _why_irrelevant(window, check):
             if name in enforced or findings:
-                yield Unknown(name, reason, minor=True)
+                yield UnknownClaim(name, reason, minor=True)
         elif reason := incomplete or (unobserved if check.examines.continuous else ""):
-            yield Unknown(name, reason, minor=True)
+            yield UnknownClaim(name, reason, minor=True)
         else:
             yield _from_evidence(window, check, is_enforced=name in enforced)
 
@@ -80,7 +80,9 @@ def _from_evidence(window: DrillFacts, check: Check, *, is_enforced: bool) -> Cl
     """Return the claim of a check that applied to a complete drill and reported no problem."""
     examines, findings = check.examines, check.findings(window)
     for part in unknowns(examines.parts(window)) if examines.parts else ():
-        return Unknown(check.name, f"{part.subject}: {part.reason}", part.comparison, minor=True)
+        return UnknownClaim(
+            check.name, f"{part.subject}: {part.reason}", part.comparison, minor=True
+        )
     count = examines.count(window)
     reason = (
         next((finding.untested for finding in findings if finding.untested), "")
@@ -88,7 +90,7 @@ def _from_evidence(window: DrillFacts, check: Check, *, is_enforced: bool) -> Cl
         or _first(window, findings, Severity.GAP, Severity.VIOLATION)
     )
     if reason:
-        return Unknown(check.name, reason, minor=not (is_enforced or examines.configured))
+        return UnknownClaim(check.name, reason, minor=not (is_enforced or examines.configured))
     return Holds(check.name, Evidence(count, examines.noun))
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from raftfleet.journal.audit import Gap, Unknown
+from raftfleet.journal.audit import Gap, UnknownFact
 
 __all__ = ["ROOT", "UnknownFactError"]
 
@@ -28,9 +28,9 @@ class UnknownFactError(Exception):
         gap: Gap = Gap.UNREADABLE,
     ) -> None:
         super().__init__(reason)
-        self.unknown, self.partial = Unknown(reason, needs, internal, gap), partial
+        self.unknown, self.partial = UnknownFact(reason, needs, internal, gap), partial
 
     @classmethod
-    def because(cls, unknown: Unknown) -> UnknownFactError:
+    def because(cls, unknown: UnknownFact) -> UnknownFactError:
         """Return the error for something that depends on an unknown fact."""
         return cls(unknown.reason, unknown.needs, internal=unknown.internal, gap=unknown.gap)

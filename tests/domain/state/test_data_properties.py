@@ -9,11 +9,11 @@ import pytest
 
 from raftfleet.audit.user_data import merged
 from raftfleet.domain.state.data_changes import Circumstances, compare_with_claims
-from raftfleet.journal.claims import Holds, Unknown, Violated, worst
+from raftfleet.journal.claims import Holds, UnknownClaim, Violated, worst
 
 from .test_data_changes import DENIED, NODES, state, table
 
-RANKS = (Holds, Unknown, Violated)
+RANKS = (Holds, UnknownClaim, Violated)
 
 
 class Cluster:
@@ -87,7 +87,7 @@ def test_a_restart_never_turns_a_loss_into_a_claim_that_holds() -> None:
         if cluster.outcome(tables, ()) is Violated:
             assert cluster.outcome(tables, NODES[:2]) is Violated
             seen[cluster.outcome(tables, NODES)] += 1
-    assert seen.keys() == {Violated, Unknown}
+    assert seen.keys() == {Violated, UnknownClaim}
 
 
 def test_restarts_and_the_removal_of_bloat_are_no_loss() -> None:
@@ -110,4 +110,4 @@ def test_removing_evidence_removes_the_claim(side) -> None:
         ):
             states = [merged(reading)] * 2
             states[side] = incomplete
-            assert outcome(*states) is Unknown
+            assert outcome(*states) is UnknownClaim

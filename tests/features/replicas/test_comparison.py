@@ -9,7 +9,7 @@ import pytest
 
 from raftfleet.audit.replica_sampling import sample_replicas
 from raftfleet.domain.state.replica_comparison import compare_replicas, divergences
-from raftfleet.journal.claims import Holds, Unknown, Violated
+from raftfleet.journal.claims import Holds, UnknownClaim, Violated
 from raftfleet.journal.replicas import ReplicaReadings
 from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.util.clock import FakeClock
@@ -48,7 +48,7 @@ class Model:
 
 def test_lag_deletions_and_torn_reads_are_never_a_violation() -> None:
     outcomes = {type(compare_replicas(Model(seed).readings())) for seed in range(2000)}
-    assert outcomes == {Holds, Unknown}
+    assert outcomes == {Holds, UnknownClaim}
 
 
 def test_reads_that_are_always_torn_in_the_same_way_are_no_violation() -> None:
@@ -81,7 +81,7 @@ def test_a_loss_on_a_busy_cluster_never_holds_and_a_larger_loss_is_no_better() -
         tuple(type(compare_replicas(Model(seed, lost=lost).readings())) for lost in (50, 500))
         for seed in range(100)
     ]
-    assert {*outcomes} == {(Violated, Violated), (Unknown, Unknown)}
+    assert {*outcomes} == {(Violated, Violated), (UnknownClaim, UnknownClaim)}
 
 
 def test_a_stored_comparison_gives_the_same_claim() -> None:
@@ -108,7 +108,7 @@ def test_the_claim_needs_evidence_from_every_node(third, reason) -> None:
 
 @pytest.mark.parametrize("fact", [None, [], entry(9, None), [{"scope": "orders", "position": 7}]])
 def test_nothing_to_compare_is_unknown(fact) -> None:
-    assert isinstance(compare_replicas(readings_of(fact, fact, fact)), Unknown)
+    assert isinstance(compare_replicas(readings_of(fact, fact, fact)), UnknownClaim)
 
 
 def test_a_difference_that_ends_within_seconds_is_no_violation() -> None:

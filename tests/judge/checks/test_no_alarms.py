@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.journal.claims import Holds, Unknown, Violated
+from raftfleet.journal.claims import Holds, UnknownClaim, Violated
 from raftfleet.judge.verdict import Severity, Verdict, judge
 from raftfleet.testing.journal import Story
 
@@ -29,7 +29,7 @@ def test_an_alarm_is_named_once_with_the_nodes_that_raised_it(ask: Ask) -> None:
 
 @pytest.mark.parametrize(
     ("reports", "alarms", "outcome"),
-    [(True, (), Holds), (False, (), Unknown), (False, ("NOSPACE",), Violated)],
+    [(True, (), Holds), (False, (), UnknownClaim), (False, ("NOSPACE",), Violated)],
 )
 def test_the_claim_holds_only_if_the_product_reports_alarms(
     *, reports: bool, alarms: tuple[str, ...], outcome: type

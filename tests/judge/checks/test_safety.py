@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from raftfleet.domain.check_names import OF_DATA
 from raftfleet.journal import events as ev
-from raftfleet.journal.claims import Unknown
+from raftfleet.journal.claims import UnknownClaim
 from raftfleet.journal.values import Incarnation, MissingKeys, Role
 from raftfleet.judge.analysis.drill import drills_of
 from raftfleet.judge.analysis.run import Run
@@ -66,7 +66,7 @@ def test_an_unlisted_safety_check_fails_a_drill_unless_it_is_switched_off(check:
     drill = judged(DEFECTS[check](written(disables=(check,))))
     assert drill.verdict is Verdict.PASS
     assert check in checks(drill, Severity.WARNING)
-    assert Unknown(check, "switched off by the drill") in drill.claims
+    assert UnknownClaim(check, "switched off by the drill") in drill.claims
 
 
 @pytest.mark.parametrize("seed", range(25))
@@ -101,7 +101,7 @@ def test_unrequested_data_that_was_not_verified_is_unknown_and_the_verdict_stand
         (written().read(missed=["n2"]), "timed out"),
     ):
         drill = judged(story)
-        unknown = [c for c in drill.claims if isinstance(c, Unknown) and not c.minor]
+        unknown = [c for c in drill.claims if isinstance(c, UnknownClaim) and not c.minor]
         assert drill.verdict is Verdict.PASS
         assert {claim.subject for claim in unknown if reason in claim.reason} == {*OF_DATA}
     assert judged(written("writes-survive").read(missed=["n2"])).verdict is Verdict.INCONCLUSIVE

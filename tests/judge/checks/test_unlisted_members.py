@@ -9,7 +9,7 @@ import pytest
 
 from raftfleet.cluster.membership.quorum_guard import check_fault_allowed, is_too_soon
 from raftfleet.errors import TaskError
-from raftfleet.journal.claims import Unknown
+from raftfleet.journal.claims import UnknownClaim
 from raftfleet.journal.cleanup_events import DisagreementRemained
 from raftfleet.journal.events import MembershipCompared
 from raftfleet.journal.reader import parse_journal
@@ -61,7 +61,9 @@ def test_nodes_that_follow_an_unobserved_leader_are_not_reported_as_disagreeing(
     assert journal.of(DisagreementRemained)
     (drill,) = judge(journal).drills
     assert "converges" not in {finding.check for finding in drill.of(Severity.WARNING)}
-    assert final_state(journal).health == Unknown("health", "the leader is not in the inventory")
+    assert final_state(journal).health == UnknownClaim(
+        "health", "the leader is not in the inventory"
+    )
 
 
 def test_an_alarm_is_reported_although_the_leader_was_not_observed():

@@ -10,7 +10,7 @@ from click.testing import CliRunner
 from msgspec.structs import replace
 
 from raftfleet.cli.history import command
-from raftfleet.journal.claims import Holds, Unknown, Violated
+from raftfleet.journal.claims import Holds, UnknownClaim, Violated
 from raftfleet.journal.run_order import Arrival
 from raftfleet.judge.history import Acceptance, read_history
 from raftfleet.judge.history.regression_claims import regression_claims, regressions_text
@@ -52,7 +52,7 @@ def test_removing_samples_removes_the_claim(tmp_path: Path, seed: int) -> None:
         verdicts = {index: chance.choice(["fail", "inconclusive"]) for index in removed}
         left = [None if index in removed else seconds for index, seconds in enumerate(timings)]
         history = make_history(tmp_path / name, nightly(failover=left, verdicts=verdicts))
-        assert outcome(history) is Unknown
+        assert outcome(history) is UnknownClaim
         assert regressions_text(history).startswith("unknown (")
 
 

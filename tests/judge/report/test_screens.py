@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from raftfleet.cli.report import replay_drills
 from raftfleet.journal import Journal
 from raftfleet.journal import events as ev
-from raftfleet.journal.claims import Holds, Unknown
+from raftfleet.journal.claims import Holds, UnknownClaim
 from raftfleet.journal.reader import parse_journal
 from raftfleet.judge.analysis.final_state import final_state
 from raftfleet.judge.report import Terminal
@@ -79,7 +79,7 @@ def test_a_truncated_journal_has_an_active_fault_and_unknown_health(product: str
     injected = (*journal.of(ev.FaultConfirmed), *journal.of(ev.NodeExited))[0]
     state = final_state(Journal(tuple(journal.events[: injected.seq])))
     assert state.faults or state.stopped
-    assert isinstance(state.health, Unknown)
+    assert isinstance(state.health, UnknownClaim)
 
 
 def test_a_connection_that_stays_lost_leaves_the_fault_and_the_health_unknown() -> None:
