@@ -46,6 +46,7 @@ def summary_lines(plans: Sequence[DryRun]) -> Iterator[str]:
     rows: dict[str, Iterable[str]] = {
         "duration": [f"about {_time(impact.seconds)} (estimate)"],
         "impact": _impact(impact, actions),
+        "data": [text for plan in plans for text in plan.write_loss],
         "undo": _undo(actions),
         "verify": [plan.hashing for plan in plans],
         "limits": _limit_lines(plans),
@@ -191,10 +192,10 @@ def step_table(plans: Sequence[DryRun], nodes: int) -> Iterator[str]:
 def _caveats(plan: DryRun) -> Iterator[str]:
     """Yield the warning lines that `--plan` prints for one drill.
 
-    They report units that systemd would also stop, an upgrade that cannot be rolled back, and tasks
-    that would be skipped or would fail.
+    They report writes that can be lost, units that systemd would also stop, an upgrade that cannot be
+    rolled back, and tasks that would be skipped or would fail.
     """
-    for effect in plan.side_effects:
+    for effect in (*plan.write_loss, *plan.side_effects):
         yield f"  {one_line(effect)}"
     if plan.one_way:
         yield f"  {one_line(plan.one_way)}"

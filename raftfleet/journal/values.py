@@ -288,11 +288,16 @@ class MayLose(msgspec.Struct, frozen=True, omit_defaults=True):
     of that limit for earlier writes. In a power failure, a write may be lost if it is at most
     ``seconds`` old.
 
-    ``why`` explains the setting in reports.
+    ``why`` explains the setting in reports. ``remedy`` is the advice that prevents the loss, and
+    ``stale_remedy`` replaces it for writes that a former leader acknowledged. ``restarts_as_leader``
+    is true if a replaced leader acknowledges writes after a restart, until it is demoted.
     """
 
     why: str
     seconds: float | None = None
+    remedy: str = ""
+    stale_remedy: str = ""
+    restarts_as_leader: bool = False
 
 
 class WriteRequest(msgspec.Struct, frozen=True, omit_defaults=True):

@@ -4,6 +4,7 @@
 
 Each product runs on the hardened hosts of its contract. The application's one-off jobs start at
 seeded random times during each drill, and only the deletions that cannot be attributed are declared.
+A read-only client, a health check and a monitoring agent connect to every node from their own hosts.
 No drill is repeated. A cluster is replaced after a drill that failed or was refused.
 """
 
@@ -17,6 +18,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
@@ -30,11 +32,12 @@ from raftfleet.commands.validate.suite import suite_drill
 from raftfleet.features.state.result import StateChanges
 from raftfleet.journal import read_journal
 from raftfleet.judge.verdict import judge
+from tests.e2e.libraries.applications import cluster_with_client_hosts
 from tests.kept_runs import JOURNALS
 from tests.products.cluster import cluster_class
 from tests.products.one_off_jobs import WORKLOAD, jobs_within, workload_period
 
-from .bench_state import running
+from .passive_clients import KINDS, passive_clients
 
 
 class Product(NamedTuple):
@@ -107,9 +110,19 @@ def drill_one_cluster(name: str, count: int, seed: int, directory: Path) -> None
     """Run a product's remaining drills until one fails or is refused, and store their counts."""
     product, seconds = PRODUCTS[name], {}
     hardening = cluster_class(name).HARDENING
-    with running(name, product.release, hardening=hardening) as cluster:
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        cluster_with_client_hosts(Path(folder), name, len(KINDS), product.release, hardening) as (
+            cluster,
+            hosts,
+        ),
+    ):
         suite = [*quick_suite(cluster).items()]
-        with cluster.unattended(), cluster.busy_application() as application:
+        with (
+            cluster.unattended(),
+            cluster.busy_application() as application,
+            passive_clients(cluster, hosts),
+        ):
             for number in range(len(results_of(name, directory)), count):
                 drill, options = suite[(seed + number) % len(suite)]
                 generator = random.Random(f"{seed} {name} {number}")

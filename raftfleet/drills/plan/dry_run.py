@@ -25,6 +25,7 @@ from .dry_run_cluster import (
 from .hazards import DryRunHazards, PlannedHazard
 from .other_clusters import DryRunOtherClusters
 from .planned_steps import PlannedSteps
+from .write_loss import write_loss_warnings
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -150,6 +151,7 @@ class DryRun(Record, frozen=True):
         hazards: The restarts, failovers and other events that can turn a finding into damage.
         selects_any: Whether a task selects its target at random, with `node: any`.
         limits: The limits in force, each as its key, its amount and where it was set.
+        write_loss: How the drill can cost the user's application acknowledged writes.
     """
 
     step: Step
@@ -165,6 +167,7 @@ class DryRun(Record, frozen=True):
     hazards: Sequence[PlannedHazard] = ()
     selects_any: bool = False
     limits: Sequence[tuple[str, float, str]] = ()
+    write_loss: Sequence[str] = ()
 
 
 def inspect_cluster(
@@ -316,6 +319,8 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
     code = engine.run().exit_code
     if cluster.inconclusive_reasons:
         code = worst([code, ExitCode.INCONCLUSIVE])
+    system, node = cluster.system, cluster.nodes[0]
+    allowed_losses = system.may_lose(node), system.may_forget(node)
     return DryRun(
         step=step,
         actions=cluster.steps[before:],
@@ -329,5 +334,6 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
         hashing=cluster.hashing,
         hazards=tuple(cluster.hazards.events),
         limits=tuple(dict.fromkeys(limits)),
+        write_loss=tuple(write_loss_warnings(cluster.hazards.events, *allowed_losses)),
         selects_any=any(event.result.get("random") for event in results),
     )

@@ -13,6 +13,7 @@ from raftfleet.journal.events import ClusterGeneration
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.client_hosts import hosts_down
 from raftfleet.judge.analysis.client_outages import Attempt, ClientOutage, PeriodicClient
+from raftfleet.judge.analysis.loss_origins import LossOrigin, loss_origins
 from raftfleet.judge.analysis.spans import TimeSpan, joined, longest_of, total, within
 from raftfleet.util.record import Record
 
@@ -99,6 +100,7 @@ class EndpointResult(Record, frozen=True):
         lost_as_configured: The number of missing writes whose loss the configuration allows.
         evicted: The number of missing writes that eviction explains. They were not verified.
         lost_seconds: The longest period whose acknowledged writes were lost as configured.
+        loss_origins: Which former leaders acknowledged those writes, and in which state.
         read_back_error: Why the keys could not be read back, or "".
         bug: A description of a bug in the client class, which invalidates all measurements.
         via_down: Whether the drill reset, powered off or partitioned the endpoint's `via` host.
@@ -126,6 +128,7 @@ class EndpointResult(Record, frozen=True):
     lost: int | None = None
     lost_as_configured: int = 0
     lost_seconds: float = 0.0
+    loss_origins: tuple[LossOrigin, ...] = ()
     evicted: int = 0
     read_back_error: str = ""
     bug: str = ""
@@ -275,7 +278,8 @@ class _Endpoint:
             recovered=recovered,
             failed_recoveries=failed,
             lost=lost if read_back and not read_back.reason else None,
-            lost_as_configured=excused,
+            lost_as_configured=len(excused),
+            loss_origins=loss_origins(allowed, ((t, "", 1) for cause, t in excused if cause.new)),
             lost_seconds=seconds,
             evicted=len(evicted),
             read_back_error=read_back.reason if read_back else "",
@@ -351,10 +355,12 @@ class _Endpoint:
         ][-_STILL_FAILING:]
         return len(outcomes) == _STILL_FAILING and "ok" not in outcomes
 
-    def _losses(self, missing: Iterable[str], allowed: AllowedLosses) -> tuple[int, int, float]:
+    def _losses(
+        self, missing: Iterable[str], allowed: AllowedLosses
+    ) -> tuple[int, list[tuple[Takeover, float]], float]:
         """Split an endpoint's ``missing`` keys into forbidden losses and allowed losses.
 
-        Returns the number of forbidden losses, the number that the product's configuration allows,
+        Returns the number of forbidden losses, the cause and the time of each allowed loss,
         and the most seconds of writes that one failover or power failure lost in an allowed way.
         """
         keys = set(missing)
@@ -373,4 +379,4 @@ class _Endpoint:
         for takeover in {takeover for takeover, _ in excused}:
             times = [t for cause, t in excused if cause is takeover]
             seconds = max(seconds, max(takeover.lost.lo, *times) - min(times))
-        return lost, len(excused), seconds
+        return lost, excused, seconds

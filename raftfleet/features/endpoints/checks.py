@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from raftfleet.judge.analysis.limits import meets
+from raftfleet.judge.analysis.loss_origins import explanation, remedy
 from raftfleet.judge.analysis.outages import longest_bounds
 from raftfleet.judge.checks.data_loss_limit import exceeded_loss_limit, has_loss_limit
 from raftfleet.judge.checks.distance import naming_distance
@@ -221,14 +222,15 @@ def _lost_writes(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Findi
         )
     if endpoint.lost_as_configured:
         text = f"lost {endpoint.lost_as_configured} {of}"
-        hint = "if this loss is not acceptable, configure the system to wait for its replicas"
+        cause = explanation(endpoint.loss_origins, endpoint.lost_as_configured)
+        hint = remedy(endpoint.loss_origins, window.allowed_losses)
         if source := exceeded_loss_limit(drill, endpoint.lost_as_configured, endpoint.lost_seconds):
-            text += f": {endpoint.lost_seconds:.1f} s of data ({source})"
+            text += f": {endpoint.lost_seconds:.1f} s of data ({source}){cause}"
             yield _finding(endpoint, Severity.VIOLATION, text, hint)
         else:
             allowed = Severity.NOTE if endpoint.standard else Severity.WARNING
             severity = Severity.VIOLATION if "writes-survive" in drill.forbids else allowed
-            yield _finding(endpoint, severity, f"{text}, as the configuration allows", hint)
+            yield _finding(endpoint, severity, f"{text}, as the configuration allows{cause}", hint)
 
 
 def _residue(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:

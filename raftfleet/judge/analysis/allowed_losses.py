@@ -31,6 +31,8 @@ class AllowedLosses:
 
     Attributes:
         why: Why the configuration allows a failover to lose writes, or "" if it does not.
+        remedy: The product's advice against such a loss, or "".
+        stale_remedy: The same for the writes that a former leader acknowledged.
         limit: How many seconds old a lost write is allowed to be when the old leader fails.
         configured: Whether ``limit`` comes from the system's settings instead of a default.
         why_forgotten: Why the configuration allows a power failure to lose writes.
@@ -49,6 +51,8 @@ class AllowedLosses:
     ) -> None:
         seconds = may_lose.seconds if may_lose else None
         self.why = may_lose.why if may_lose else ""
+        self.remedy = may_lose.remedy if may_lose else ""
+        self.stale_remedy = may_lose.stale_remedy if may_lose else ""
         self.eviction = eviction
         self.configured = seconds is not None
         self.limit = SETTLES if seconds is None else seconds

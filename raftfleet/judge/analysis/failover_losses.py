@@ -18,6 +18,7 @@ from raftfleet.journal import events as ev
 from raftfleet.util.record import Record
 
 from .evictions import evicted_keys
+from .loss_origins import LossOrigin, loss_origins
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
@@ -47,6 +48,7 @@ class FailoverLoss(Record, frozen=True):
         allowed: Whether the system's configuration allows a write of that age to be lost.
         span: The seconds from the first lost write until the old leader failed, or until the last
             lost write if that came later. This is the data loss that an RPO limits.
+        origins: Which former leaders acknowledged the writes of a failover, and in which state.
     """
 
     takeover: Takeover
@@ -54,6 +56,7 @@ class FailoverLoss(Record, frozen=True):
     oldest: float
     allowed: bool
     span: float = 0.0
+    origins: tuple[LossOrigin, ...] = ()
 
 
 def _span(takeover: Takeover, times: Collection[float]) -> float:
@@ -80,14 +83,14 @@ def failover_losses(
     """
     if not (losses.power_cuts or losses.takeovers):
         return
-    lost: dict[Takeover, list[float]] = {
-        cause: [write.t for write in gone if losses.lost_with(write) == cause]
+    lost: dict[Takeover, list[ev.WriteEnded]] = {
+        cause: [write for write in gone if losses.lost_with(write) == cause]
         for cause in (*losses.power_cuts, *losses.takeovers)
     }
     kept = _kept(window, gone, recovered)
     counted = {*reported, *map(_identity, gone)}
     for takeover in losses.takeovers:
-        since = min([takeover.ahead, *lost[takeover]])
+        since = min([takeover.ahead, *(write.t for write in lost[takeover])])
         since = max([since, *(write.t for write in kept if write.t <= takeover.lost.lo)])
         for write in _overwritten(takeover, history, recovered):
             if write.sent >= min(since, takeover.t) and _identity(write) not in counted:
@@ -95,20 +98,22 @@ def failover_losses(
                 # A new leader that restarted with old data lags because of the power failure.
                 cut = losses.lost_with(write)
                 is_cut = cut is not None and not cut.new and takeover.new in cut.old.split(", ")
-                lost[cut if cut and is_cut else takeover].append(write.t)
+                lost[cut if cut and is_cut else takeover].append(write)
     for cut in losses.power_cuts:
         # A missing write that no surviving write follows proves that the end of the log was lost.
         last_kept = max((write.t for write in kept if write.t <= cut.t), default=window.start)
-        since = min((t for t in lost[cut] if t > last_kept), default=math.inf)
+        since = min((write.t for write in lost[cut] if write.t > last_kept), default=math.inf)
         for write in _overwritten(replace(cut, rejoined=cut.t), history, recovered):
             if write.sent >= since and _identity(write) not in counted:
                 counted.add(_identity(write))
-                lost[cut].append(write.t)
-    for cause, times in lost.items():
-        if times:
+                lost[cut].append(write)
+    for cause, writes in lost.items():
+        if times := [write.t for write in writes]:
             oldest = max(0.0, cause.lost.lo - min(times))
             allowed = not cause.new or oldest <= losses.limit
-            yield FailoverLoss(cause, len(times), oldest, allowed, _span(cause, times))
+            acknowledgements = ((write.t, acknowledged_by(write), 1) for write in writes)
+            origins = loss_origins(losses, acknowledgements) if cause.new else ()
+            yield FailoverLoss(cause, len(times), oldest, allowed, _span(cause, times), origins)
 
 
 def discarded_and_overwritten(

@@ -15,6 +15,7 @@ from raftfleet.journal.events import ClusterGeneration
 from raftfleet.journal.load_events import LoadRead, LoadSampled, loss_group
 
 from .failover_losses import FailoverLoss
+from .loss_origins import loss_origins, merged
 from .lost_writes import StoreDefect
 
 if TYPE_CHECKING:
@@ -144,8 +145,10 @@ def _add_loss(
     oldest = max(known.oldest, takeover.lost.lo - first)
     span = max(known.span, max(takeover.lost.lo, last) - first)
     allowed = not takeover.new or oldest <= losses.limit
-    merged = FailoverLoss(takeover, known.count + count, oldest, allowed, span)
-    checked.failovers = [loss for loss in checked.failovers if loss is not known] + [merged]
+    acknowledgements = ((group[0], "", group[2]) for group in groups if takeover.new)
+    origins = merged([*known.origins, *loss_origins(losses, acknowledgements)])
+    total = FailoverLoss(takeover, known.count + count, oldest, allowed, span, origins)
+    checked.failovers = [loss for loss in checked.failovers if loss is not known] + [total]
     if not allowed:
         count += known.count if known.allowed else 0
         checked.lost = {name: lost + count for name, lost in checked.lost.items()}

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from raftfleet.domain.failover_causes import SWITCHOVER
 from raftfleet.journal.cluster_state import FREEZING
-from raftfleet.journal.events import NodeStarted
+from raftfleet.journal.events import NodeExited, NodeStarted
 from raftfleet.journal.values import Chooser, Interval, Role, reaction_of
 from raftfleet.util.record import Record
 
@@ -42,6 +42,8 @@ class Takeover(Record, frozen=True):
         ahead: The first time at which ``old`` had log entries that ``new`` was missing.
         rejoined: When the old leader rejoined the cluster. Until then, it may have acknowledged
             writes without replicating them.
+        has_exited: Whether the old leader's process ended before the election.
+        restarted: When the old leader's process was next started.
     """
 
     group: str
@@ -53,6 +55,8 @@ class Takeover(Record, frozen=True):
     level: float = -math.inf
     ahead: float = math.inf
     rejoined: float = math.inf
+    has_exited: bool = False
+    restarted: float = math.inf
 
     @property
     def behind(self) -> float:
@@ -85,7 +89,8 @@ def takeovers(window: Window, changes: LeadershipChanges) -> list[Takeover]:
     for view in (*window.opening, *window.views) if all_takeovers else ():
         views.setdefault((view.node, view.group), []).append(view)
     all_takeovers = [
-        replace(takeover, alone=_alone(window, takeover)) for takeover in all_takeovers
+        replace(_with_restart(window, takeover), alone=_alone(window, takeover))
+        for takeover in all_takeovers
     ]
     compared = [
         _compared(
@@ -96,6 +101,18 @@ def takeovers(window: Window, changes: LeadershipChanges) -> list[Takeover]:
         for takeover in all_takeovers
     ]
     return sorted(compared, key=lambda takeover: takeover.t)
+
+
+def _with_restart(window: Window, takeover: Takeover) -> Takeover:
+    """Fill in whether the old leader exited, and when it was restarted."""
+    old, since = takeover.old, takeover.lost.lo
+    exits = (event.at for event in window.of(NodeExited) if event.node == old)
+    starts = (event.at for event in window.of(NodeStarted) if event.node == old)
+    return replace(
+        takeover,
+        has_exited=any(since <= at.hi and at.lo <= takeover.t for at in exits),
+        restarted=next((at.lo for at in starts if at.lo >= since), math.inf),
+    )
 
 
 def _alone(window: Window, takeover: Takeover) -> float:

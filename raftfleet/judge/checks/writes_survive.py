@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.judge.analysis.loss_origins import explanation, merged, remedy
 from raftfleet.judge.analysis.replica_reads import ReadRound, keys_known_to_exist, last_values
 from raftfleet.judge.analysis.write_rate import generated_writes
 
@@ -36,7 +37,6 @@ _HINT_LAG = (
     "monitor the replication lag, and configure the leader to refuse writes when it is too high"
 )
 _HINT_SYNC = "if this loss is not acceptable, configure the system to sync each write before it acknowledges it"
-_HINT_REPLICAS = "if this loss is not acceptable, configure the system to wait for its replicas"
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
@@ -56,7 +56,9 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     yield from _beyond_user_limit(window)
     if lost := [loss for loss in stores.allowed if loss.takeover.new]:
         text = f"{_how_many(lost, window)}, as the configuration allows: {losses.why}{_lag(lost)}"
-        yield Finding(_NAME, Severity.WARNING, text, hint=_HINT_REPLICAS)
+        origins = merged(origin for loss in lost for origin in loss.origins)
+        text += explanation(origins, sum(loss.count for loss in lost))
+        yield Finding(_NAME, Severity.WARNING, text, hint=remedy(origins, losses))
     if lost := [loss for loss in stores.allowed if not loss.takeover.new]:
         text = f"{_how_many(lost, window)}, as the configuration allows: {losses.why_forgotten}"
         yield Finding(_NAME, Severity.WARNING, text, hint=_HINT_SYNC)
@@ -79,7 +81,8 @@ def _beyond_user_limit(window: DrillFacts) -> Iterator[Finding]:
     for loss in allowed:
         if source := exceeded_loss_limit(window.drill, sum(a.count for a in allowed), loss.span):
             text = f"{_how_many([loss], window)}: {loss.span:.1f} s of data was lost ({source})"
-            hint = _HINT_REPLICAS if loss.takeover.new else _HINT_SYNC
+            text += explanation(loss.origins, loss.count)
+            hint = remedy(loss.origins, window.allowed_losses) if loss.takeover.new else _HINT_SYNC
             yield Finding(
                 _NAME, Severity.VIOLATION, text, t=loss.takeover.t, stated=True, hint=hint
             )

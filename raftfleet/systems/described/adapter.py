@@ -220,18 +220,26 @@ class Described(System):
         if part is None:
             return None
         scope = Scope((settings_of(self.description, node),))
-        within = part.seconds
-        try:
-            why = scope.evaluate(part.why, of_file=True)
-        except TemplatingError as error:
-            if not error.undefined:
-                raise
-            why = None
-        if not why:
+
+        def value(expression: str | None) -> object:
+            try:
+                return expression and scope.evaluate(expression, of_file=True)
+            except TemplatingError as error:
+                if not error.undefined:
+                    raise
+                return None
+
+        if not (why := value(part.why)):
             return None
-        if within is None or scope.evaluate(within.template) is None:
-            return MayLose(str(why))
-        return MayLose(str(why), seconds_of(self.description, node, within))
+        within = part.seconds
+        is_limited = within is not None and scope.evaluate(within.template) is not None
+        return MayLose(
+            str(why),
+            seconds_of(self.description, node, within) if within and is_limited else None,
+            remedy=str(value(part.remedy) or ""),
+            stale_remedy=str(value(part.stale_remedy) or ""),
+            restarts_as_leader=bool(value(part.restarts_as_leader)),
+        )
 
     def votes(self, node: Node) -> Votes:
         """Return the quorum rules for elections and writes, from the YAML system description."""

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from raftfleet.sandbox import SandboxHost
+    from tests.e2e.conftest import Fleet
     from tests.e2e.hardening import Hardening
     from tests.products.cluster import ProductCluster
 
@@ -88,11 +89,19 @@ def cluster_with_client_hosts(
 
 
 @contextmanager
-def process_on(host: SandboxHost, command: Sequence[str | Path], log: Path) -> Iterator[None]:
+def process_on(
+    host: SandboxHost, command: Sequence[str | Path], log: Path, fleet: Fleet
+) -> Iterator[None]:
     """Run one of this machine's programs in a host's network namespace, which it cannot leave."""
     with log.open("w") as output, log.with_suffix(".err").open("w") as errors:
         enter = ("nsenter", f"--net=/proc/{host.init_pid}/ns/net")
-        process = subprocess.Popen([*enter, *command], stdout=output, stderr=errors)
+        process = subprocess.Popen(
+            [*enter, *command],
+            cwd=fleet.folder,
+            env=fleet.environment,
+            stdout=output,
+            stderr=errors,
+        )
     try:
         yield
     finally:
@@ -115,7 +124,8 @@ def running_applications(
     with ExitStack() as stack:
         for host, library in zip(hosts, libraries, strict=True):
             log = cluster.fleet.folder / f"{library}-{mode}.log"
-            stack.enter_context(process_on(host, [*_command(library), mode, *addresses], log))
+            command = [*_command(library), mode, *addresses]
+            stack.enter_context(process_on(host, command, log, cluster.fleet))
             application = Application(library, mode, host.address, log)
             eventually(lambda started=application: started.last_outcome == "ok", 90)
             applications.append(application)

@@ -105,6 +105,12 @@ class MayLoseSection(Keys, heading="`writes.may_lose` and `writes.may_forget`"):
     """An expression for the reason why writes can be lost. It is empty if the configuration allows no loss."""
     seconds = key(seconds)
     """The maximum age of the writes that can be lost. For a failover, the default is the replication lag."""
+    remedy = key(optional(expression))
+    """An expression for the advice that prevents the loss in a failover. It continues "if this loss is not acceptable, "."""
+    stale_remedy = key(optional(expression))
+    """Like `remedy`, for writes that a former leader acknowledged after it was partitioned, replaced or restarted."""
+    restarts_as_leader = key(optional(expression))
+    """An expression that is true if a replaced leader acknowledges writes after a restart. `--plan` then warns about it."""
 
 
 def _loss(keys: Keys, name: str) -> MayLoseSection:
@@ -118,7 +124,7 @@ def _loss(keys: Keys, name: str) -> MayLoseSection:
 
 class _AllowedLosses(Keys):
     may_lose = key(optional(_loss))
-    """Why the configuration allows a failover to lose acknowledged writes, as an expression or as `{why, seconds}`."""
+    """Why the configuration allows a failover to lose acknowledged writes, as an expression or as a section with `why`."""
     may_forget = key(optional(_loss))
     """Like `may_lose`, but for power failures. Mention the setting that prevents the loss in `why`. If `seconds` is missing or above 10, `validate` and `explore` leave out the faults that affect disk syncs."""
 
