@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.judge.analysis.loss_origins import explanation, merged, remedy
+from raftfleet.judge.analysis.loss_origins import merged, remedy
 from raftfleet.judge.analysis.replica_reads import ReadRound, keys_known_to_exist, last_values
 from raftfleet.judge.analysis.write_rate import generated_writes
 
@@ -57,7 +57,6 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     if lost := [loss for loss in stores.allowed if loss.takeover.new]:
         text = f"{_how_many(lost, window)}, as the configuration allows: {losses.why}{_lag(lost)}"
         origins = merged(origin for loss in lost for origin in loss.origins)
-        text += explanation(origins, sum(loss.count for loss in lost))
         yield Finding(_NAME, Severity.WARNING, text, hint=remedy(origins, losses))
     if lost := [loss for loss in stores.allowed if not loss.takeover.new]:
         text = f"{_how_many(lost, window)}, as the configuration allows: {losses.why_forgotten}"
@@ -81,7 +80,6 @@ def _beyond_user_limit(window: DrillFacts) -> Iterator[Finding]:
     for loss in allowed:
         if source := exceeded_loss_limit(window.drill, sum(a.count for a in allowed), loss.span):
             text = f"{_how_many([loss], window)}: {loss.span:.1f} s of data was lost ({source})"
-            text += explanation(loss.origins, loss.count)
             hint = remedy(loss.origins, window.allowed_losses) if loss.takeover.new else _HINT_SYNC
             yield Finding(
                 _NAME, Severity.VIOLATION, text, t=loss.takeover.t, stated=True, hint=hint

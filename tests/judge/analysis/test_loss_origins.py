@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
 from raftfleet.journal.values import Interval, MayLose, Role
 from raftfleet.judge.analysis.allowed_losses import AllowedLosses
-from raftfleet.judge.analysis.loss_origins import LossCause, LossOrigin, loss_origins
+from raftfleet.judge.analysis.loss_origins import LossCause, LossOrigin, explanation, loss_origins
 from raftfleet.judge.analysis.takeovers import Takeover
 from raftfleet.judge.verdict import Finding, judge
 from raftfleet.testing.journal import Story
@@ -15,8 +17,10 @@ MAY_LOSE = MayLose("replicas follow later", remedy="use WAIT", stale_remedy="req
 
 
 def warning(story: Story, may_lose: MayLose = MAY_LOSE) -> Finding:
-    findings = judge(configured(story, may_lose)).drills[0].findings
-    return next(f for f in findings if f.check == "writes-survive" and f.severity == "warning")
+    (drill,) = judge(configured(story, may_lose)).drills
+    finding = next(f for f in drill.findings if f.check == "writes-survive")
+    (loss,) = drill.stores.allowed
+    return replace(finding, message=explanation(loss.origins, loss.count))
 
 
 def write_and_rejoin(story: Story, *earlier: str) -> Story:
