@@ -53,6 +53,7 @@ from .capabilities.logs import OUTPUT, LogCapability, Logs
 from .capabilities.membership import Membership, MembershipCapability, Peers
 from .capabilities.operations import MaintenanceOperation, OperationCapability, Switchover
 from .capabilities.replicas import Digests, Listing, ReplicaCapability, Store, StoreDigest
+from .capabilities.sessions import ClientSession, Rejections, SessionCapability
 from .capabilities.status import Leadership, SeenStatus, StatusCapability
 
 if TYPE_CHECKING:
@@ -76,6 +77,7 @@ __all__ = [
     "Answer",
     "Artifact",
     "CasMismatch",
+    "ClientSession",
     "Codec",
     "CompactedError",
     "Deploy",
@@ -96,6 +98,7 @@ __all__ = [
     "Reads",
     "Recording",
     "Refused",
+    "Rejections",
     "RunningProcess",
     "SeenStatus",
     "Setup",
@@ -142,6 +145,7 @@ class System(
     DeploymentCapability,
     DiscoveryCapability,
     OperationCapability,
+    SessionCapability,
     Protocol,
 ):
     """Base class for adapters, which connect raftfleet to a product such as etcd.

@@ -322,6 +322,20 @@ failover:
   hands_over: true                 # a leader that stops gracefully releases the lock
 stop: {signal: TERM, usually: 30}
 
+# The patterns allow for the doubled or escaped quotes of `csvlog` and `jsonlog`.
+clients:
+  ports: [postgresql]
+  sessions:
+    ask:
+      sql: >-
+        SELECT DISTINCT host(client_addr), CASE WHEN backend_type = 'walsender' THEN 'internal' END, usename
+        FROM pg_stat_activity WHERE client_addr IS NOT NULL;
+    line: '^(?P<address>[\da-f:.]+)\|(?P<internal>\w*)\|(?P<login>.*)$'
+  logged:
+    read_only: ['cannot execute [A-Z][A-Z ]* in a read-only transaction']
+    access:
+      - '(no pg_hba.conf entry|pg_hba.conf rejects connection) for host \\?"+(?P<address>[\da-f:.]+)\\?"+, user \\?"+(?P<login>[^"\\]+)\\?"'
+
 # Patroni's output includes PostgreSQL's log lines, unless PostgreSQL writes its own log files.
 logs:
   files: ["{{ patroni_logs }}", "{{ patroni_postgresql_logs }}"]

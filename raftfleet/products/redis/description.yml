@@ -293,6 +293,26 @@ maintenance:
         and (before.fields.aof_rewrite_in_progress == '1' or fields.aof_rewrites | default(1) != before.fields.aof_rewrites | default(0))
       failed: "'aof_last_bgrewrite_status is err' if fields.aof_rewrite_in_progress == '0' and fields.aof_last_bgrewrite_status != 'ok' else none"
 
+clients:
+  sessions:                         # the flags S and M mark a replica and a master
+    ask: {redis_long: "CLIENT LIST\r\nINFO commandstats\r\nPING"}
+    line: >-
+      ^id=\d+ addr=\[?(?P<address>[^\s\]]+)\]?:\d+ (?P<internal>.*\bname=sentinel-\w+-|.*\bflags=\w*[SM])?.*?
+      cmd=(?P<command>\S+)(?: user=(?P<login>\S+))?
+    rejected_commands: answer | regex_findall('cmdstat_(\S+?):.*(?:rejected|failed)_calls=[1-9]')
+  counters:                         # Redis 6.2 added them
+    ask: {redis: INFO errorstats}
+    read_only:
+      READONLY You can't write against a read only replica: >-
+        (fields.errorstat_READONLY | default('count=0'))[6:] if 'Errorstats' in answer else none
+    access:
+      WRONGPASS invalid username-password pair or user is disabled: (fields.errorstat_WRONGPASS | default('count=0'))[6:]
+      NOAUTH Authentication required: (fields.errorstat_NOAUTH | default('count=0'))[6:]
+      NOPERM: (fields.errorstat_NOPERM | default('count=0'))[6:]
+  move_back: >-                     # Sentinels read the priorities every 10 s
+    run `CONFIG SET replica-priority 1` on it, wait 10 s, run `SENTINEL FAILOVER {{ redis_sentinel_name }}` on a Sentinel,
+    and restore the priority
+
 logs:
   files: ["{{ redis_logs }}"]
   line: '^\d+:[A-Z] (?P<time>\d+ \w+ \d+ \S+|\S+) (?P<level>[-.*#]) (?P<message>.*)'

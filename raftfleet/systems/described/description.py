@@ -31,6 +31,7 @@ from .keys import (
 )
 from .recommendations import Rule, read_rules
 from .section import Section
+from .sections.clients import ClientsSection
 from .sections.discovery import DiscoverySection
 from .sections.logs import LogsSection
 from .sections.operations import (
@@ -239,6 +240,8 @@ class Description(Keys, heading="Top level"):
 
     messaging = key(named(nested(MessagingSection)))
     """The clients that produce and consume test messages, by name. A product with `messaging` does not need `writes`."""
+    clients = key(nested(ClientsSection))
+    """What the product reports about the user's own applications: their sessions and rejected requests."""
     digest = key(optional(nested(DigestSection)))
     """How to compare the replicas' entire data, including the application's keys."""
     membership = key(optional(nested(MembershipSection)))

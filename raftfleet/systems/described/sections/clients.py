@@ -1,0 +1,104 @@
+"""The keys of a description's section about the user's own applications."""
+
+from __future__ import annotations
+
+from raftfleet.systems.described.keys import (
+    Keys,
+    key,
+    named,
+    nested,
+    optional,
+    parsed_key,
+    result,
+    template,
+)
+from raftfleet.systems.described.queries import query
+from raftfleet.systems.described.section import check_pattern
+
+__all__ = ["ClientsSection"]
+
+
+def _error_patterns(keys: Keys, name: str) -> tuple[str, ...]:
+    for pattern in (patterns := keys.section.texts(name)):
+        check_pattern(pattern, keys.section.name_of(name), keys.section.at(name))
+    return patterns
+
+
+class _Sessions(Keys, heading="`clients.sessions`"):
+    """How to list a node's connections.
+
+    A connection has the fields `address` and, optionally, `login`, `command` and `internal`.
+    `internal` is not empty for a connection of the cluster itself, such as that of a replica.
+    """
+
+    ask = key(query, required=True)
+    """The query. It is sent only if a host other than the nodes is connected."""
+
+    @parsed_key()
+    def line(self) -> str:
+        """A regular expression that matches each connection in the response. Its named groups are the fields."""
+        return self.section.pattern("line", ("address",)) if "line" in self.section else ""
+
+    value = key(result)
+    """In place of `line`: an expression for a list with a mapping of the fields for each connection."""
+    rejected_commands = key(result)
+    """An expression for the list of commands that the node has rejected. A connection whose latest `command` is among them is the probable source of rejections."""
+
+    def _prepare(self) -> None:
+        if "value" not in self.section:
+            self.section.need("line")
+
+
+class _Counters(Keys, heading="`clients.counters`"):
+    """How to read a node's counters of rejected requests.
+
+    `read_only` and `access` map the text of each error to an expression for its count. The expression
+    is none if the node has no such counter, and the rejections are then unknown.
+    """
+
+    ask = key(query, required=True)
+    """The query."""
+    read_only = key(named(result))
+    """The counters of writes that were rejected because the node is not the leader."""
+    access = key(named(result))
+    """The counters of denied logins and permissions."""
+
+
+class _Logged(Keys, heading="`clients.logged`"):
+    """Regular expressions for the log lines that report a rejected request.
+
+    The matched text is stored and quoted, so it must not include a query or data. The optional
+    named groups `address` and `login` identify the client.
+    """
+
+    read_only = key(_error_patterns)
+    """The lines about writes that were rejected because the node is not the leader."""
+    access = key(_error_patterns)
+    """The lines about denied logins and permissions."""
+
+
+class ClientsSection(Keys, heading="`clients`"):
+    """What the product reports about the user's applications: the `clients` section of a description.
+
+    Without this section, drills follow the applications only in the hosts' socket tables, and
+    cannot detect that their requests are rejected.
+    """
+
+    @parsed_key()
+    def ports(self) -> tuple[str, ...]:
+        """The names of the ports that applications connect to. The default is the port named `client`, or else all `ports`."""
+        names = tuple(map(str, self.section.texts("ports")))
+        for name in names:
+            if name not in self.context.ports:
+                hint = f"choose from {', '.join(self.context.ports)}"
+                raise self.section.error("ports", f"names the unknown port {name!r}", hint)
+        return names
+
+    sessions = key(optional(nested(_Sessions)))
+    """How to list a node's connections with their logins."""
+    counters = key(optional(nested(_Counters)))
+    """How to read a node's counters of rejected requests."""
+    logged = key(nested(_Logged))
+    """The log lines that report rejected requests, for a product without such counters."""
+    move_back = key(template)
+    """How to make this node the leader again, as an instruction such as "run COMMAND". A verdict shows it if a client stays with the former leader, and `switchover` cannot name the new leader."""
