@@ -377,6 +377,75 @@ rules:
       the firewall or the route. If the address itself is wrong, correct the setting on the node that it stands for, and restart that node
     fix_restarts: true
 
+  proxy-misses-node:
+    about: >-
+      A proxy has no server for a node that can become leader. That is critical if the proxy selects the leader and all its addresses
+      were recognized, because it would have no usable server after a failover to that node.
+    kind: role
+    for_each: nodes_behind_no_proxy
+    nodes: items | map(attribute='nodes') | flatten
+    critical: &loses_its_servers items | selectattr('certain') | list
+    evidence: "{{ item.text }}"
+    consequence: the proxy's clients cannot use such a node, so they can stay disconnected after a failover although the cluster is healthy
+    causes:
+      pgbouncer:
+        when: item.proxy == 'PgBouncer'
+        fix: >-
+          PgBouncer on {{ item.host }} cannot follow a failover by itself. Point its database {{ item.backend }} at a load balancer or a
+          virtual address that does, and reload it. If a script rewrites its configuration after a failover, test that with
+          `raft_endpoints`, and accept this finding
+      haproxy:
+        when: item.proxy == 'HAProxy'
+        fix: >-
+          give the backend {{ item.backend }} on {{ item.host }} an enabled `server` for {{ item.nodes | join(', ') }}, with the node's own
+          address and a health check that passes only where writes are accepted. Then reload HAProxy
+    fix: add a `real_server` for each missing node, with a check that passes only where writes are accepted, and reload keepalived
+    refuses:
+      failover: *loses_its_servers
+    follows_from: [cluster-split]
+
+  proxy-check-misses-failover:
+    about: >-
+      A proxy distributes connections to several nodes without a health check, or with a check that replicas pass although they reject
+      writes. Pools of replicas are exempt.
+    kind: role
+    for_each: weak_proxy_checks
+    nodes: items | map(attribute='nodes') | flatten
+    evidence: "{{ item.text }}"
+    consequence: the proxy sends clients to a node that cannot serve their writes, such as the former leader after a failover
+    causes:
+      leader:
+        when: item.proxy == 'HAProxy' and item.leader_check
+        fix: >-
+          if the clients of the backend {{ item.backend }} on {{ item.host }} only read, accept this finding. Otherwise,
+          {{ item.leader_check }}. Then reload HAProxy
+      haproxy:
+        when: item.proxy == 'HAProxy'
+        fix: add `check` to every server of the backend {{ item.backend }} on {{ item.host }}, and reload HAProxy
+      pgbouncer:
+        when: item.proxy == 'PgBouncer'
+        fix: >-
+          if the clients of the database {{ item.backend }} on {{ item.host }} only read, accept this finding. Otherwise, point it at a load
+          balancer or a virtual address that follows the leader, and reload PgBouncer
+    fix: give every `real_server` a check that passes only where writes are accepted, and reload keepalived
+
+  proxy-keeps-sessions:
+    about: HAProxy keeps the open sessions to a server that it has marked down, for more than 10 s.
+    kind: role
+    for_each: kept_proxy_sessions
+    nodes: items | map(attribute='nodes') | flatten
+    evidence: "{{ item.text }}"
+    consequence: >-
+      if a node's host goes silent, new connections move to another node, but open sessions hang. A client without its own timeout or
+      heartbeat gets neither a response nor an error
+    causes:
+      haproxy:
+        when: item.proxy == 'HAProxy'
+        fix: >-
+          add `on-marked-down shutdown-sessions` to every server of the backend {{ item.backend }} on {{ item.host }}, and reload HAProxy.
+          A failed health check then also ends running transactions, so keep `fall` at 2 or more
+    fix: make the proxy close the sessions to a server that fails its health check
+
   peer-unreachable:
     about: >-
       A node cannot resolve or connect to an address that an election, a rejoin or a resynchronization would use. That is critical if no

@@ -26,6 +26,7 @@ from .client_probes import ClientHosts, probe_client_addresses
 from .definitions import merged_definitions
 from .node_facts import NodeFacts
 from .node_settings import node_settings
+from .proxy_search import read_proxy_facts
 from .replica_sampling import sample_replicas
 from .user_data import read_data, stored_size
 
@@ -40,6 +41,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.user_data import DataState
     from raftfleet.systems import Node
 
+    from .proxy_search import SearchedHost
     from .rules import RuleSet
 
 __all__ = ["Target", "collect", "local_states", "read_facts"]
@@ -66,6 +68,7 @@ class Target(Record, frozen=True, kw_only=True):
         own_keys: The keys that the running drill may have created, or None outside a drill.
         in_procedure: Whether the state is read around a procedure of the user.
         clients: The hosts that probe the addresses which the cluster advertises.
+        proxy_hosts: Returns the hosts on which to look for proxies.
         replicas: How to sample the replicas even if no rule compares them.
         unlisted: Compares the membership with the inventory, given the nodes' statuses.
         pause: Waits for some seconds between two samples, for a caller that handles Ctrl-C itself.
@@ -81,6 +84,7 @@ class Target(Record, frozen=True, kw_only=True):
     own_keys: Sequence[str] | None = None
     in_procedure: bool = False
     clients: ClientHosts = ClientHosts()
+    proxy_hosts: Callable[[], Sequence[SearchedHost]] = tuple
     replicas: Literal["once", "until decided"] | None = None
     unlisted: Callable[[Mapping[str, GroupStatus]], UnlistedMembers | None] = lambda _: None
     pause: Callable[[float], object] | None = None
@@ -114,10 +118,14 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
         return node.outcomes(per_node)
 
     new_readers = partial(_readers, target, rules, cluster.nodes, shared)
-    with ThreadPool(1, "accounts") as pool:
+    with ThreadPool(2, "audit") as pool:
         accounts = _ACCOUNTS in needed and pool.submit(_compare_accounts, nodes, new_readers)
+        proxies = not needed.isdisjoint(keys.PROXY_FACTS) and pool.submit(
+            read_proxy_facts, cluster.system, nodes, target.proxy_hosts()
+        )
         values = _on_each(nodes, read)
     shared |= {_ACCOUNTS: accounts.result()} if accounts else {}
+    shared |= proxies.result() if proxies else {}
     _confirm_split(values, new_readers)
     if "machine" in needed:
         _merge_machines(nodes, values)

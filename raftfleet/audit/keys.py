@@ -230,6 +230,14 @@ KINDS: Final = {
 }
 """The categories of rules, with their headings."""
 
+PROXY_FACTS: Final = {
+    "proxy_endpoints": "Each address at which a proxy accepts writes for the cluster, with `name`, `addresses` and `port`.",
+    "nodes_behind_no_proxy": "Each listener of a proxy that omits `nodes` which can become leader, with `name`, `text`, `proxy`, `host`, `backend` and `certain` (whether it would have no usable server after such a failover). It is none if no proxy was found.",
+    "weak_proxy_checks": "Each listener that can send writes to a node that does not accept them, with the same keys, and the product's `leader_check` for HAProxy.",
+    "kept_proxy_sessions": "Each listener of HAProxy that keeps the sessions to a server that is marked down, with the same keys.",
+}
+"""The facts about the cluster that are read from the configuration of its proxies."""
+
 CLUSTER_FACTS: Final = {
     "now": "The Unix time of the audit.",
     "cluster_size": "The number of nodes.",
@@ -242,6 +250,7 @@ CLUSTER_FACTS: Final = {
     "in_procedure": "Whether the facts are read for an observation.",
     "own_key_names": "Up to 5,000 keys that the running drill may have created, for a product that counts them together with the user's keys.",
     "differing_accounts": "Each entry of `node_accounts` that is missing on a node or has different passwords, with `name`, `text`, `nodes`, `local` and `replicated`. It is none unless several nodes list accounts.",
+    **PROXY_FACTS,
     "recommendations": "The recommended changes that follow from the settings alone. Each becomes a warning, unless a rule has its name.",
 }
 

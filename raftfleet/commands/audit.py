@@ -19,6 +19,7 @@ from raftfleet.domain.recommendations import from_configuration
 from raftfleet.drills.declaration import Declaration, with_limits
 from raftfleet.project.audit_settings import accepted_findings, application_hosts
 from raftfleet.project.fleet import offline_fleet
+from raftfleet.project.proxy_hosts import proxy_hosts
 from raftfleet.project.secret_variables import system_folders
 from raftfleet.project.unused_settings import warn_about_unused_settings
 from raftfleet.session.session import Session
@@ -66,6 +67,7 @@ def audit(
         objectives=with_limits(Declaration("", ()), variables, *session.limits).budget,
         accepted=accepted,
         clients=ClientHosts({host.name: session.connections.for_tunnels(host) for host in via}),
+        proxy_hosts=partial(proxy_hosts, session.fleet, cluster, session.connections.unconnected),
         missing=tuple(missing),
         unlisted=partial(unlisted_members, cluster, command=session.fleet.command_to_add_hosts),
     )

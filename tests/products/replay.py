@@ -122,7 +122,10 @@ def recordings_of(product: str) -> list[Path]:
 
 
 def replay(recorded: recorder.RecordedCluster) -> Replay:
+    # Proxies are not recorded. tests/audit/test_proxies.py has their configuration files.
     rules = rules_of(recorded.system)
+    others = rules.only(lambda rule: not rule.name.startswith("proxy-")).rules
+    rules = msgspec.structs.replace(rules, rules=others)
     if not recorded.has_client_probes:  # the recording is older than the rule
         others = rules.only(lambda rule: rule.name != "client-address-unreachable").rules
         rules = msgspec.structs.replace(rules, rules=others)

@@ -1,4 +1,4 @@
-# Prints what `raftfleet init` needs to know about the proxies on this host. It is read-only. $act selects the output:
+# Prints what `raftfleet init` and an audit need to know about the proxies on this host. It is read-only. $act selects the output:
 # list: `process PID NAME COMMAND_LINE` for each process whose name is in "$@" (the command line is in base64),
 #   `address IP` for each address of the host, and `reached IP` for the address of this SSH connection.
 #   `hidden` if this user cannot see the processes of other users.

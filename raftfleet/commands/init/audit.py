@@ -24,6 +24,7 @@ from .command_line import (
 from .conflicts import warn_about_conflicts
 from .environment import name_clusters, without_coordinators
 from .inventory_file import environment_text
+from .proxies.search import with_endpoints
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -58,7 +59,10 @@ def audit_hosts(
         hosts, skipped = hosts_to_search(session, () if typed else names, wanted)
         group = free_group(session.inventory, options)
         clusters, left_out = find_clusters(session, hosts, group, skipped=skipped, partial=True)
-        named, advice = name_clusters(session, without_coordinators(clusters))
+        pairs = without_coordinators(clusters)
+        proxied, _ = with_endpoints(hosts, [cluster for cluster, _ in pairs], keeps_hosts=not typed)
+        pairs = [(cluster, used) for cluster, (_, used) in zip(proxied, pairs, strict=True)]
+        named, advice = name_clusters(session, pairs)
         named = [
             with_login(e, options, given, session)
             for e in select_clusters(named, wanted, session.inventory.groups)

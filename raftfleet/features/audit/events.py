@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from raftfleet.journal.events import Event
 
-__all__ = ["DefectSuspected", "RisksUnchecked"]
+__all__ = ["DefectSuspected", "ProxyFound", "RisksUnchecked"]
 
 
 class DefectSuspected(Event, frozen=True, kw_only=True, tag="audit.defect"):
@@ -21,6 +21,14 @@ class DefectSuspected(Event, frozen=True, kw_only=True, tag="audit.defect"):
     checks: tuple[str, ...]
     faults: tuple[str, ...] = ()
     requires: tuple[str, ...] = ()
+
+
+class ProxyFound(Event, frozen=True, kw_only=True, tag="audit.proxy"):
+    """A proxy accepts writes for the cluster on ``port``, at any of ``addresses``."""
+
+    name: str
+    addresses: tuple[str, ...]
+    port: int
 
 
 class RisksUnchecked(Event, frozen=True, kw_only=True, tag="audit.unchecked"):

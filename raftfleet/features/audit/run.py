@@ -18,10 +18,11 @@ from raftfleet.journal.history_events import FaultsPermitted, RisksFound
 from raftfleet.playbook.engine.interrupt import pause
 from raftfleet.project.audit_settings import accepted_findings, is_audit_enabled
 from raftfleet.project.cluster_variables import cluster_names
+from raftfleet.project.proxy_hosts import listed_proxy_hosts, proxy_hosts
 from raftfleet.session.feature_run import FeatureRun
 from raftfleet.util.messages import warn_once
 
-from .events import DefectSuspected, RisksUnchecked
+from .events import DefectSuspected, ProxyFound, RisksUnchecked
 from .hazards import ANY_NODE, can_stop_other_clusters, possible_events, predicted_hazards
 from .refusal import refusal
 from .stop_model import AuditedStops
@@ -62,6 +63,7 @@ class AuditRun(FeatureRun):
             return
         self._accepted("")  # warns about entries that can match nothing
         fleet = self.run.fleet
+        listed_proxy_hosts(fleet)
         known = {*self.run.audit_rules(fleet.system).names}
         for cluster in fleet.clusters if self._ignored - known else ():
             known.update(self.run.audit_rules(self.run.related.fleet(cluster.group).system).names)
@@ -87,6 +89,10 @@ class AuditRun(FeatureRun):
             audit = self._audit(control, "", lambda rule: rule.name in also or refusing(rule))
             findings = self._not_ignored(audit)
             self._events += _suspected(audit, defects)
+            self._events += (
+                ProxyFound(name=e["name"], addresses=(*e["addresses"],), port=e["port"])
+                for e in audit.facts.shared.values.get("proxy_endpoints", ())
+            )
             self._events += (
                 FaultsPermitted(rule=f.rule, items=f.items)
                 for f in audit.findings
@@ -146,7 +152,7 @@ class AuditRun(FeatureRun):
             raise error
 
     def join(self, control: Control, drill: Declaration) -> StopWatcher:
-        """Record the known defects and the unchecked rules that `admit` has found."""
+        """Record the known defects, the proxies and the unchecked rules that `admit` has found."""
         watcher = StopWatcher(self.run.recorder, self.run.clock, partial(self._diagnose, control))
         if self._stops is None:
             rules = partial(self.run.audit_rules, control.system)
@@ -227,6 +233,9 @@ class AuditRun(FeatureRun):
             topology=related.topology(),
             objectives={} if name else limits,
             accepted=self._accepted(name),
+            proxy_hosts=tuple
+            if name
+            else lambda: proxy_hosts(fleet, control.cluster, self.run.connections.unconnected),
             pause=lambda seconds: pause(seconds, control.cluster.clock, self.run.signals.stop),
         )
 

@@ -5,6 +5,7 @@ standard_client:
   port: postgresql
   address: postgresql://{servers}/?target_session_attrs=read-write
   login: "{user: USER, password: PASSWORD, dbname: DATABASE}"
+  assumes: your application sets a timeout for queries, such as `tcp_user_timeout`. By default, libpq keeps waiting for a silent host
   advice:
     no response: It waited for a host that did not respond. Lower `connect_timeout` and `tcp_user_timeout` in the connection string
     read-only: It waited for a host that accepts writes. Close pooled connections after a read-only error
@@ -27,3 +28,7 @@ demo:
     etcd: *patroni
     sudo: *patroni
   disk_mb: 1024
+leader_check:
+  # Patroni searches the path for these words, so the widespread typo `option httpchk OPTIONS/master` works.
+  path: ^/$|primary|master|leader|read-write
+  haproxy: set `option httpchk GET /primary`, and give every server `check port` with the port of Patroni's REST API, by default 8008

@@ -27,3 +27,7 @@ demo:
   needs:
     redis-server: apt-get install --no-install-recommends redis-server redis-sentinel
     redis-sentinel: apt-get install --no-install-recommends redis-server redis-sentinel
+leader_check:
+  haproxy: >-
+    set `option tcp-check`, `tcp-check send info\ replication\r\n` and `tcp-check expect string role:master`, after an `AUTH` if the
+    servers need a password, and give every server `check`

@@ -9,19 +9,21 @@ from dataclasses import replace
 from fnmatch import fnmatch
 from typing import TYPE_CHECKING
 
+import msgspec
 import pytest
 
-from raftfleet.commands.init.proxies import haproxy, keepalived, pgbouncer
-from raftfleet.commands.init.proxies.endpoints import ClientPort, Proposal, propose
-from raftfleet.commands.init.proxies.hosts import ProxyHost, read_proxies
-from raftfleet.commands.init.proxies.listeners import ConfigError, Listener
+from raftfleet.cluster.proxies import haproxy, keepalived, pgbouncer
+from raftfleet.cluster.proxies.hosts import ProxyHost, read_proxies
+from raftfleet.cluster.proxies.listeners import Backend, ConfigError, Listener
+from raftfleet.cluster.proxies.routes import ClientPort
+from raftfleet.commands.init.proxies.endpoints import Proposal, propose
 from raftfleet.errors import TaskError
 from raftfleet.transport import LocalOptions, make_transport
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from raftfleet.commands.init.proxies.listeners import Files
+    from raftfleet.cluster.proxies.listeners import Files
     from raftfleet.transport import Command
     from raftfleet.transport.protocol import Outcome
 
@@ -55,6 +57,10 @@ def proposal(ports: list[ClientPort] = PORTS, **configs: dict[str, str]) -> Prop
         for name, address in ADDRESSES.items()
     ]
     return propose(hosts, ports, {"n1", "n2"})
+
+
+def without_backends(listeners) -> list[Listener]:
+    return [msgspec.structs.replace(listener, backend=Backend()) for listener in listeners]
 
 
 def addresses(found: Proposal) -> dict[str, str]:
@@ -194,7 +200,9 @@ def test_the_files_of_pgbouncer() -> None:
     )
     found = pgbouncer.listeners(["pgbouncer", "/p.ini", "-u", "postgres", "-d"], read)
     servers = (("a", 5433), ("b", 5433))
-    assert list(found) == [Listener("pgbouncer", at, 6000, servers) for at in ("::1", "192.0.2.8")]
+    assert without_backends(found) == [
+        Listener("pgbouncer", at, 6000, servers) for at in ("::1", "192.0.2.8")
+    ]
     with pytest.raises(ConfigError, match="includes itself"):
         list(pgbouncer.listeners(["pgbouncer", "/p"], files({"/p": "%include /p"})))
 
@@ -211,7 +219,7 @@ def test_the_files_of_keepalived() -> None:
             "virtual_server fwmark 1 {\n}\n",
         }
     )
-    assert list(keepalived.listeners(["keepalived", "--dont-fork", "-D"], read)) == [
+    assert without_backends(keepalived.listeners(["keepalived", "--dont-fork", "-D"], read)) == [
         Listener("db", "2001:db8::100"),
         Listener("db", "192.0.2.100"),
         Listener("virtual_server", "192.0.2.100", 5432, (("192.0.2.1", 5432),)),
@@ -250,7 +258,10 @@ def test_the_host_script_reads_every_file_of_a_process_and_reports_a_denied_one(
     ) as fake:
         fake.stdout.readline()
         found = read_proxies("lb1", "192.0.2.8", OneProcess(fake.pid))
-        assert found.listeners == {"HAProxy": (Listener("f", "", 5000, (("192.0.2.1", 5432),)),)}
+        assert found.listeners.keys() == {"HAProxy"}
+        assert without_backends(found.listeners["HAProxy"]) == [
+            Listener("f", "", 5000, (("192.0.2.1", 5432),))
+        ]
         (tmp_path / "main.cfg").chmod(0)
         unprivileged = "setpriv --bounding-set=-all" if os.geteuid() == 0 else ""
         (problem,) = read_proxies("lb1", "192.0.2.8", OneProcess(fake.pid, unprivileged)).problems

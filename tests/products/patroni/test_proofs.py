@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
+import psycopg
 import pytest
 
 from raftfleet.journal.events import StopDelayed
@@ -19,8 +21,11 @@ from tests.products.patroni.cluster import (
     patch_config,
     until,
 )
+from tests.requirements import need
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from tests.products.patroni.cluster import Cluster
 
 STOP_REPLICATION = "SELECT 'kill -STOP ' || string_agg(pid::text, ' ') FROM pg_stat_replication"
@@ -228,3 +233,51 @@ def test_unprepared_replicas_delay_a_failover_and_then_lack_data(cluster: Cluste
     )
     assert cluster.sql(promoted, "SELECT to_regclass('recent') IS NULL") == "t"
     assert "hstore" in hosts.on(promoted, f"{cluster.psql('TABLE customers')} 2>&1 | grep ERROR")
+
+
+HAPROXY = """\
+defaults
+  mode tcp
+  timeout connect 1s
+  timeout client 1h
+  timeout server 1h
+listen primary
+  bind :5000
+  option httpchk GET /primary
+  default-server check port 8008 inter 1s fall 2 rise 1 {options}
+"""
+
+
+@contextmanager
+def haproxy(cluster: Cluster, host: str, *nodes: str, options: str = "") -> Iterator[str]:
+    """Run HAProxy on a host with a server for each of ``nodes``, and yield its connection string."""
+    need("haproxy")
+    hosts = cluster.hosts
+    servers = (f"  server s{i} {hosts.addresses[node]}:5432\n" for i, node in enumerate(nodes))
+    hosts.put(host, "/etc/balancer.cfg", HAPROXY.format(options=options) + "".join(servers))
+    hosts.on(host, "systemd-run -qG -u balancer /usr/sbin/haproxy -db -f /etc/balancer.cfg")
+    login = f"postgresql://postgres:madeup@{hosts.addresses[host]}:5000/postgres"
+    until(lambda: can_write(login), "a write through HAProxy")
+    yield login
+    hosts.on(host, "systemctl stop balancer")
+
+
+def can_write(login: str) -> bool:
+    with suppress(psycopg.Error), psycopg.connect(login, connect_timeout=2) as connection:
+        return bool(connection.execute(WRITE))
+    return False
+
+
+@pytest.mark.proves("all", "proxy-misses-node")
+def test_a_proxy_without_the_new_primary_accepts_no_write(cluster: Cluster) -> None:
+    old, new, other = cluster.settled()
+    with haproxy(cluster, other, old, old, other) as login:
+        finding = cluster.findings()["proxy-misses-node"]
+        assert (finding.critical, finding.nodes) == (True, cluster.nodes(new))
+        assert "--ignore-finding proxy-misses-node" in drill_switchover(cluster, new, code=2)
+        cluster.switch_over(new)
+        cluster.settled()
+        assert not can_write(login)
+
+    with haproxy(cluster, other, old, new, other, options="on-marked-down shutdown-sessions"):
+        assert [rule for rule in cluster.findings() if rule.startswith("proxy-")] == []

@@ -6,22 +6,23 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from raftfleet.cluster.proxies.hosts import read_proxies
+from raftfleet.cluster.proxies.listeners import joined
+from raftfleet.cluster.proxies.routes import Network, client_port
+from raftfleet.commands.init.environment import with_added
 from raftfleet.commands.init.search import in_parallel
 from raftfleet.errors import UnreachableError
+from raftfleet.project.proxy_hosts import PROXY_HOSTS
 
-from .endpoints import ClientPort, propose
-from .hosts import read_proxies
-from .listeners import is_local, normalized
+from .endpoints import Proposal, propose
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from raftfleet.cluster.proxies.hosts import ProxyHost
+    from raftfleet.cluster.proxies.routes import ClientPort
     from raftfleet.commands.init.cluster import FoundCluster
-    from raftfleet.commands.init.found import FoundNode
     from raftfleet.inventory import Host
-    from raftfleet.systems import System
-
-    from .hosts import ProxyHost
 
 __all__ = ["with_endpoints"]
 
@@ -34,10 +35,9 @@ def with_endpoints(
     Returns the clusters with their proposals, and messages about proxies that are unreadable or
     forward to no node. ``keeps_hosts`` is true if the final inventory will contain all ``hosts``,
     including those that run no node. Nothing is proposed if the inventory already sets
-    `raft_endpoints`.
+    `raft_endpoints`. The hosts of a cluster's proxies are added to it as `raft_proxy_hosts`.
     """
-    if any("raft_endpoints" in host.variables for host in hosts):
-        return list(clusters), []
+    has_endpoints = any("raft_endpoints" in host.variables for host in hosts)
 
     def read(host: Host) -> ProxyHost:
         address = str(host.variables.get("ansible_host") or host.name)
@@ -54,10 +54,17 @@ def with_endpoints(
     completed = []
     for cluster in clusters:
         listed = hosts if keeps_hosts else [member.host for member in cluster.nodes]
-        ports = [_client_port(cluster.system, member) for member in cluster.nodes]
-        completed.append(
-            replace(cluster, proposal=propose(proxies, ports, {h.name for h in listed}))
+        ports = [client_port(cluster.system, m.node, m.name, m.host.name) for m in cluster.nodes]
+        proposal = (
+            Proposal() if has_endpoints else propose(proxies, ports, {h.name for h in listed})
         )
+        names = _proxy_hosts(proxies, ports, unreadable=not keeps_hosts)
+        entries = [h.name if keeps_hosts else _destination(h) for h in hosts if h.name in names]
+        is_set = any(PROXY_HOSTS in member.host.variables for member in cluster.nodes)
+        added = {PROXY_HOSTS: entries} if entries and not is_set else {}
+        completed.append(with_added(replace(cluster, proposal=proposal), **added))
+    if has_endpoints:
+        return completed, []
     if not any(cluster.proposal.notes for cluster in completed):
         messages += [
             f"{product} runs on {host.name}, but none of its addresses leads to a node's client port"
@@ -67,19 +74,16 @@ def with_endpoints(
     return completed, messages
 
 
-def _client_port(system: System, member: FoundNode) -> ClientPort:
-    """Return the port on which a node accepts client connections.
+def _proxy_hosts(
+    proxies: Sequence[ProxyHost], ports: Sequence[ClientPort], *, unreadable: bool
+) -> set[str]:
+    """Return the hosts without a node whose proxy leads to a cluster, or else is ``unreadable``."""
+    names = {route.host.name for route in Network(proxies, ports).routes()}
+    names |= {host.name for host in proxies if unreadable and host.problems}
+    return names - {port.host for port in ports}
 
-    The port whose name is that of the product's driver, such as `postgresql`, is preferred. The
-    next choice is the port named `client`, and the last choice is the node's first port.
-    """
-    node, ports = member.node, system.ports(member.node)
-    port = min(ports, key=lambda port: (port.name != system.driver, port.name != "client"))
-    scheme = node.variables.get("api_scheme")
-    if isinstance(scheme, dict):
-        scheme = scheme.get(port.name)
-    elif port.beside:
-        scheme = None
-    address = normalized(node.identity.address)
-    addresses = frozenset(() if is_local(address) else [address])
-    return ClientPort(member.name, member.host.name, port.number, addresses, scheme == "https")
+
+def _destination(host: Host) -> str:
+    """Return a host of the command line as ``[USER@]HOST[:PORT]``."""
+    user, port = (host.own_variables.get(name) for name in ("ansible_user", "ansible_port"))
+    return f"{user}@" * bool(user) + (joined(host.name, int(port)) if port else host.name)

@@ -1,4 +1,4 @@
-"""Reads the listeners of a running HAProxy from its configuration files."""
+"""Parses the syntax of HAProxy's configuration files."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.util.record import Record
 
-from .listeners import ConfigError, Listener, normalized
+from .listeners import ConfigError, normalized
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Sequence
 
     from .listeners import Files, Server
 
-__all__ = ["listeners"]
+__all__ = ["Section", "parse_address", "read_sections"]
 
 _SECTIONS: Final = frozenset(
     {
@@ -26,23 +26,25 @@ _SECTIONS: Final = frozenset(
         "traces", "userlist",
     }
 )  # fmt: skip
-_CHECKS_REPLICA: Final = re.compile(
-    r"/(?:replica|read-only|(?:a?sync|quorum)\w*|slave)\b|role:(?:slave|replica)"
-)
-_CHECKS_PRIMARY: Final = re.compile(r"/(?:primary|master|leader|read-write)\b|role:master")
-_NAMED_REPLICA: Final = re.compile(
-    r"(?:^|[\W_])(?:replicas?|standbys?|slaves?|read[-_]?only|ro)(?:$|[\W_])", re.IGNORECASE
-)
 _VARIABLE: Final = re.compile(r"\$(?:\{(\w+)(?:-([^}]*))?\}|(\w+))")
 
 
-class _Section(Record):
-    """A section of an HAProxy configuration, with each line split into words."""
+class Section(Record):
+    """A section of an HAProxy configuration, with each line split into words.
+
+    ``is_conditional`` is true if any of its lines is inside an `.if` block, which is not evaluated.
+    """
 
     kind: str
     name: str
     lines: list[list[str]]
-    defaults: _Section | None = None
+    defaults: Section | None = None
+    is_conditional: bool = False
+
+    @property
+    def inherited_lines(self) -> list[list[str]]:
+        """The lines of the `defaults` sections, followed by the section's own lines."""
+        return [*(self.defaults.inherited_lines if self.defaults else ()), *self.lines]
 
     def all(self, *keyword: str) -> list[list[str]]:
         """Return the arguments of each line of this HAProxy section that starts with ``keyword``.
@@ -54,30 +56,9 @@ class _Section(Record):
         return arguments if own or not self.defaults else self.defaults.all(*keyword)
 
 
-def listeners(arguments: Sequence[str], read: Files) -> Iterator[Listener]:
-    """Yield a listener for each pair of bound address and backend, given HAProxy's command line."""
-    sections = _sections(_configuration(arguments, read))
-    backends = {s.name: s for s in sections if s.kind in {"backend", "listen"}}
-    for front in sections:
-        if front.kind not in {"frontend", "listen"} or ["disabled"] in front.lines:
-            continue
-        names = [words[0] for words in (*front.all("default_backend"), *front.all("use_backend"))]
-        names = [front.name] * (front.kind == "listen") + names
-        for addresses, *flags in front.all("bind"):
-            for address, port in filter(None, map(_address, addresses.split(","))):
-                for back in (backends[name] for name in names if name in backends and port):
-                    servers = [*back.all("server"), *back.all("server-template")]
-                    yield Listener(
-                        front.name,
-                        address,
-                        port,
-                        tuple(_servers(back, port)),
-                        _read_only(front, back),
-                        tls="ssl" in flags,
-                        originates_tls=any(
-                            "ssl" in s for s in servers + back.all("default-server")
-                        ),
-                    )
+def read_sections(arguments: Sequence[str], read: Files) -> list[Section]:
+    """Return the sections of all files that HAProxy's command line names."""
+    return _sections(_configuration(arguments, read))
 
 
 def _configuration(arguments: Sequence[str], read: Files) -> str:
@@ -97,9 +78,10 @@ def _configuration(arguments: Sequence[str], read: Files) -> str:
     return "\n".join(texts)
 
 
-def _sections(text: str) -> list[_Section]:
-    sections: list[_Section] = []
+def _sections(text: str) -> list[Section]:
+    sections: list[Section] = []
     variables: dict[str, str] = {}
+    depth = 0
 
     def value(match: re.Match[str]) -> str:
         return variables.get(match[1] or match[3], match[0] if match[2] is None else match[2])
@@ -108,6 +90,9 @@ def _sections(text: str) -> list[_Section]:
         try:
             words = [_VARIABLE.sub(value, word) for word in shlex.split(line, comments=True)]
         except ValueError:  # an unbalanced quote
+            continue
+        if words and words[0].startswith("."):
+            depth += {".if": 1, ".endif": -1}.get(words[0], 0)
             continue
         if len(words) == 3 and words[0] in {"setenv", "presetenv"}:
             variables[words[1]] = words[2]
@@ -118,14 +103,15 @@ def _sections(text: str) -> list[_Section]:
             # Old versions accept `listen NAME ADDRESS:PORT`.
             lines = [["bind", words[2]]] if len(words) == 3 and not named else []
             sections.append(
-                _Section(words[0], "".join(words[1:2]), lines, defaults[-1] if inherits else None)
+                Section(words[0], "".join(words[1:2]), lines, defaults[-1] if inherits else None)
             )
         elif words and sections:
             sections[-1].lines.append(words)
+            sections[-1].is_conditional |= depth > 0
     return sections
 
 
-def _address(text: str, listening_port: int = 0) -> Server | None:
+def parse_address(text: str, listening_port: int = 0) -> Server | None:
     """Parse an address of HAProxy, or return None if it is not a TCP address.
 
     A server's port can be omitted or be an offset. It then depends on ``listening_port``.
@@ -141,26 +127,3 @@ def _address(text: str, listening_port: int = 0) -> Server | None:
     return normalized(host), listening_port + int(number[1] + number[2]) if number[1] else int(
         number[2]
     )
-
-
-def _servers(backend: _Section, listening_port: int) -> Iterator[Server]:
-    for keyword, position in (("server", 1), ("server-template", 2)):
-        for words in backend.all(keyword):
-            if len(words) > position and (server := _address(words[position], listening_port)):
-                yield server
-
-
-def _read_only(front: _Section, back: _Section) -> str:
-    """Return why an HAProxy backend appears to route to read-only replicas, or "" if it does not.
-
-    The reason is based on the backend's health check, or on its name or its frontend's name.
-    """
-    lines = back.all("option", "httpchk") + back.all("http-check") + back.all("tcp-check")
-    checks = " ".join(word for line in lines for word in line)
-    inverted = any(line[:2] == ["expect", "!"] or "503" in line for line in lines)
-    if not inverted and (match := _CHECKS_REPLICA.search(checks)):
-        return f"its health check uses {match[0]}"
-    if match := _CHECKS_PRIMARY.search(checks):
-        return f"its health check expects {match[0]} to fail" if inverted else ""
-    names = (name for name in (front.name, back.name) if _NAMED_REPLICA.search(name))
-    return next((f"it is named {name}" for name in names), "")

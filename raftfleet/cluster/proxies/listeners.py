@@ -3,11 +3,22 @@
 from __future__ import annotations
 
 import ipaddress
-from typing import Protocol
+from typing import Literal, Protocol
 
 from raftfleet.util.record import Record
 
-__all__ = ["ConfigError", "Files", "Listener", "Server", "is_address", "is_local", "normalized"]
+__all__ = [
+    "Backend",
+    "ConfigError",
+    "Files",
+    "HealthCheck",
+    "Listener",
+    "Server",
+    "is_address",
+    "is_local",
+    "joined",
+    "normalized",
+]
 
 Server = tuple[str, int]
 """A host name or IP address, and a TCP port."""
@@ -26,6 +37,43 @@ class Files(Protocol):
         Raises `ConfigError` if a file is not readable.
         """
         ...
+
+
+class HealthCheck(Record, frozen=True):
+    """How a proxy decides whether one of its servers receives connections.
+
+    Attributes:
+        kind: `connect` tests only that the server responds. `http` and `tcp` send a request and
+            test its response. `external` is any check whose result the configuration does not show.
+        port: The port that the check connects to.
+        path: The path of an HTTP request, without its query.
+        expects: The patterns that the response's body has to match. They can be confidential.
+    """
+
+    kind: Literal["none", "connect", "http", "tcp", "external"] = "none"
+    port: int = 0
+    path: str = ""
+    expects: str = ""
+
+
+class Backend(Record, frozen=True):
+    """How a listener treats its servers.
+
+    Attributes:
+        checks: The name and the health check of each enabled server.
+        disabled: The servers that the configuration lists, but excludes from new connections.
+        keeps_sessions: The names of the checked servers whose sessions stay open after they are
+            marked down. It is None if the proxy has no such setting.
+        idle_timeout: The seconds after which the proxy closes a session without traffic.
+        dynamic: The reason why the configuration does not show which servers are used, or "".
+    """
+
+    name: str = ""
+    checks: tuple[tuple[str, HealthCheck], ...] = ()
+    disabled: tuple[Server, ...] = ()
+    keeps_sessions: tuple[str, ...] | None = None
+    idle_timeout: float | None = None
+    dynamic: str = ""
 
 
 class Listener(Record, frozen=True):
@@ -48,6 +96,12 @@ class Listener(Record, frozen=True):
     tls: bool = False
     originates_tls: bool = False
     database: str = ""
+    backend: Backend = Backend()
+
+
+def joined(address: str, port: int) -> str:
+    """Return ``HOST:PORT``, with an IPv6 address in brackets."""
+    return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
 
 
 def normalized(address: str) -> str:

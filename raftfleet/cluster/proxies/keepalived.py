@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.util.record import Record
 
-from .listeners import ConfigError, Listener, is_address, normalized
+from .listeners import Backend, ConfigError, HealthCheck, Listener, is_address, joined, normalized
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -56,8 +56,24 @@ def listeners(arguments: Sequence[str], read: Files) -> Iterator[Listener]:
                     yield Listener(instance.words[-1], normalized(address))
     for virtual in config.all("virtual_server"):
         if virtual.server:
-            servers = filter(None, (real.server for real in virtual.all("real_server")))
-            yield Listener("virtual_server", *virtual.server, tuple(servers))
+            reals = {real.server: real for real in virtual.all("real_server") if real.server}
+            checks = tuple((joined(*at), _check(real, at[1])) for at, real in reals.items())
+            backend = Backend(joined(*virtual.server), checks)
+            yield Listener("virtual_server", *virtual.server, tuple(reals), backend=backend)
+
+
+def _check(real_server: _Statement, port: int) -> HealthCheck:
+    """Return the most specific health check in a `real_server` block."""
+    for check in real_server.all("HTTP_GET", "SSL_GET"):
+        ports = [int(s.words[-1]) for s in check.all("connect_port") if s.words[-1].isdecimal()]
+        for url in check.all("url"):
+            path = "".join(line.words[-1] for line in url.all("path")[:1]).partition("?")[0]
+            expects = " ".join(line.words[-1] for line in url.all("regex", "digest"))
+            return HealthCheck("http", ports[-1] if ports else port, path or "/", expects)
+    kinds = {line.words[0] for line in real_server.block if line.words[0].endswith("_CHECK")}
+    if kinds - {"TCP_CHECK", "PING_CHECK"}:
+        return HealthCheck("external")
+    return HealthCheck("connect" if kinds else "none")
 
 
 def _lines(

@@ -6,7 +6,16 @@ import re
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
-from .listeners import ConfigError, Listener, normalized
+from .listeners import (
+    Backend,
+    ConfigError,
+    HealthCheck,
+    Listener,
+    is_address,
+    is_local,
+    joined,
+    normalized,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -49,7 +58,18 @@ def listeners(arguments: Sequence[str], read: Files) -> Iterator[Listener]:
                 _port(settings.get("listen_port", ""), 6432),
                 servers,
                 database=database,
+                backend=_backend(database or "*", servers),
             )
+
+
+def _backend(database: str, servers: Sequence[Server]) -> Backend:
+    """Describe a database's servers. PgBouncer uses them in turn, and never tests their role."""
+    names = [host for host, _ in servers if not (is_address(host) or is_local(host))]
+    return Backend(
+        database,
+        tuple((joined(*server), HealthCheck()) for server in servers),
+        dynamic=f"PgBouncer follows changes of the DNS name {names[0]}" if names else "",
+    )
 
 
 def _lines(path: str, read: Files, depth: int = 0) -> Iterator[str]:

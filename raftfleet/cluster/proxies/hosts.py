@@ -9,9 +9,9 @@ from itertools import chain
 from shlex import join
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.cluster import listening_services
 from raftfleet.cluster.hosts.host_shell import Reply, host_script, plain
 from raftfleet.cluster.inspection.hidden_processes import HIDEPID
+from raftfleet.cluster.inspection.running import listening_services
 from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.transport import Command, Exited
 from raftfleet.transport.sudo import ROOT_IF_PERMITTED
@@ -108,7 +108,7 @@ def _read(transport: Transport, pid: str, pattern: str) -> list[tuple[str, str]]
     reply = _run(transport, "read", pid, pattern)
     if "denied" in reply:
         with suppress(RaftfleetError):
-            reply = _run(transport, "read", pid, pattern, become="root")
+            reply = _run(transport, "read", pid, pattern, become=ROOT_IF_PERMITTED)
     if "denied" in reply:
         raise ConfigError(f"the login user is not permitted to read {pattern}")
     files = [line.split(" ") for line in reply.all("file")]

@@ -1,0 +1,96 @@
+"""Reads the proxies on the hosts of a cluster's nodes, and on the further hosts that the user names."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+
+from raftfleet.cluster.proxies.hosts import read_proxies
+from raftfleet.cluster.proxies.routes import Network, client_port
+from raftfleet.errors import RaftfleetError
+from raftfleet.journal.audit import Gap
+from raftfleet.journal.values import Role
+from raftfleet.products import product_sections
+from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
+from raftfleet.util.record import Record
+from raftfleet.util.threads import parallel_map
+
+from .proxy_facts import LeaderCheck, ProxiedNode, ProxyFacts
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from raftfleet.cluster.proxies.hosts import ProxyHost
+    from raftfleet.systems import System
+    from raftfleet.transport import Transport
+
+    from .node_facts import NodeFacts
+
+__all__ = ["SearchedHost", "read_proxy_facts"]
+
+
+class SearchedHost(Record, frozen=True):
+    """A host on which an audit looks for proxies. ``nodes`` names the cluster's nodes on it.
+
+    ``is_listed`` is true if the inventory states that the host has a proxy for the cluster.
+    """
+
+    name: str
+    address: str
+    transport: Transport
+    nodes: tuple[str, ...] = ()
+    is_listed: bool = False
+
+
+def read_proxy_facts(
+    system: System, nodes: Sequence[NodeFacts], hosts: Sequence[SearchedHost]
+) -> dict[str, Any]:
+    """Return the outcome of each fact in `keys.PROXY_FACTS`."""
+    silent = {node.node.name: node for node in nodes if node.status is None}
+
+    def read(host: SearchedHost) -> ProxyHost | UnknownFactError:
+        # The audit has already waited for a host that is down, and reports it.
+        outcomes = (silent[name].outcome("running") for name in host.nodes if name in silent)
+        if any(isinstance(outcome, UnknownFactError) for outcome in outcomes):
+            reason = f"the proxies on {host.name} are unknown, as is the state of its node"
+            return UnknownFactError(reason, gap=Gap.OUT_OF_SCOPE)
+        try:
+            return read_proxies(host.name, host.address, host.transport)
+        except RaftfleetError as error:
+            return UnknownFactError(f"the proxies on {host.name} are unknown: {error.message}")
+
+    results = parallel_map(read, hosts)
+    proxies = [result for result in results if not isinstance(result, UnknownFactError)]
+    gaps = [result for result in results if isinstance(result, UnknownFactError)]
+    gaps += (UnknownFactError(problem, ROOT) for host in proxies for problem in host.problems)
+    host_of = {node: host.name for host in hosts for node in host.nodes}
+    proxied = {
+        node.node.name: ProxiedNode(
+            client_port(system, node.node, node.node.name, host_of.get(node.node.name, "")),
+            frozenset(port.number for port in system.ports(node.node)),
+            _is_needed(node),
+        )
+        for node in nodes
+    }
+    network = Network(proxies, [node.client for node in proxied.values()])
+    listed = {host.name for host in hosts if host.is_listed}
+    gaps += (
+        UnknownFactError(
+            f"no running proxy on {host.name} has a server that is a node", gap=Gap.OUT_OF_SCOPE
+        )
+        for host in proxies
+        if host.name in listed and not any(network.routes_of(host))
+    )
+    section = product_sections("leader_check").get(system.name)
+    leader_check = msgspec.convert(section, LeaderCheck) if section else None
+    return ProxyFacts(proxies, proxied, leader_check, gaps).all()
+
+
+def _is_needed(node: NodeFacts) -> bool | None:
+    """Return whether a node serves clients and can become leader, or None if that is unknown."""
+    status, serves_clients = node.status, node.outcome("serves_clients")
+    if status is None or isinstance(serves_clients, UnknownFactError):
+        return None
+    is_excluded = status.cannot_lead or status.witness or status.role is Role.LEARNER
+    return bool(serves_clients) and (status.role is Role.LEADER or not is_excluded)

@@ -1,0 +1,178 @@
+"""Follows the listeners of proxies, also through other proxies, to the nodes of a cluster."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec.structs import replace
+
+from raftfleet.util.record import Record
+
+from .listeners import Listener, is_local, normalized
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from raftfleet.systems import Node, System
+
+    from .hosts import ProxyHost
+    from .listeners import Server
+
+__all__ = ["ClientPort", "Network", "Route", "client_port"]
+
+
+class ClientPort(Record, frozen=True):
+    """The port on which a node accepts clients. ``host`` is the inventory host that runs the node."""
+
+    node: str
+    host: str
+    port: int
+    addresses: frozenset[str] = frozenset()
+    tls: bool = False
+
+
+def client_port(system: System, node: Node, name: str, host: str) -> ClientPort:
+    """Return the port on which the node ``name``, which runs on ``host``, accepts clients.
+
+    The port whose name is that of the product's driver, such as `postgresql`, is preferred. The
+    next choice is the port named `client`, and the last choice is the node's first port.
+    """
+    ports = system.ports(node)
+    port = min(ports, key=lambda port: (port.name != system.driver, port.name != "client"))
+    scheme = node.variables.get("api_scheme")
+    if isinstance(scheme, dict):
+        scheme = scheme.get(port.name)
+    elif port.beside:
+        scheme = None
+    address = normalized(node.identity.address)
+    addresses = frozenset(() if is_local(address) else [address])
+    return ClientPort(name, host, port.number, addresses, scheme == "https")
+
+
+class Route(NamedTuple):
+    """An address on which a proxy listens, and the cluster nodes that it forwards connections to.
+
+    If the proxy forwards to another proxy, such as HAProxy to PgBouncer, ``listener`` also includes
+    the second proxy's settings, and ``inner`` has the second proxy's routes. ``reached`` has the
+    nodes to which each of the listener's servers leads.
+    """
+
+    host: ProxyHost
+    product: str
+    listener: Listener
+    reached: tuple[frozenset[str], ...]
+    inner: tuple[Route, ...] = ()
+
+    @property
+    def nodes(self) -> frozenset[str]:
+        """The nodes to which any server leads."""
+        return frozenset().union(*self.reached)
+
+    @property
+    def behind(self) -> frozenset[tuple[str, int]]:
+        """The host and port of each proxy to which the listener forwards connections."""
+        return frozenset((route.host.name, route.listener.port) for route in self.inner)
+
+    @property
+    def title(self) -> str:
+        """The route's name in messages."""
+        port, database = self.listener.port, self.listener.database
+        about = (
+            f"database {database}"
+            if self.product == "PgBouncer" and database
+            else self.listener.name
+        )
+        return f"{self.product} on {self.host.name}, port {port} ({about})"
+
+
+class Network:
+    """The proxies and nodes on all hosts, for tracing where a connection can be forwarded."""
+
+    def __init__(self, hosts: Sequence[ProxyHost], ports: Sequence[ClientPort]) -> None:
+        self._hosts = hosts
+        self._ports = ports
+
+    def routes(self) -> list[Route]:
+        """Return the routes of all hosts."""
+        return [route for host in self._hosts for route in self.routes_of(host)]
+
+    def routes_of(
+        self, host: ProxyHost, port: int = 0, visited: frozenset[tuple[str, int]] = frozenset()
+    ) -> Iterator[Route]:
+        """Yield a route for each proxy address on ``host`` that forwards to a cluster node.
+
+        A non-zero ``port`` selects only that listening port. ``visited`` holds the (host, port)
+        pairs that were already followed, to avoid forwarding loops.
+        """
+        for product, listeners in host.listeners.items():
+            for listener in listeners:
+                hop = host.name, listener.port
+                if port in {0, listener.port} and hop not in visited:
+                    route = self._route(host, product, listener, visited | {hop})
+                    yield from [route] if route.nodes else ()
+
+    def _route(
+        self, host: ProxyHost, product: str, listener: Listener, visited: frozenset[tuple[str, int]]
+    ) -> Route:
+        nodes: list[ClientPort] = []
+        inner: list[Route] = []
+        reached = []
+        for server in listener.servers:
+            targets = self._hosts_at(host, server)
+            addresses = {server[0], *host.resolved.get(server[0], ())}
+            direct = [
+                port
+                for port in self._ports
+                if port.port == server[1]
+                and (port.host in {t.name for t in targets} or addresses & port.addresses)
+            ]
+            hops = [r for t in targets for r in self.routes_of(t, server[1], visited)]
+            nodes += direct
+            inner += hops
+            reached.append(frozenset(p.node for p in direct).union(*(r.nodes for r in hops)))
+        writable = [route.listener for route in inner if not route.listener.read_only]
+        inherited = inner[0].listener.read_only if inner and not (nodes or writable) else ""
+        servers_use_tls = any(port.tls for port in nodes) or any(hop.tls for hop in writable)
+        merged = replace(
+            listener,
+            read_only=listener.read_only or inherited,
+            tls=listener.tls or (servers_use_tls and not listener.originates_tls),
+            database=listener.database or next((hop.database for hop in writable), ""),
+        )
+        return Route(host, product, merged, tuple(reached), tuple(inner))
+
+    def _hosts_at(self, origin: ProxyHost, server: Server) -> list[ProxyHost]:
+        """Return the hosts that a connection from ``origin`` to a server can reach."""
+        addresses = {server[0], *origin.resolved.get(server[0], ())}
+        if holders := [h for h in self._hosts if addresses & {v.address for v in _virtual(h)}]:
+            return holders
+        if any(map(is_local, addresses)) or server[0] in origin.addresses:
+            return [origin]
+        return [host for host in self._hosts if addresses & host.addresses]
+
+    def virtual_addresses(self, route: Route) -> list[str]:
+        """Return the virtual IP addresses on which a listener accepts connections."""
+        return [
+            v.address for v in _virtual(route.host) if route.listener.address in {"", v.address}
+        ]
+
+    def direct_addresses(self) -> Iterator[tuple[str, str, ClientPort]]:
+        """Yield the keepalived virtual IPs at which clients reach a node directly, without a proxy.
+
+        Each item is (name, IP address, client port of a node whose host can hold that address).
+        """
+        for host in self._hosts:
+            bound = {
+                listener.address
+                for listeners in host.listeners.values()
+                for listener in listeners
+                if listener.servers
+            }
+            for virtual in () if host.problems else _virtual(host):
+                if not bound & {"", virtual.address}:
+                    on_host = [port for port in self._ports if port.host == host.name]
+                    yield from ((virtual.name, virtual.address, port) for port in on_host[:1])
+
+
+def _virtual(host: ProxyHost) -> list[Listener]:
+    return [listener for listener in host.listeners.get("keepalived", ()) if not listener.port]
