@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from raftfleet.errors import RaftfleetError
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import ThreadPool, catching, parallel_dict
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator
@@ -28,11 +28,5 @@ def meanwhile(work: Callable[[], T]) -> Iterator[Future[T]]:
 
 def on_each(names: Collection[str], act: Callable[[str], object]) -> dict[str, RaftfleetError]:
     """Call ``act(name)`` for all nodes in parallel. Return each `RaftfleetError` raised, by node."""
-    failed: dict[str, RaftfleetError] = {}
-    with ThreadPool(min(_FORKS, len(names)), "cluster") as pool:
-        for name, future in {name: pool.submit(act, name) for name in names}.items():
-            try:
-                future.result()
-            except RaftfleetError as error:
-                failed[name] = error
-    return failed
+    results = parallel_dict(catching(RaftfleetError, act), names, limit=_FORKS)
+    return {name: error for name, error in results.items() if isinstance(error, RaftfleetError)}

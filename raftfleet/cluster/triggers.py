@@ -5,8 +5,6 @@ The wait either blocks the playbook task or runs in the background.
 
 from __future__ import annotations
 
-import logging
-import threading
 from concurrent import futures
 from itertools import count
 from typing import TYPE_CHECKING, Any
@@ -16,6 +14,7 @@ from raftfleet.journal.conditions import IN_LOGS, Condition
 from raftfleet.journal.events import FaultAwaits, FaultDue, FaultStruck
 from raftfleet.journal.values import Interval
 from raftfleet.util.reasons import Cause, Reason
+from raftfleet.util.threads import submit
 
 from .selection import in_words, possible, view_of
 
@@ -30,7 +29,6 @@ if TYPE_CHECKING:
 
 __all__ = ["Trigger", "Triggers", "why_undetectable"]
 
-_log = logging.getLogger(__name__)
 _NO_NODE = ("", Interval(0.0, 0.0))
 
 
@@ -166,17 +164,7 @@ class Triggers:
                 "the task sets `poll: 0`, but a fault can wait in the background only during a drill",
                 hint="remove `poll`, so that the task itself waits, or add `drill:` to the play",
             )
-        result: futures.Future[Any] = futures.Future()
-
-        def run() -> None:
-            try:
-                result.set_result(work())
-            except BaseException as error:  # noqa: BLE001 - raised again by `results`
-                _log.debug("a triggered fault failed", exc_info=True)
-                result.set_exception(error)
-
-        self._background.append(result)
-        threading.Thread(target=run, name="fault that waits", daemon=True).start()
+        self._background.append(submit("triggered fault", work))
 
     def results(self) -> list[Any]:
         """Wait for all faults that run in the background, and return their results."""

@@ -24,7 +24,7 @@ from raftfleet.errors import (
     UsageError,
 )
 from raftfleet.journal import Recorder, make_run_folder, set_latest
-from raftfleet.journal.error_events import all_errors, as_event
+from raftfleet.journal.error_events import all_errors, as_event, thread_failure
 from raftfleet.journal.events import (
     DrillsRequested,
     DrillStarted,
@@ -53,6 +53,7 @@ from raftfleet.project.playbook_kinds import (
 from raftfleet.project.raftfleet_toml import project_settings
 from raftfleet.project.shipped_drills import steps_of
 from raftfleet.shipped import shipped
+from raftfleet.util.background import supervised
 from raftfleet.util.clock import SystemClock, take_startup_time
 from raftfleet.util.debug_log import internal_error_text, run_log
 from raftfleet.util.messages import say
@@ -133,7 +134,7 @@ class Session:
         self.shows_timed_events = False
         """Whether a `DrillConsole` shows the run. Its verdict reports an interruption or a refusal."""
         self.has_unprinted_error = False
-        self._owes_results = False
+        self._owes_results = self._has_failed_thread = False
         self._loaded_drills: tuple[str, ...] = ()
         self._cleanup = ExitStack()
 
@@ -145,6 +146,7 @@ class Session:
     def __enter__(self) -> Self:
         with ExitStack() as cleanup:
             cleanup.enter_context(run_log(self.folder))
+            cleanup.enter_context(supervised(self._on_thread_failure))
             self._open()
             cleanup.push(lambda _kind, error, _trace: self._close(error))
             self._cleanup = cleanup.pop_all()
@@ -177,6 +179,15 @@ class Session:
         )
         self.signals.arm()
         self.exports.watch(self.recorder, self.clock)
+
+    def _on_thread_failure(self, name: str, error: BaseException) -> None:
+        """End the run, because a measurement or a safety mechanism has stopped working."""
+        if not self._has_failed_thread:
+            self._has_failed_thread, failure = True, thread_failure(name, error)
+            with suppress(RaftfleetError):  # the journal can be closed already
+                self.recorder.record(failure)
+            self.signals.halt()
+            say(internal_error_text(failure.message))
 
     def _close(self, error: BaseException | None) -> None:
         if isinstance(error, RaftfleetError):
@@ -306,7 +317,7 @@ class Session:
 
     def _report(self, error: RaftfleetError) -> ExitCode:
         if isinstance(error, InterruptedRun):
-            if not self.shows_timed_events:
+            if not (self.shows_timed_events or self._has_failed_thread):
                 say(f"interrupted: {error.message}")
         else:
             self.has_unprinted_error = self.verdict_explains(error)
@@ -321,7 +332,8 @@ class Session:
         self._owes_results = False
         self._record_accepted_failures()
         interrupted = [ExitCode.INTERRUPTED] if self.signals.interrupted else []
-        all_codes = [*self._runner.codes, *interrupted]
+        defect = [ExitCode.DEFECT] if self._has_failed_thread else []
+        all_codes = [*self._runner.codes, *interrupted, *defect]
         result = finish(self.recorder, all_codes, self.folder, self.options.runs)
         if result.judgement is not None:
             self.export(result.judgement, result.journal)

@@ -57,29 +57,44 @@ def with_supervisor(work: Callable[[], T]) -> Callable[[], T]:
 class Background:
     """A group of daemon threads that are stopped together, by `stop` or at the end of a ``with``.
 
-    ``name`` describes the work in error messages. A stopped group cannot be started again.
+    ``name`` describes the work in error messages. An ``expected`` error, such as a rejected password,
+    is no defect, and is only raised to the owner.
 
     Attributes:
         stopping: Whether the threads have been asked to end. Only `cancel` and `stop` set it.
         changed: The condition on which `sleep` waits. The owner can use it to guard its own state.
     """
 
-    def __init__(self, name: str, clock: Clock | None = None) -> None:
+    def __init__(
+        self, name: str, clock: Clock | None = None, expected: type[Exception] | tuple[()] = ()
+    ) -> None:
         self.stopping = False
         self.changed = threading.Condition()
-        self._name, self._clock = name, clock or SystemClock()
+        self._name, self._clock, self._expected = name, clock or SystemClock(), expected
         self._threads: list[threading.Thread] = []
         self._errors: list[BaseException] = []
         self._undelivered: list[BaseException] = []
 
     def start(self, work: Callable[P, object], *args: P.args, **kwargs: P.kwargs) -> Self:
         """Call ``work`` in a new thread of the group, and return the group."""
-        run = with_supervisor(lambda: self._run(lambda: work(*args, **kwargs)))
+        run = with_supervisor(lambda: self.call(work, *args, **kwargs))
         thread = threading.Thread(target=run, name=self._name, daemon=True)
         with self.changed:
             thread.start()
             self._threads = [*filter(threading.Thread.is_alive, self._threads), thread]
         return self
+
+    def call(self, work: Callable[P, object], *args: P.args, **kwargs: P.kwargs) -> None:
+        """Call ``work`` in the current thread, such as a pool's. Its error is the group's error."""
+        try:
+            work(*args, **kwargs)
+        except BaseException as error:  # noqa: BLE001 - the owner receives it
+            self._errors.append(error)
+            _log.exception("the background thread '%s' failed", self._name)
+            if (handlers := _handlers.get([])[:]) and not isinstance(error, self._expected):
+                handlers[0](self._name, error)
+            else:
+                self._undelivered.append(error)
 
     def repeat(
         self, interval: float, step: Callable[P, object], *args: P.args, **kwargs: P.kwargs
@@ -110,10 +125,20 @@ class Background:
         """Whether any thread of the group is still running."""
         return any(thread.is_alive() for thread in self._threads)
 
+    @property
+    def failed(self) -> bool:
+        """Whether an exception has ended a thread."""
+        return bool(self._errors)
+
     def check(self) -> None:
         """Raise the first exception that ended a thread, even if a supervisor has received it."""
         if self._errors:
             raise self._errors[0]
+
+    def resume(self) -> Self:
+        """Allow a stopped group to start threads again."""
+        self.stopping = False
+        return self
 
     def cancel(self) -> None:
         """Ask the threads to end, without waiting for them."""
@@ -132,8 +157,9 @@ class Background:
             if left is not None and left <= 0:
                 break
             alive[0].join(left)
-        if self._undelivered:
-            raise self._undelivered.pop(0)
+        errors, self._undelivered = self._undelivered, []
+        if errors:
+            raise errors[0]
         return not alive
 
     def stop(self, timeout: float | None = None) -> bool:
@@ -146,14 +172,3 @@ class Background:
 
     def __exit__(self, *_: object) -> None:
         self.stop()
-
-    def _run(self, work: Callable[[], object]) -> None:
-        try:
-            work()
-        except BaseException as error:  # noqa: BLE001 - the owner receives it
-            self._errors.append(error)
-            _log.exception("the background thread '%s' failed", self._name)
-            if handlers := _handlers.get()[:]:
-                handlers[0](self._name, error)
-            else:
-                self._undelivered.append(error)

@@ -59,6 +59,8 @@ class Cause(enum.StrEnum):
     """A node was still advancing when `raft_recovery_limit` ended the wait for it."""
     START_FAILED = "start-failed"
     """A node's supervisor or start command has run, and has reported a failure."""
+    THREAD_FAILED = "thread-failed"
+    """An internal error has ended a background thread, such as a writer or the lock's renewal."""
     UNDO_UNCONFIRMED = "undo-unconfirmed"
     UNLISTED_MEMBERS = "unlisted-members"
 

@@ -11,7 +11,7 @@ import queue
 import threading
 from collections import deque
 from concurrent.futures import Executor, Future, wait
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar
 
@@ -59,9 +59,12 @@ class ThreadPool(Executor):
                 self._workers += 1
         return future
 
-    def __exit__(self, *_: object) -> None:
+    def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:  # noqa: FBT001, FBT002 - inherited
+        """Cancel the calls that have not started, or wait for all calls, or both."""
         with _lock:
-            self._finished.wait_for(lambda: self._workers <= 0)
+            for future, _ in [*self._calls] if cancel_futures else ():
+                future.cancel()
+            self._finished.wait_for(lambda: not wait or self._workers <= 0)
 
     def _work(self, inbox: _Inbox) -> None:
         thread = threading.current_thread()
@@ -91,7 +94,7 @@ def parallel_map(
     Only Ctrl-C skips the calls that have not started.
     """
     items = list(items)
-    with ThreadPool(limit or len(items), threading.current_thread().name) as pool:
+    with ThreadPool(limit or len(items), "parallel") as pool:
         futures = [pool.submit(work, item) for item in items]
         try:
             wait(futures)
@@ -165,6 +168,8 @@ def _new_thread() -> _Inbox:
 
 
 def _serve(inbox: _Inbox) -> None:
+    with suppress(AttributeError, OSError):  # a status poller, which is pinned, can be its creator
+        os.sched_setaffinity(0, os.sched_getaffinity(os.getpid()))
     while True:
         try:
             work = inbox.get(timeout=_IDLE_SECONDS)

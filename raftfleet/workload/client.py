@@ -13,7 +13,7 @@ from raftfleet.errors import RaftfleetError
 from raftfleet.journal.values import WriteRequest
 from raftfleet.systems.protocol import Ack, CasMismatch, Refused, Unknown, needed
 from raftfleet.util.record import Record
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import parallel_map
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -137,10 +137,10 @@ class WriteClient:
 
         names = [*keys] if hasattr(self._writes, "remove_many") else []
         batches = [names[start : start + _BATCH] for start in range(0, len(names), _BATCH)]
-        with ThreadPool(_REMOVERS, "remove") as pool:
-            deleted = [*chain.from_iterable(compress(batches, [*pool.map(remove_batch, batches)]))]
-            rest = sorted(keys.keys() - deleted)
-            return [*deleted, *compress(rest, pool.map(remove_key, rest))]
+        removed = parallel_map(remove_batch, batches, limit=_REMOVERS)
+        deleted = [*chain.from_iterable(compress(batches, removed))]
+        rest = sorted(keys.keys() - deleted)
+        return [*deleted, *compress(rest, parallel_map(remove_key, rest, limit=_REMOVERS))]
 
     def _remove_many(self, via: str, keys: Sequence[str], *, timeout: float) -> WriteResult:
         remove = self._writes.remove_many  # type: ignore[attr-defined]  # the method is optional

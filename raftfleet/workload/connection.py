@@ -17,6 +17,7 @@ import raftfleet
 from raftfleet.errors import RaftfleetError
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown
 from raftfleet.transport.via import Via
+from raftfleet.util.background import Background
 from raftfleet.util.redaction import mask_concealed
 
 from .credentials import without_login
@@ -139,8 +140,7 @@ class _ClientThread:
         self.via = connector.router(target.timeout)
         if self.via:
             target = replace(target, route=self.via.route)
-        name = f"client of {target.name}"
-        threading.Thread(target=self._run, args=(connector, target), name=name, daemon=True).start()
+        Background(f"client of {target.name}").start(self._run, connector, target)
 
     def submit(self, call: Callable[[Any], T]) -> Future[T]:
         future: Future[T] = Future()

@@ -7,10 +7,10 @@ With the extra writes, a gap is as meaningful as on three nodes. A healthy clust
 
 from __future__ import annotations
 
-import threading
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal.timing_events import GapWritesStarted, GapWritesStopped
+from raftfleet.util.background import Background
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -40,8 +40,7 @@ class GapWrites:
         self._recorder = recorder
         self._clock = clock
         self._acknowledged = 0.0
-        self._ending = threading.Event()
-        self._thread: threading.Thread | None = None
+        self._thread: Background | None = None
 
     def begin(self, writers: Sequence[NodeWriter], period: float) -> None:
         """Start a thread that sends extra writes whenever acknowledgements stop arriving.
@@ -54,12 +53,9 @@ class GapWrites:
         )
         if len(writers) <= REFERENCE_NODES or longest_gap >= period:
             return
-        self._ending.clear()
         self._recorder.record(GapWritesStarted(period=longest_gap))
-        self._thread = threading.Thread(
-            target=self._run, args=(writers, longest_gap), name="write: gaps", daemon=True
-        )
-        self._thread.start()
+        self._thread = Background("write: gaps")
+        self._thread.start(self._run, self._thread, writers, longest_gap)
 
     def acknowledged(self) -> None:
         """Note that a write has just been acknowledged."""
@@ -67,19 +63,18 @@ class GapWrites:
 
     def end(self) -> None:
         """Stop sending extra writes."""
-        self._ending.set()
         if self._thread is not None:
-            self._thread.join()
+            self._thread.stop()
             self._thread = None
             self._recorder.record(GapWritesStopped())
 
-    def _run(self, writers: Sequence[NodeWriter], period: float) -> None:
+    def _run(self, thread: Background, writers: Sequence[NodeWriter], period: float) -> None:
         filled = self._clock.monotonic()
-        while not self._ending.is_set():
+        while not thread.stopping:
             now = self._clock.monotonic()
             due = max(filled, self._acknowledged) + period
             if now < due:
-                self._ending.wait(due - now)
+                thread.sleep(due - now)
                 continue
             filled = now
             for writer in writers:

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
     from .traffic import Traffic
 
-__all__ = ["Background", "Participant", "Participants", "Producer"]
+__all__ = ["ContextParticipant", "Participant", "Participants", "Producer"]
 
 
 class Participant:
@@ -88,7 +88,7 @@ class Participant:
         """Disconnect, and delete the feature's data unless the drill sets `keep_data`."""
 
 
-class Background(Participant):
+class ContextParticipant(Participant):
     """A participant that only holds a context open, such as a thread that observes something."""
 
     def __init__(self, context: AbstractContextManager[None]) -> None:

@@ -6,16 +6,16 @@ replacement is the most likely source of stale data.
 
 from __future__ import annotations
 
-import logging
 import threading
 from collections import Counter, deque
-from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.systems.protocol import AccessError, needed
+from raftfleet.util.background import Background
+from raftfleet.util.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -26,7 +26,6 @@ if TYPE_CHECKING:
 
 __all__ = ["Reader"]
 
-_log = logging.getLogger(__name__)
 _TIMEOUT = 3.0
 _MAX_IN_FLIGHT = 12
 """Maximum concurrent reads through one node. Reads accumulate while a node is paused."""
@@ -56,21 +55,20 @@ class Reader:
         self._last = dict.fromkeys(accesses, 0.0)
         self._under_way: Counter[str] = Counter()
         self._keys: deque[str] = deque(maxlen=1 if self._latest else _LOCAL_READ_LAG)
-        self._pool: ThreadPoolExecutor | None = None
-        self.defect: Exception | None = None
+        self._pool: ThreadPool | None = None
+        self._reads = Background("write: read", expected=RaftfleetError)
 
     def start(self) -> None:
         """Enable reading: from now on, acknowledged writes trigger reads of recently written keys."""
-        self._pool = ThreadPoolExecutor(_MAX_IN_FLIGHT * len(self._accesses), "write: read")
+        self._pool = ThreadPool(_MAX_IN_FLIGHT * len(self._accesses), "write: read")
 
     def end(self) -> None:
-        """Stop reading and wait for reads in flight. Re-raise any reader thread's exception."""
+        """Stop reading and wait for reads in flight. Raise the error of a read, if any."""
         with self._lock:
             pool, self._pool = self._pool, None
         if pool is not None:
             pool.shutdown()
-        if self.defect is not None:
-            raise self.defect
+        self._reads.join()
 
     def acknowledged(self, key: str) -> None:
         """Handle an acknowledged write to ``key`` by reading a recent key, to test for stale reads.
@@ -84,7 +82,7 @@ class Reader:
             if self._pool is not None and via is not None:
                 self._under_way[via] += 1
                 self._last[via] = self._clock.monotonic()
-                self._pool.submit(self._read_key, via, self._keys[0])
+                self._pool.submit(self._reads.call, self._read_key, via, self._keys[0])
 
     def _next(self) -> str | None:
         cluster_state = self._recorder.cluster_state
@@ -103,14 +101,9 @@ class Reader:
             values = dict(self._read(self._accesses[via], [key], timeout=_TIMEOUT))
         except AccessError as error:
             reason = str(error)
-        except Exception as error:  # noqa: BLE001 - kept, and raised by `end`
-            if not (
-                isinstance(error, RaftfleetError)
-                and self._recorder.cluster_state.run_kind.tolerates_access_errors
-            ):
-                _log.exception("a reader failed")
-                self.defect = self.defect or error
-                return
+        except RaftfleetError as error:
+            if not self._recorder.cluster_state.run_kind.tolerates_access_errors:
+                raise
             reason = error.message  # the procedure may be replacing logins or certificates
         finally:
             with self._lock:

@@ -7,7 +7,6 @@ replicas' data is compared. At high rates, a separate process sends most of the 
 
 from __future__ import annotations
 
-import logging
 import math
 import threading
 from contextlib import contextmanager
@@ -17,11 +16,14 @@ from typing import TYPE_CHECKING, Protocol
 
 from msgspec.structs import replace
 
+from raftfleet.errors import RaftfleetError
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import MissingKeys
 from raftfleet.systems.protocol import needed
+from raftfleet.util.background import Background
 from raftfleet.util.clock import Deadline
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import parallel_map
+from raftfleet.util.waiting import sleep
 
 from .client import WriteClient, write_timeout
 from .entry_budget import EntryBudget, Pace
@@ -47,7 +49,6 @@ if TYPE_CHECKING:
 
 __all__ = ["Rates", "Traffic"]
 
-_log = logging.getLogger(__name__)
 _CHECK_INTERVAL = 0.2
 _COUNT_INTERVAL = 0.02
 _REMOVE_ATTEMPTS = 3
@@ -158,10 +159,9 @@ class Traffic:
         self._lock = threading.RLock()
         self._writers: list[NodeWriter] = []
         self._pace: Pace | None = None
-        self._running = threading.Event()
-        self._wakeup = threading.Condition()
-        self._pacing: threading.Thread | None = None
-        self._error: Exception | None = None
+        self.under_way = False
+        """Whether writers are running."""
+        self._pacer = Background("write: pace", clock, RaftfleetError)
 
     # --- writing on schedule -----------------------------------------------------------------
 
@@ -177,25 +177,20 @@ class Traffic:
             for kind in self._kinds
             for via in self.vias
         ]
-        self._running.set()
+        self.under_way = True
         self._reader.start()
         self._set_pace(self.budget.look(self._recorder.cluster_state))
-        self._pacing = threading.Thread(target=self._keep_pace, name="write: pace", daemon=True)
-        self._pacing.start()
+        self._pacer.resume().start(self._keep_pace)
 
     def end(self) -> None:
-        """Stop the workload and wait for requests in flight. Re-raise any thread's exception."""
-        with self._wakeup:
-            self._running.clear()
-            self._wakeup.notify_all()
-        if self._pacing is not None:
-            self._pacing.join()
-            self._pacing = None
-        self._load.end()
-        self._set_pace(None)
-        self._reader.end()
-        if self._error is not None:
-            raise self._error
+        """Stop the workload and wait for requests in flight. Raise the error of a thread, if any."""
+        self.under_way = False
+        try:
+            self._pacer.stop()
+        finally:
+            self._load.end()
+            self._set_pace(None)
+            self._reader.end()
 
     def abandon(self, vias: Collection[str], sent_before: float) -> None:
         """Stop waiting for the writes through these nodes that were sent before this time."""
@@ -213,11 +208,6 @@ class Traffic:
                 yield
             finally:
                 self._set_pace(pace)
-
-    @property
-    def under_way(self) -> bool:
-        """Whether writers are running."""
-        return self._running.is_set()
 
     @property
     def is_writing(self) -> bool:
@@ -262,19 +252,12 @@ class Traffic:
         return f"{self.prefix}{kind[0]}-{name}-"
 
     def _keep_pace(self) -> None:
-        try:
-            while self._running.is_set():
-                with self._wakeup:
-                    if self._running.is_set():
-                        self._clock.wait(self._wakeup, _CHECK_INTERVAL)
-                with self._lock:
-                    self._load.look()
-                    pace = self.budget.look(self._recorder.cluster_state)
-                    if self._running.is_set() and self._pace is not None and pace is not self._pace:
-                        self._set_pace(pace)
-        except Exception as error:  # noqa: BLE001 - kept, and raised by `end`
-            _log.exception("pacing the writes failed")
-            self._error = error
+        while self._pacer.sleep(_CHECK_INTERVAL):
+            with self._lock:
+                self._load.look()
+                pace = self.budget.look(self._recorder.cluster_state)
+                if self.under_way and self._pace is not None and pace is not self._pace:
+                    self._set_pace(pace)
 
     def _set_pace(self, pace: Pace | None) -> None:
         """Restart every writer at this fraction of its configured rate. None stops the writers."""
@@ -284,7 +267,7 @@ class Traffic:
                 self._gap_writes.end()
                 acts += [writer.end for writer in self._writers]
                 acts += [companion.end for companion in self.companions]
-            _run_concurrently(acts)
+            parallel_map(lambda act: act(), acts)
             self._pace = pace
             for notify in self.on_pause:
                 notify(pace in {None, Pace.STOP})
@@ -321,11 +304,12 @@ class Traffic:
         that names the nodes with too few writes. With ``ahead``, the writes are sent ahead of their
         schedule, until one fails.
         """
-        deadline, wakeup = Deadline.after(timeout, self._clock), threading.Condition()
+        deadline = Deadline.after(timeout, self._clock)
         what = f"{each} writes through {node or 'every node'}"
-        with self._recorder.waiting(what, timeout) as wait, wakeup:
+        with self._recorder.waiting(what, timeout) as wait:
             while short := self._nodes_below(each, before, node):
-                self._check()
+                for writer in self._writers:
+                    writer.check()
                 failed = next((name for name in short if self._failed.get(name)), None)
                 last_error = (
                     f"; last response from {failed}: {self._failed[failed]}" if failed else ""
@@ -337,7 +321,7 @@ class Traffic:
                     return wait.last_seen
                 if ahead and not self._failed:
                     self.write_ahead(short)
-                self._clock.wait(wakeup, min(_COUNT_INTERVAL, deadline.left))
+                sleep(min(_COUNT_INTERVAL, deadline.left), self._clock)
             wait.last_seen = ""
         return None
 
@@ -347,12 +331,6 @@ class Traffic:
         for writer in self._writers:
             if writer.via in vias and writer.is_idle:
                 writer.write_extra(0.0 if writer.kind == frequent else math.inf)
-
-    def _check(self) -> None:
-        """Raise the error that stopped a writer, such as a rejected password, if there is one."""
-        for writer in self._writers:
-            if writer.defect is not None:
-                raise writer.defect
 
     def _nodes_below(self, each: int, before: Mapping[str, int], node: str | None) -> list[str]:
         counts = self.acknowledged()
@@ -381,11 +359,8 @@ class Traffic:
             )
             for via in vias
         ]
-        with ThreadPool(len(vias), "burst") as pool:
-            done = pool.map(
-                lambda writer, share: writer.burst(share, self._stop.is_set), writers, shares
-            )
-            return sum(done)
+        share_of = dict(zip(writers, shares, strict=True))
+        return sum(parallel_map(lambda w: w.burst(share_of[w], self._stop.is_set), writers))
 
     # --- read-back and clean-up --------------------------------------------------------------
 
@@ -439,11 +414,3 @@ class Traffic:
 
 def _burst_keys(prefix: str, kind: str) -> Keys:
     return Creates(prefix) if kind == "create" else Registers(prefix)
-
-
-def _run_concurrently(acts: Sequence[Callable[[], None]]) -> None:
-    if not acts:
-        return
-    with ThreadPool(len(acts), "writers") as pool:
-        for done in [pool.submit(act) for act in acts]:
-            done.result()

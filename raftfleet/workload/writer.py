@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import heapq
-import logging
-import threading
 from abc import ABC, abstractmethod
-from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, Generic, NamedTuple, TypeVar
 
+from raftfleet.errors import RaftfleetError
 from raftfleet.systems.client import Client
 from raftfleet.systems.protocol import Ack, Refused, Unknown
+from raftfleet.util.background import Background
 from raftfleet.util.record import Record
+from raftfleet.util.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
 
 __all__ = ["Missed", "Schedule", "Write", "Writer", "outcome_name"]
 
-_log = logging.getLogger(__name__)
 
 C = TypeVar("C", bound=Client)
 
@@ -143,13 +142,11 @@ class Writer(ABC, Generic[C]):
 
     def __init__(self, name: str, keys: Keys, clock: Clock, *, most: int) -> None:
         self.name = name
-        self.defect: Exception | None = None
         self._keys = keys
         self._clock = clock
         self._most = most
-        self._wakeup = threading.Condition()
-        self._ending = False
-        self._thread: threading.Thread | None = None
+        self._thread = Background(f"write: {name}", clock, RaftfleetError)
+        self._wakeup = self._thread.changed
         self._schedule: Schedule | None = None
         self._clients: list[C] = []
         self._idle: list[int] = []  # a heap of indexes into `_clients`
@@ -179,27 +176,20 @@ class Writer(ABC, Generic[C]):
 
     def begin(self, period: float, after: float = 0.0) -> None:
         """Start sending a write every ``period`` seconds, beginning in ``after`` seconds."""
-        self._ending = False
         self._started(period)
-        self._thread = threading.Thread(
-            target=self._run, args=(period, after), name=f"write: {self.name}", daemon=True
-        )
-        self._thread.start()
+        self._thread.resume().start(self._run, period, after)
 
     def stop_sending(self) -> None:
         """Send no further writes. Unlike `end`, this does not wait for writes in flight."""
-        with self._wakeup:
-            self._ending = True
-            self._wakeup.notify_all()
+        self._thread.cancel()
 
     def end(self) -> None:
-        """Stop sending and wait for writes in flight. Re-raise any write thread's exception."""
-        self.stop_sending()
-        if self._thread is not None:
-            self._thread.join()
-            self._thread = None
-        if self.defect is not None:
-            raise self.defect
+        """Stop sending and wait for writes in flight. Raise the error of a write thread, if any."""
+        self._thread.stop()
+
+    def check(self) -> None:
+        """Raise the error that stopped a write, such as a rejected password, if there is one."""
+        self._thread.check()
 
     def abandon(self, sent_before: float) -> None:
         """Record the writes in flight that were sent before this time as unknown.
@@ -229,39 +219,31 @@ class Writer(ABC, Generic[C]):
 
     def _run(self, period: float, after: float) -> None:
         schedule = self._schedule = Schedule(self._clock.monotonic() + after, period, self._most)
-        pool = ThreadPoolExecutor(self._most, self.name)
-        while not self._ending:
+        pool = ThreadPool(self._most, self.name)
+        while not self._thread.stopping:
             self._send_due(schedule, pool)
         with self._wakeup:
             while schedule.under_way:
                 self._clock.wait(self._wakeup, _REPORT_AFTER)
-        pool.shutdown(wait=False)  # an abandoned write ends when its connection is closed
         self._record_missed(schedule.end())
         self._stopped()
 
-    def _send_due(self, schedule: Schedule, pool: ThreadPoolExecutor) -> None:
+    def _send_due(self, schedule: Schedule, pool: ThreadPool) -> None:
         with self._wakeup:
             slots, missed = schedule.take(self._clock.monotonic())
         self._record_missed(missed)
         for slot in slots:
             pool.submit(self._send, schedule, slot)
         with self._wakeup:
-            left = schedule.due - self._clock.monotonic()
-            if left > 0 and not self._ending:
-                self._clock.wait(self._wakeup, left)
+            self._thread.sleep(schedule.due - self._clock.monotonic())
 
     def _send(self, schedule: Schedule, slot: float) -> None:
-        outcome = None
-        try:
-            outcome = self._write(slot)
-        except Exception as error:  # noqa: BLE001 - kept, and raised by `end`
-            _log.exception("a writer failed")
-            self.defect = self.defect or error
-        finally:
-            with self._wakeup:
-                if outcome is not _ABANDONED:
-                    schedule.done()
-                self._wakeup.notify_all()
+        outcomes: list[WriteOutcome | None] = []
+        self._thread.call(lambda: outcomes.append(self._write(slot)))
+        with self._wakeup:
+            if not (outcomes and outcomes[0] is _ABANDONED):
+                schedule.done()
+            self._wakeup.notify_all()
 
     def _write(self, slot: float) -> WriteOutcome | None:
         """Send the write that was scheduled for the time ``slot``, and record its outcome.

@@ -35,6 +35,7 @@ from raftfleet.systems.protocol import Node
 from raftfleet.testing.system import toy_node
 from raftfleet.testing.transport import FakeTransport
 from raftfleet.transport import Command, Exited, LocalOptions, Lost, make_transport
+from raftfleet.util.background import Background
 from raftfleet.util.clock import FakeClock, SystemClock
 from tests.cluster.bench import events_of, until
 
@@ -123,7 +124,7 @@ class Hosts:
         us = holder or Holder.ourselves(run, time.time())
         lock = ClusterLock(list(shells.values()), fence, us, recorder, SystemClock(), ttl=ttl)
         if not renews:
-            lock._renew_until_released = lambda: None  # type: ignore[method-assign]
+            lock._renew_until_released = lambda _: None  # type: ignore[method-assign]
         made = Controller(lock, shells, links, recorder)
         self.controllers.append(made)
         return made
@@ -464,8 +465,7 @@ def test_hosts_accept_commands_again_soon_after_a_late_renewal(hosts: Hosts) -> 
         held = hosts.folder / name / "locks/bench/held"
         held.write_text(re.sub(r"acts \d+", "acts 1", held.read_text()))
     assert us.changes() == [EXPIRED] * 3
-    with us.lock._wakeup:
-        us.lock._wakeup.notify_all()
+    us.lock._renewer.wake()
     us.lock.await_renewal()
     assert us.changes() == ["done"] * 3
 
@@ -536,9 +536,10 @@ def test_a_slow_renewal_does_not_stretch_the_period(monkeypatch: pytest.MonkeyPa
     def renew() -> int:
         began.append(clock.monotonic())
         clock.advance(3)
-        lock._granted, lock._ending = clock.boottime(), len(began) == 3
+        lock._granted, renewer.stopping = clock.boottime(), len(began) == 3
         return 1
 
     monkeypatch.setattr(lock, "_renew", renew)
-    lock._renew_until_released()
+    renewer = Background("lock renewal", clock)
+    lock._renew_until_released(renewer)
     assert [later - t for t, later in pairwise(began)] == pytest.approx([5, 5])

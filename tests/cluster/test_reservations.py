@@ -68,7 +68,7 @@ class Hosts:
         lock = ClusterLock(
             shells, Fence(), holder, self.recorder, SystemClock(), keys_of=lambda name: [name, key]
         )
-        lock._renew_until_released = lambda: None  # type: ignore[method-assign]
+        lock._renew_until_released = lambda _: None  # type: ignore[method-assign]
         self.locks.append(lock)
         return lock
 

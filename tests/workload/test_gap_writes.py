@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Any
+from unittest.mock import patch
 
 import pytest
 
@@ -32,28 +33,29 @@ class Script:
         self.recorder = Recorder(None, self.clock)
         self.gap_writes = GapWrites(self.recorder, self.clock)
         script: Any = self
-        self.gap_writes._ending = script
-        self.gap_writes.begin([script] * nodes, period)
+        with patch("raftfleet.workload.gap_writes.Background", return_value=self):
+            self.gap_writes.begin([script] * nodes, period)
         self.gap_writes.end()
 
     def write_extra(self, _idle: float) -> None:
         self.extra.append(self.clock.monotonic())
 
-    def wait(self, seconds: float) -> None:
+    def sleep(self, seconds: float) -> None:
         until = self.clock.monotonic() + seconds
         while self.acks and self.acks[0] <= until:
             self.clock.advance(self.acks.pop(0) - self.clock.monotonic())
             self.gap_writes.acknowledged()
         self.clock.advance(until - self.clock.monotonic())
 
-    def is_set(self) -> bool:
+    @property
+    def stopping(self) -> bool:
         return not self.acks
 
-    def set(self) -> None:
-        """The script ends with its last acknowledgement."""
+    def start(self, work, *arguments) -> None:
+        work(*arguments)
 
-    def clear(self) -> None:
-        """The script runs only once."""
+    def stop(self) -> None:
+        """The script ends with its last acknowledgement."""
 
 
 def test_every_node_gets_a_write_as_often_as_on_three_nodes_during_a_gap() -> None:

@@ -30,6 +30,7 @@ from raftfleet.transport.old_python import (
     program_input,
 )
 from raftfleet.transport.protocol import Command, Exited, TimedOut
+from raftfleet.util.background import Background
 from raftfleet.util.clock import HostClock
 
 if TYPE_CHECKING:
@@ -195,10 +196,7 @@ class HelperSession:
         self._failure: RaftfleetError | None = None
         self._end = ""
         self._closed = False
-        self._thread = threading.Thread(
-            target=self._work, name=f"ask on {transport.host}", daemon=True
-        )
-        self._thread.start()
+        self._thread = Background(f"ask on {transport.host}").start(self._work)
 
     @property
     def over(self) -> bool:
@@ -342,7 +340,7 @@ class HelperSession:
         except RaftfleetError as error:
             self._failure = error
             reason = error.message
-        except OSError as error:
+        except (OSError, ValueError) as error:  # a broken connection can truncate a message
             reason = f"the connection to its host broke: {error}"
         finally:
             self._finish(reason)

@@ -9,7 +9,6 @@ from __future__ import annotations
 import selectors
 import shlex
 import socket
-import threading
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
@@ -17,6 +16,7 @@ from raftfleet.cluster.inspection.node_network import is_ip_address
 from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.transport import Command
 from raftfleet.transport.via import Via
+from raftfleet.util.background import Background
 
 from .client_address import CLIENT_ADDRESS
 
@@ -104,7 +104,7 @@ class _NodeRouter:
         self._vias: dict[str, Via] = {}
         self._bystanders: dict[str, Node] = {}
         self._latest: Node | None = None
-        self._closed = threading.Event()
+        self._relays = Background("tunnel relay")
 
     def route(self, host: str, port: int) -> tuple[str, int]:
         tunnels, timeout, self.used = self._tunnels, self._timeout, True
@@ -116,9 +116,7 @@ class _NodeRouter:
         tunnel = socket.create_connection(via.route(host, port))
         listener = socket.create_server(("127.0.0.1", 0))
         local_port = listener.getsockname()[1]
-        threading.Thread(
-            target=self._relay, args=(node, listener, tunnel), name=f"relay {host}", daemon=True
-        ).start()
+        self._relays.start(self._relay, node, listener, tunnel)
         return "127.0.0.1", local_port
 
     def _relay(self, node: Node, listener: socket.socket, tunnel: socket.socket) -> None:
@@ -134,7 +132,7 @@ class _NodeRouter:
                 while True:
                     for key, _ in selector.select():
                         while self._tunnels.is_silent(node):
-                            if self._closed.wait(_CHECK_INTERVAL):
+                            if not self._relays.sleep(_CHECK_INTERVAL):
                                 return
                         source, destination = key.data
                         if not (data := source.recv(_BLOCK)):
@@ -153,6 +151,6 @@ class _NodeRouter:
         return self._vias[latest.name].failure()
 
     def close(self) -> None:
-        self._closed.set()
+        self._relays.cancel()
         for via in self._vias.copy().values():
             via.close()

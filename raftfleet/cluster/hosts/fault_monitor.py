@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import threading
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
+from raftfleet.util.background import Background
 
 from .host_shell import plain
 from .pace import back_off
@@ -44,22 +44,17 @@ class FaultMonitor:
         self._intent = intent
         self._since = since
         self._in_force_at = dict.fromkeys(intent.targets, since)
-        self._wakeup = threading.Condition()
-        self._stopped = False
+        self._checks = Background("fault monitor", clock)
         self.interfered = False
 
     def start(self, verify: Callable[[str], Reply], undo: Callable[[], None]) -> None:
         """Call ``verify`` for each target in the background, and ``undo`` after an interference."""
         for node in self._intent.targets:
-            threading.Thread(
-                target=self._poll, args=(node, verify, undo), name=f"fault: {node}", daemon=True
-            ).start()
+            self._checks.start(self._poll, node, verify, undo)
 
     def stop(self) -> None:
         """End the checks. The result of a check in flight is discarded."""
-        with self._wakeup:
-            self._stopped = True
-            self._wakeup.notify_all()
+        self._checks.cancel()
 
     def _poll(self, node: str, verify: Callable[[str], Reply], undo: Callable[[], None]) -> None:
         took = 0.0
@@ -67,8 +62,8 @@ class FaultMonitor:
             with suppress(RaftfleetError):  # the drill repeats an undo that failed
                 reply = verify(node)
                 took = reply.received - reply.sent
-                with self._wakeup:
-                    if self._stopped:
+                with self._checks.changed:  # `stop` waits for it
+                    if self._checks.stopping:
                         return
                     self.evaluate(node, reply)
                 if self.interfered:
@@ -77,10 +72,7 @@ class FaultMonitor:
     def _await_next_check(self, node: str, took: float) -> bool:
         age = self._clock.monotonic() - self._since
         period = min(max(_SHORTEST_PERIOD, _PRECISION * age), _LONGEST_PERIOD)
-        with self._wakeup:
-            if not self._stopped:
-                self._clock.wait(self._wakeup, back_off(period, took))
-            return not self._stopped and node in self._in_force_at
+        return self._checks.sleep(back_off(period, took)) and node in self._in_force_at
 
     def evaluate(self, node: str, reply: Reply) -> None:
         """Record the interference that the output of `fault.sh` on a node's host reports, if any."""

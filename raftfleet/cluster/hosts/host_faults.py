@@ -12,7 +12,7 @@ from contextlib import suppress
 from functools import partial
 from secrets import token_hex
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from msgspec import field
 
@@ -25,7 +25,7 @@ from raftfleet.errors import NodeError, RaftfleetError, try_all
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import REBOOT, Interval
 from raftfleet.util.record import Record
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import parallel_dict
 
 from .fault_monitor import FaultMonitor
 from .host_clocks import SHELL_TICK
@@ -42,7 +42,6 @@ if TYPE_CHECKING:
 
 __all__ = ["FaultPlan", "HostFaults"]
 
-T = TypeVar("T")
 
 _TIMEOUT: Final = 20.0
 _PREPARE: Final = 2.0
@@ -266,8 +265,8 @@ class HostFaults:
             reason = f"it now lacks {missing}" if missing else "it did not confirm the request"
             raise NodeError(f"cannot reboot the host of {not_set[0]}: {reason}")
         timeout = LONGEST_BOOT + plan.settings.get("delay", 0.0)
-        return _in_parallel(
-            plan.targets, lambda n: watches[n].await_boot(plan.reboots, scheduled[n], timeout)
+        return parallel_dict(
+            lambda n: watches[n].await_boot(plan.reboots, scheduled[n], timeout), plan.targets
         )
 
     def _injected_at(self, node: str, reply: Reply) -> Interval:
@@ -284,7 +283,7 @@ class HostFaults:
         (store a script with which the host undoes the fault by itself). ``fault`` is the fault's ID.
         ``moments`` maps nodes to a time of injection, so that all hosts act simultaneously.
         """
-        return _in_parallel(plan.targets, partial(self._on_host, plan, act, fault, moments))
+        return parallel_dict(partial(self._on_host, plan, act, fault, moments), plan.targets)
 
     def _on_host(
         self, plan: FaultPlan, act: str, fault: str, moments: Mapping[str, float], node: str
@@ -323,7 +322,7 @@ class HostFaults:
     def record_undone_by_hosts(self) -> None:
         """Record the end of each fault that all its hosts have undone. This needs no cluster lock."""
         for fault, intent in self._recorder.cluster_state.faults.items():
-            ends = _in_parallel(intent.targets, partial(self._undone_by_host, fault)).values()
+            ends = parallel_dict(partial(self._undone_by_host, fault), intent.targets).values()
             if all(ends):
                 at = _hull([end for end in ends if end])
                 self._recorder.record(ev.FaultUndone(fault=fault, at=at, by="deadman"))
@@ -365,7 +364,7 @@ class HostFaults:
             shell = self._cluster.process(node).shell
             return shell.change("fault.sh", timeout=_TIMEOUT, act="undo", fault=fault, functions="")
 
-        replies = _in_parallel(nodes, step)
+        replies = parallel_dict(step, nodes)
         if left := [
             n for n, reply in replies.items() if not ("undone" in reply or "before" in reply)
         ]:
@@ -399,12 +398,6 @@ def _how_to_allow(refused: Sequence[MissingPrivilege]) -> str:
     return (
         f"in /etc/sudoers.d/raftfleet: {' and '.join(privilege.sudoers for privilege in refused)}"
     )
-
-
-def _in_parallel(nodes: Sequence[str], step: Callable[[str], T]) -> dict[str, T]:
-    with ThreadPool(len(nodes), "fault") as pool:
-        steps = {node: pool.submit(step, node) for node in nodes}
-    return {node: future.result() for node, future in steps.items()}
 
 
 def _too_far_apart(injected_at: Mapping[str, Interval]) -> str:

@@ -12,7 +12,7 @@ from raftfleet.cluster.api.settings import api_settings_of
 from raftfleet.cluster.api.tls_detection import uses_tls
 from raftfleet.errors import AuthenticationError, RaftfleetError, UnreachableError, UsageError
 from raftfleet.systems.protocol import AccessError
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import parallel_dict
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -43,12 +43,7 @@ def refusals(
 
     If ``writes`` is true, permission to write is checked too. Unresponsive nodes are ignored.
     """
-
-    def ask(connection: tuple[Access, Transport]) -> RaftfleetError | None:
-        return _refusal(system, *connection, writes=writes)
-
-    with ThreadPool(len(accesses), "access check") as pool:
-        results = dict(zip(accesses, pool.map(ask, accesses.values()), strict=True))
+    results = parallel_dict(lambda name: _refusal(system, *accesses[name], writes=writes), accesses)
     return list(_merged({name: error for name, error in results.items() if error is not None}))
 
 

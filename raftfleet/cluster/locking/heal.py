@@ -5,17 +5,19 @@ Each host stores a note of its active faults, so the interrupted run's journal i
 
 from __future__ import annotations
 
-import threading
 from typing import TYPE_CHECKING
 
 from raftfleet.cluster.hosts.host_shell import plain
 from raftfleet.errors import LockHeldError
 from raftfleet.util.clock import Deadline
 from raftfleet.util.record import Record
+from raftfleet.util.waiting import sleep
 
 from .lock_holder import Holder, LockStatus
 
 if TYPE_CHECKING:
+    import threading
+
     from raftfleet.cluster.hosts.host_shell import HostShell, Reply
     from raftfleet.util.clock import Clock
 
@@ -104,9 +106,7 @@ def take_over(lock: ClusterLock, clock: Clock, *, stop: threading.Event | None =
             first = now | first
         else:
             return before if first else ""
-        wakeup = threading.Condition()
-        with wakeup:
-            clock.wait(wakeup, min(_LOOK_AGAIN, deadline.left))
+        sleep(min(_LOOK_AGAIN, deadline.left), clock)
 
 
 def _expiries(lock: ClusterLock) -> dict[tuple[str, str], float]:

@@ -22,7 +22,6 @@ from __future__ import annotations
 
 import logging
 import random
-import threading
 from contextlib import suppress
 from functools import cache
 from typing import TYPE_CHECKING
@@ -30,14 +29,17 @@ from typing import TYPE_CHECKING
 from raftfleet.errors import LockHeldError, RaftfleetError, TaskError, UnreachableError
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import majority
+from raftfleet.util.background import Background
 from raftfleet.util.clock import Deadline
 from raftfleet.util.reasons import Cause, Reason
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import parallel_dict
+from raftfleet.util.waiting import attempts, sleep
 
 from .lock_holder import Holder, LockStatus, epoch_in
 from .reservations import reservation_variables
 
 if TYPE_CHECKING:
+    import threading
     from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from raftfleet.cluster.hosts.host_shell import HostShell, Reply
@@ -106,9 +108,7 @@ class ClusterLock:
         self._renewals_owed = 0
         self._epoch = 0
         self._previous_lock = ""
-        self._wakeup = threading.Condition()
-        self._ending = False
-        self._renewer: threading.Thread | None = None
+        self._renewer: Background | None = None
 
     @property
     def holder(self) -> Holder:
@@ -148,19 +148,15 @@ class ClusterLock:
         """
         if self.held:
             return ""
-        deadline = Deadline.after(timeout, self._clock)
-        while (refusal := self._try_to_acquire()) is not None:
-            if deadline.passed or (stop is not None and stop.is_set()):
-                raise refusal
-            wakeup = threading.Condition()
-            with wakeup:  # jitter keeps two controllers from colliding again
-                self._clock.wait(wakeup, min(random.uniform(*_JITTER), deadline.left))  # noqa: S311
+        # Jitter keeps two controllers from colliding again.
+        for _ in attempts(timeout, lambda _: random.uniform(*_JITTER), self._clock, stop):  # noqa: S311
+            if (refusal := self._try_to_acquire()) is None:
+                break
+        if refusal is not None:
+            raise refusal
         self._fence.open()
-        self._ending = False
-        self._renewer = threading.Thread(
-            target=self._renew_until_released, name="lock", daemon=True
-        )
-        self._renewer.start()
+        self._renewer = Background("lock renewal", self._clock)
+        self._renewer.start(self._renew_until_released, self._renewer)
         return self._previous_lock
 
     def _try_to_acquire(self) -> RaftfleetError | None:
@@ -208,10 +204,9 @@ class ClusterLock:
 
         A controller that lost the race for the lock may still have to release it on some hosts.
         """
-        deadline, wakeup = Deadline.after(_RELEASE_TIMEOUT, self._clock), threading.Condition()
+        deadline = Deadline.after(_RELEASE_TIMEOUT, self._clock)
         while self._not_ready and not deadline.passed:
-            with wakeup:
-                self._clock.wait(wakeup, min(random.uniform(*_RELEASE_POLL), deadline.left))  # noqa: S311
+            sleep(min(random.uniform(*_RELEASE_POLL), deadline.left), self._clock)  # noqa: S311
             self._renew()
 
     def _take(self, statuses: Mapping[str, LockStatus], dead: set[str]) -> RaftfleetError | None:
@@ -306,14 +301,9 @@ class ClusterLock:
         self._read |= granted
         return len(granted)
 
-    def _renew_until_released(self) -> None:
+    def _renew_until_released(self, renewer: Background) -> None:
         due = Deadline.after(self._ttl / _RENEWALS, self._clock)
-        while True:
-            with self._wakeup:
-                if not self._ending:
-                    self._clock.wait(self._wakeup, due.left)
-                if self._ending:
-                    return
+        while renewer.sleep(due.left):
             # The period includes the renewal itself, or a slow host would stretch it.
             due, before = Deadline.after(self._ttl / _RENEWALS, self._clock), self._granted
             held = self._renew()
@@ -331,12 +321,10 @@ class ClusterLock:
 
     def await_renewal(self) -> None:
         """After a lost connection, wait until the hosts accept commands again or the lock is lost."""
-        deadline, wakeup = Deadline.after(self._ttl / 2, self._clock), threading.Condition()
-        while (self._is_overdue() or self._renewals_owed) and not deadline.passed:
-            if self._renewer is None or not self._renewer.is_alive():
+        for _ in attempts(self._ttl / 2, _REGAIN_EVERY, self._clock):
+            is_renewing = self._renewer is not None and self._renewer.running
+            if not (is_renewing and (self._is_overdue() or self._renewals_owed)):
                 return
-            with wakeup:
-                self._clock.wait(wakeup, min(_REGAIN_EVERY, deadline.left))
 
     def _cannot_renew(self) -> bool:
         """Return whether this run no longer holds the cluster lock on a majority of the hosts."""
@@ -355,19 +343,16 @@ class ClusterLock:
 
         If the lock was lost because a majority of the hosts rebooted, it is acquired again.
         """
-        deadline, wakeup = Deadline.after(timeout, self._clock), threading.Condition()
-        began = self._clock.boottime()
+        deadline, began = Deadline.after(timeout, self._clock), self._clock.boottime()
         while self._renewer is not None and not deadline.passed:
-            if not self._renewer.is_alive():
+            if not self._renewer.running:
                 self.release()
                 self.acquire(timeout=deadline.left)
                 return
             if self._granted > began and not self._not_ready:
                 return
-            with self._wakeup:  # a host needs several renewals before it accepts commands
-                self._wakeup.notify_all()
-            with wakeup:
-                self._clock.wait(wakeup, min(_REGAIN_EVERY, deadline.left))
+            self._renewer.wake()  # a host needs several renewals before it accepts commands
+            sleep(min(_REGAIN_EVERY, deadline.left), self._clock)
 
     # --- releasing ---------------------------------------------------------------------------
 
@@ -375,10 +360,7 @@ class ClusterLock:
         """Release the cluster lock if it is held. On unreachable hosts, it is left to expire."""
         if self._renewer is None:
             return
-        with self._wakeup:
-            self._ending = True
-            self._wakeup.notify_all()
-        self._renewer.join()
+        self._renewer.stop()
         self._renewer = None
         self._fence.close("the cluster lock has been released")
         self._release_hosts()
@@ -451,8 +433,7 @@ class LockHosts:
                 _log.debug("a request for the cluster lock failed: %s", error.message)
                 return error
 
-        with ThreadPool(len(self), "lock") as pool:
-            return dict(zip(self._shells, pool.map(run_on, self._shells), strict=True))
+        return parallel_dict(run_on, self._shells)
 
     def silent(self, seen: Mapping[str, LockStatus | RaftfleetError]) -> RaftfleetError:
         """Build the error to raise when too few hosts respond to acquire the cluster lock.

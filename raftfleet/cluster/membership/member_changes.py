@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import InterruptedRun, RaftfleetError, TaskError
@@ -19,8 +18,10 @@ from raftfleet.systems.protocol import (
     needed,
 )
 from raftfleet.util.clock import Deadline
+from raftfleet.util.waiting import sleep
 
 if TYPE_CHECKING:
+    import threading
     from collections.abc import Callable, Mapping
 
     from raftfleet.cluster.hosts.host_shell import HostShell
@@ -135,9 +136,7 @@ class MemberChanges:
                     refused = refused and isinstance(outcome, Refused)
                     pause = _ASK_AGAIN if isinstance(outcome, Refused) else _SHOWN_AFTER
                     ask = Deadline.after(pause, self._clock)
-                turn = threading.Condition()
-                with turn:
-                    self._clock.wait(turn, min(_LOOK_EVERY, max(deadline.left, 0.0)))
+                sleep(min(_LOOK_EVERY, deadline.left), self._clock)
         self._recorder.record(ev.MemberChanged(node=name, to=to, at=_changed_at(cluster_state)))
 
     def _ask(self, name: str, to: MemberState) -> WriteOutcome:

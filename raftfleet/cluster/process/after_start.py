@@ -6,7 +6,6 @@ therefore stays not ready.
 
 from __future__ import annotations
 
-import threading
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import RaftfleetError
@@ -14,6 +13,7 @@ from raftfleet.journal import ProcessState
 from raftfleet.journal.events import AfterStartEnded
 from raftfleet.journal.fold import same_process
 from raftfleet.systems.protocol import AccessError, UnsentError
+from raftfleet.util.background import Background
 from raftfleet.util.reasons import Cause, Reason
 
 if TYPE_CHECKING:
@@ -75,26 +75,17 @@ class AfterStartSteps:
         self._requested: dict[str, Incarnation] = {}
         self._succeeded: dict[str, Incarnation] = {}
         self._failures: dict[tuple[str, Incarnation], str] = {}
-        self._stopping = threading.Event()
-        self._threads: list[threading.Thread] = []
+        self._workers = Background("post-start action")
 
     def start(self) -> None:
         """Start one thread per node that runs post-start actions, such as unsealing, when due."""
-        self._stopping = threading.Event()
-        self._threads = [
-            threading.Thread(
-                target=self._work, args=(name,), name=f"after start: {name}", daemon=True
-            )
-            for name in self._accesses
-        ]
-        for thread in self._threads:
-            thread.start()
+        self._workers = Background("post-start action")
+        for name in self._accesses:
+            self._workers.start(self._work, name, self._workers)
 
     def stop(self) -> None:
         """Stop running post-start actions, such as unsealing. `start` resumes unfinished ones."""
-        self._stopping.set()
-        for thread in self._threads:
-            thread.join(_TIMEOUT)
+        self._workers.stop(_TIMEOUT)
 
     def request(self, name: str) -> None:
         """Schedule a node's post-start action, such as unsealing, unless it already succeeded."""
@@ -130,9 +121,9 @@ class AfterStartSteps:
             process if requested and not same_process(self._succeeded.get(name), process) else None
         )
 
-    def _work(self, name: str) -> None:
-        stopping, pause = self._stopping, 0.0
-        while self._step and not stopping.wait(pause):
+    def _work(self, name: str, workers: Background) -> None:
+        pause = 0.0
+        while self._step and workers.sleep(pause):
             if process := self._running(name):
                 restarted = not same_process(self._seen.get(name, process), process)
                 self._seen[name] = process

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 from msgspec.structs import replace
 
 from raftfleet.journal.values import ExpectedExit
+from raftfleet.util.background import Background
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -74,7 +75,7 @@ class ExitWait:
         self._node, self._model, self._recovery = node, model, recovery
         self._deadline: RecoveryDeadline | None = None
         self._lock = threading.Lock()
-        self._ended = threading.Event()
+        self._sampler = Background("shutdown progress sampler")
         self._first: dict[str, int] = {}
         self.activity = self.unfinished = ""
 
@@ -82,15 +83,15 @@ class ExitWait:
     def following(self, patience: float) -> Iterator[None]:
         """Sample the progress in the background. The wait ends after ``patience`` seconds without any."""
         self._deadline = self._recovery.deadline(patience)
-        threading.Thread(target=self._repeat, name="exit", daemon=True).start()
+        self._sampler.start(self._repeat)
         try:
             yield
         finally:
             with self._lock:
-                self._ended.set()
+                self._sampler.cancel()
 
     def _repeat(self) -> None:
-        while not self._ended.wait(_PERIOD):
+        while self._sampler.sleep(_PERIOD):
             try:
                 self.sample()
             except Exception:  # noqa: BLE001 - the wait then ends as it does without progress
@@ -100,7 +101,7 @@ class ExitWait:
         """Read the node's progress once, and move the deadline if the shutdown has advanced."""
         samples = [*map(self._since_start, self._model.progress(self._node))]
         with self._lock:
-            if self._ended.is_set() or not self._deadline:
+            if self._sampler.stopping or not self._deadline:
                 return
             self._deadline.observe(samples)
             if (advance := self._recovery.tracker.latest) and advance.progress.node == self._node:

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import threading
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import NodeError, TaskError, UnreachableError
 from raftfleet.journal.values import Interval
 from raftfleet.util.clock import Deadline
+from raftfleet.util.waiting import attempts, sleep
 
 if TYPE_CHECKING:
     from raftfleet.cluster.cluster import Cluster
@@ -50,7 +50,7 @@ class RebootWatch:
                 if self._silent_since() is None:
                     silent = None  # the node has responded again before the reboot
             if silent:
-                self._pause(_POLL_HOST)
+                sleep(_POLL_HOST, clock)
         raise NodeError(
             f"the host {self._shell.host} is not back {timeout:g} s after its reboot was requested",
             hint="check the host's console, and run `raftfleet up` when it has booted",
@@ -62,15 +62,11 @@ class RebootWatch:
     def _await_silence(self, scheduled: float) -> Interval | None:
         """Wait briefly for a failed status poll. Return the time between it and the last response."""
         clock = self._cluster.clock
-        self._pause(scheduled - clock.monotonic())
-        deadline = Deadline.after(_POLL_HOST, clock)
-        while (since := self._silent_since()) is None and not deadline.passed:
-            self._pause(_POLL_STATUS)
-        return None if since is None else Interval(since, clock.monotonic())
-
-    def _pause(self, seconds: float) -> None:
-        with (wakeup := threading.Condition()):
-            self._cluster.clock.wait(wakeup, max(0.0, seconds))
+        sleep(scheduled - clock.monotonic(), clock)
+        for _ in attempts(_POLL_HOST, _POLL_STATUS, clock):
+            if (since := self._silent_since()) is not None:
+                return Interval(since, clock.monotonic())
+        return None
 
     def _identify(self, *, precise: bool = False) -> Reply:
         return self._shell.ask("boot.sh", timeout=_TIMEOUT, precise="yes" if precise else "")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
@@ -11,12 +10,14 @@ from raftfleet.errors import NodeError, UnreachableError
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.fold import same_process
 from raftfleet.journal.values import NodeReturn
+from raftfleet.util.waiting import sleep
 
 from .boot_state import BootState, read_boot_state
 from .ports import look
 from .start import Readiness
 
 if TYPE_CHECKING:
+    import threading
     from collections.abc import Collection
 
     from raftfleet.cluster.cluster import Cluster
@@ -72,10 +73,8 @@ class ReturningNode:
 
         ``node_units`` are the units of all returning nodes, which are not reported as other services.
         """
-        wakeup = threading.Condition()
         while not (self._is_back() or deadline.passed or stop.is_set()):
-            with wakeup:
-                self.cluster.clock.wait(wakeup, min(_POLL, deadline.left))
+            sleep(min(_POLL, deadline.left), self.cluster.clock)
         try:
             outcome = self._outcome(node_units)
             if not deadline.unfinished or outcome.lost_data or self.ready is not None:

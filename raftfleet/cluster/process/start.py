@@ -16,9 +16,11 @@ from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.events import NodeReady
 from raftfleet.journal.fold import same_process
 from raftfleet.journal.values import Role
+from raftfleet.util.background import Background
 from raftfleet.util.clock import Deadline
 from raftfleet.util.reasons import LAST_LINES
 from raftfleet.util.record import Record
+from raftfleet.util.waiting import sleep
 
 from .ports import holders, look
 from .processes import latest_process
@@ -262,22 +264,17 @@ class Starter:
     @contextmanager
     def watching(self) -> Iterator[None]:
         """Record the readiness of started nodes during the `with` block, even if no task waits for it."""
-        stopping = threading.Event()
-        thread = threading.Thread(
-            target=self._watch, args=(stopping,), name="readiness", daemon=True
-        )
-        thread.start()
+        watcher = Background("readiness watcher")
+        watcher.start(self._watch, watcher)
         try:
             yield
         finally:
-            stopping.set()
-            thread.join(_JOIN)
+            watcher.stop(_JOIN)
 
-    def _watch(self, stopping: threading.Event) -> None:
-        while not stopping.wait(_WATCH_EVERY):
+    def _watch(self, watcher: Background) -> None:
+        while watcher.sleep(_WATCH_EVERY):
             for name, readiness in list(self._watched.items()):
-                # The observer records exits and unreachable hosts.
-                with suppress(RaftfleetError):
+                with suppress(RaftfleetError):  # the observer records exits and unreachable hosts
                     if name in self._recorder.cluster_state.live():
                         readiness.look()
 
@@ -394,9 +391,7 @@ class Starter:
                     if self._silent_peers() and self._any_down() and self._wait_for_others():
                         return  # the other nodes can still complete the quorum
                     raise self._timeout_error(deadline, self._clock.monotonic() - began)
-                wakeup = threading.Condition()
-                with wakeup:
-                    self._clock.wait(wakeup, min(_CHECK_EVERY, deadline.left))
+                sleep(min(_CHECK_EVERY, deadline.left), self._clock)
             wait.last_seen = ""
 
     def _silent_peers(self) -> set[str]:

@@ -10,7 +10,7 @@ from raftfleet.errors import try_all
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.values import REBOOT, Interval
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import parallel_map
 
 from .boot_state import start_units
 from .returning_node import ReturningNode
@@ -111,12 +111,9 @@ class Unassisted:
         recorder, deadline = cluster.recorder, cluster.recovery.deadline(timeout, probe)
         units = {node.unit for node in nodes}
         names = ", ".join(dict.fromkeys(node.name for node in nodes))
-        with (
-            recorder.waiting(f"{names} to return without assistance", timeout) as wait,
-            ThreadPool(len(nodes), "return") as pool,
-        ):
+        with recorder.waiting(f"{names} to return without assistance", timeout) as wait:
             outcomes = tuple(
-                pool.map(lambda node: node.await_return(deadline, self._stop, units), nodes)
+                parallel_map(lambda node: node.await_return(deadline, self._stop, units), nodes)
             )
             problems = [f"{o.node}: {why}" for o in outcomes if (why := o.lost_data or o.cause)]
             if problems:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.concurrently import on_each
 from raftfleet.systems.protocol import AccessError
+from raftfleet.util.background import Background
 
 from .data_files import DataFiles, FileProgress
 from .replicas import Backlogs, is_starting, recovering, undisturbed
@@ -55,7 +56,7 @@ class ProgressSampler:
         self._system, self._shells, self._accesses = system, shells, accesses
         self._data_folders, self._recorder, self._clock = data_folders, recorder, clock
         self._folders: dict[str, Sequence[str]] = {}
-        self._round: threading.Thread | None = None
+        self._rounds = Background("recovery progress sampler")
         self._lock = threading.Lock()
         self._due = -math.inf
         self._files = FileProgress(system.recovery_helpers)
@@ -90,18 +91,14 @@ class ProgressSampler:
 
     def close(self) -> None:
         """Wait for the queries in flight, so that none follows the closing of the connections."""
-        if self._round is not None:
-            self._round.join(_SCRIPT_TIMEOUT)
+        self._rounds.join(_SCRIPT_TIMEOUT)
 
     def _start_round(self, state: ClusterState, names: set[str], into: deque[Progress]) -> None:
         with self._lock:
             if self._clock.monotonic() < self._due:
                 return
             self._due = math.inf
-            self._round = threading.Thread(
-                target=self._read, args=(state, names, into), name="progress", daemon=True
-            )
-            self._round.start()
+            self._rounds.start(self._read, state, names, into)
 
     def _read(self, state: ClusterState, names: set[str], into: deque[Progress]) -> None:
         began, files = self._clock.monotonic(), self._files

@@ -6,14 +6,14 @@ logs are collected separately at the end of the drill.
 
 from __future__ import annotations
 
-import threading
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.journal.conditions import IN_LOGS
 from raftfleet.journal.events import NodeActivity
 from raftfleet.journal.values import Interval
-from raftfleet.util.clock import Deadline
+from raftfleet.util.background import Background
+from raftfleet.util.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -27,6 +27,7 @@ __all__ = ["ActivityWatcher"]
 
 _READ_TIMEOUT = 10.0
 _BEGIN = 10.0
+_POLL = 0.01
 _RETRY_AFTER = 0.5
 _JOIN = 10.0
 
@@ -53,72 +54,49 @@ class ActivityWatcher:
             for marker, begins in zip(pair, (True, False), strict=True)
             if marker in markers
         ]
-        self._wakeup = threading.Condition()
-        self._stopping = False
+        self._followers = Background("log follower", clock)
         self._streams: dict[str, Stream] = {}
         self._problems: dict[str, str] = {}
         self._recorded: set[tuple[str, float, str, bool]] = set()
-        self._threads: list[threading.Thread] = []
 
     def start(self) -> None:
         """Start tailing every node's log, and return once all of the streams are open.
 
         Calling it again starts no second stream. Raises `TaskError` if a log cannot be tailed.
         """
-        with self._wakeup:
-            if not self._threads:
-                self._begin()
-            deadline = Deadline.after(_BEGIN, self._clock)
-            while not (deadline.passed or self._streams.keys() == self._logs.keys()):
-                self._clock.wait(self._wakeup, deadline.left)
-            for node in self._logs.keys() - self._streams.keys():
-                why = self._problems.get(node, "its host does not answer")
-                raise TaskError(
-                    f"the log of {node} cannot be followed: {why}",
-                    hint="a task's `while` condition needs this log. Check that the host is reachable (`raftfleet ping`) and that the login user can read the log",
-                )
-
-    def _begin(self) -> None:
-        self._stopping = False
-        for node in self._logs:
-            thread = threading.Thread(
-                target=self._follow, args=(node,), name=f"log: {node}", daemon=True
+        if self._followers.stopping or not self._followers.running:
+            self._followers.resume()
+            for node in self._logs:
+                self._followers.repeat(_RETRY_AFTER, self._follow, node)
+        wait_until(lambda: len(self._streams) == len(self._logs), _BEGIN, _POLL, self._clock)
+        for node in self._logs.keys() - self._streams.copy().keys():
+            why = self._problems.get(node, "its host does not answer")
+            raise TaskError(
+                f"the log of {node} cannot be followed: {why}",
+                hint="a task's `while` condition needs this log. Check that the host is reachable (`raftfleet ping`) and that the login user can read the log",
             )
-            self._threads.append(thread)
-            thread.start()
 
     def stop(self) -> None:
         """Stop tailing the nodes' logs, and end the commands that stream them from the hosts."""
-        with self._wakeup:
-            self._stopping = True
-            self._wakeup.notify_all()
-            streams, threads = list(self._streams.values()), self._threads
-            self._threads = []
-        for stream in streams:
+        self._followers.cancel()
+        for stream in list(self._streams.values()):
             stream.close()
-        for thread in threads:
-            thread.join(_JOIN)
+        self._followers.join(_JOIN)
 
     def _follow(self, node: str) -> None:
-        while not self._stopping:
-            try:
-                with self._logs[node].follow() as stream:
-                    self._read(node, stream)
-            except RaftfleetError as error:
-                self._problems[node] = error.message
-            with self._wakeup:
-                self._streams.pop(node, None)
-                if not self._stopping:
-                    self._clock.wait(self._wakeup, _RETRY_AFTER)
+        try:
+            with self._logs[node].follow() as stream:
+                self._read(node, stream)
+        except RaftfleetError as error:
+            self._problems[node] = error.message
+        self._streams.pop(node, None)
 
     def _read(self, node: str, stream: Stream) -> None:
         for line in stream.lines(timeout=_READ_TIMEOUT):
-            if self._stopping:
+            if self._followers.stopping:
                 return
             if line == b"following":
-                with self._wakeup:
-                    self._streams[node] = stream
-                    self._wakeup.notify_all()
+                self._streams[node] = stream
             elif line:
                 self._record_line(node, line)
 

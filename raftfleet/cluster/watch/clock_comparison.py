@@ -16,7 +16,7 @@ from raftfleet.journal.timing_events import HostClocksCompared
 from raftfleet.journal.values import Interval
 from raftfleet.systems.protocol import AccessError
 from raftfleet.util.clock import DRIFT
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import parallel_dict
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -55,9 +55,7 @@ class ClockComparison:
 
         Returns, for each host, the offsets of the other hosts' clocks, as far as they are known.
         """
-        names = [*self._accesses]
-        with ThreadPool(len(names), "compare clocks") as pool:
-            replies = dict(zip(names, pool.map(self._ask, names), strict=True))
+        replies = parallel_dict(self._ask, self._accesses)
         reports = {node: report for node, report in replies.items() if report}
         ports = {node: report["port"] for node, report in reports.items()}
         has_new_port = not ports.items() <= self._ports.items()

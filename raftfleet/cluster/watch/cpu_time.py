@@ -7,13 +7,13 @@ than starting a command for each sample.
 from __future__ import annotations
 
 import logging
-import threading
 from typing import TYPE_CHECKING
 
 from raftfleet.cluster.concurrently import on_each
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.events import NodeBusy
 from raftfleet.journal.values import Incarnation
+from raftfleet.util.background import Background
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
@@ -44,50 +44,36 @@ class CpuTimeSampler:
         self._shells = shells
         self._recorder = recorder
         self._clock = clock
-        self._wakeup = threading.Condition()
-        self._stopping = False
         self._streams: dict[str, Stream] = {}
-        self._threads: list[threading.Thread] = []
+        self._samplers = Background("CPU time sampler", clock)
 
     def start(self) -> None:
         """Start sampling each node's CPU time in a background thread."""
-        self._stopping = False
+        self._samplers.resume()
         for shell in self._shells.values():
-            thread = threading.Thread(
-                target=self._follow, args=(shell,), name=f"cpu time: {shell.node.name}", daemon=True
-            )
-            self._threads.append(thread)
-            thread.start()
+            self._samplers.repeat(_RETRY_AFTER, self._follow, shell)
 
     def stop(self) -> None:
         """Stop sampling CPU time, and end the commands that report it from the hosts."""
-        with self._wakeup:
-            self._stopping = True
-            streams = dict(self._streams)
-            self._wakeup.notify_all()
+        self._samplers.cancel()
+        streams = dict(self._streams)
         on_each(streams, lambda name: streams[name].close())
-        for thread in self._threads:
-            thread.join(_JOIN)
-        self._threads = []
+        self._samplers.join(_JOIN)
 
     def _follow(self, shell: HostShell) -> None:
-        while not self._stopping:
-            try:
-                with shell.follow("cpu_time.sh", timeout=_CONNECT, period=_PERIOD) as stream:
-                    self._streams[shell.node.name] = stream
-                    self._read_samples(shell.node.name, stream)
-            except RaftfleetError as error:  # the observer records unreachable hosts
-                _log.debug("%s: cannot read the CPU time: %s", shell.host, error.message)
-            with self._wakeup:
-                if not self._stopping:
-                    self._clock.wait(self._wakeup, _RETRY_AFTER)
+        try:
+            with shell.follow("cpu_time.sh", timeout=_CONNECT, period=_PERIOD) as stream:
+                self._streams[shell.node.name] = stream
+                self._read_samples(shell.node.name, stream)
+        except RaftfleetError as error:  # the observer records unreachable hosts
+            _log.debug("%s: cannot read the CPU time: %s", shell.host, error.message)
 
     def _read_samples(self, node: str, stream: Stream) -> None:
         hertz, before = 100.0, None
         for line in stream.lines(timeout=_READ_TIMEOUT):
-            if self._stopping:
+            if self._samplers.stopping:
                 return
-            key, *words = line.decode("ascii", "replace").split()
+            key, *words = line.decode("ascii", "replace").split() or [""]
             if key == "hertz" and words and words[0].isdecimal():
                 hertz = float(words[0])
             elif key == "busy" and len(words) >= 6 and all(w.isdecimal() for w in words[:4]):

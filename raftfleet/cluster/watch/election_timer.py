@@ -11,19 +11,19 @@ example because a host has no python3, the drill continues with the wider interv
 from __future__ import annotations
 
 import logging
-import threading
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.timing_events import ElectionTimed
 from raftfleet.journal.values import Interval, Role
 from raftfleet.systems.protocol import AccessError
+from raftfleet.util.background import Background
 
 from .clock_comparison import ClockComparison
 from .observer import PERIOD
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Mapping
+    from collections.abc import Collection, Mapping
 
     from raftfleet.cluster.api.connections import NodeAccess
     from raftfleet.cluster.api.helper_session import Watch
@@ -72,8 +72,7 @@ class ElectionTimer:
         self._last_led: dict[str, float] = {}
         self._watches: dict[str, Watch] = {}
         self._active = False
-        self._stopping = threading.Event()
-        self._thread: threading.Thread | None = None
+        self._timer = Background("observe: elections")
 
     def start(self) -> None:
         """Start a background thread that times leader elections on the nodes' own hosts.
@@ -81,15 +80,12 @@ class ElectionTimer:
         It is active only while the network's round trip from the controller to some host exceeds
         half of the polling period.
         """
-        self._stopping.clear()
         self._previous.clear()
-        self._thread = _started("elections", self._run)
+        self._timer.resume().start(self._run)
 
     def stop(self) -> None:
         """Stop timing elections, and wait for the background threads."""
-        self._stopping.set()
-        if self._thread is not None:
-            self._thread.join()
+        self._timer.stop()
 
     def saw(self, node: str, seen: SeenStatus) -> None:
         """Update the round-trip time to a node's host from the successful status poll ``seen``.
@@ -135,20 +131,19 @@ class ElectionTimer:
     def _is_needed(self) -> bool:
         is_far = any(self._distance(node) > _FAR * self._period for node in [*self._round_trips])
         is_possible = self._leadership is not None or bool(self._previous)
-        return is_far and is_possible and not self._stopping.is_set()
+        return is_far and is_possible and not self._timer.stopping
 
     def _run(self) -> None:
-        while not self._stopping.wait(_FIRST_LOOK):
+        while self._timer.sleep(_FIRST_LOOK):
             if self._is_needed():
                 self._time_elections()
 
     def _time_elections(self) -> None:
         self._active = True
-        pollers = [
-            _started(f"leadership of {node}", self._poll, self._leadership, node)
-            for node in self._accesses
-            if self._leadership is not None
-        ]
+        pollers = Background("observe: leadership")
+        if self._leadership is not None:
+            for node in self._accesses:
+                pollers.start(self._poll, self._leadership, node)
         try:
             comparison = ClockComparison(self._accesses)
             while self._is_needed():
@@ -156,20 +151,19 @@ class ElectionTimer:
                 for compared in comparison.exchange():
                     if self._last_led.get(compared.node, recently) > recently:
                         self._recorder.record(compared)
-                self._stopping.wait(0.0 if comparison.is_starting else _COMPARE_EVERY)
+                self._timer.sleep(0.0 if comparison.is_starting else _COMPARE_EVERY)
         finally:
             self._active = False
             for watch in [*self._watches.values()]:
                 watch.cancel()
-            for poller in pollers:
-                poller.join()
+            pollers.join()
 
     def _poll(self, leadership: Leadership, node: str) -> None:
         while self._active:
             try:
                 self._follow(leadership, node)
             except AccessError:
-                self._stopping.wait(_TIMEOUT)
+                self._timer.sleep(_TIMEOUT)
             except RaftfleetError as error:
                 _log.debug("the elections of %s are not timed on its host: %s", node, error.message)
                 return
@@ -198,9 +192,3 @@ class ElectionTimer:
                     self._note(node, leadership.groups(response), at, response.host_time)
         finally:
             watch.cancel()
-
-
-def _started(name: str, body: Callable[..., None], *arguments: object) -> threading.Thread:
-    thread = threading.Thread(target=body, args=arguments, name=f"observe: {name}", daemon=True)
-    thread.start()
-    return thread

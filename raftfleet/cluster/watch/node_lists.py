@@ -5,12 +5,11 @@ Some products maintain such a list of peers in addition to the Raft membership.
 
 from __future__ import annotations
 
-import logging
-import threading
 from typing import TYPE_CHECKING
 
 from raftfleet.journal.events import PeersRead, ReadMissed
 from raftfleet.systems.protocol import AccessError
+from raftfleet.util.background import Background
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -21,7 +20,6 @@ if TYPE_CHECKING:
 
 __all__ = ["NodeListWatcher"]
 
-_log = logging.getLogger(__name__)
 _PERIOD = 1.0
 _TIMEOUT = 16.0
 """The seconds to wait for a node's list of peers. Unresponsive peers can delay the response."""
@@ -45,46 +43,25 @@ class NodeListWatcher:
         self._clock = clock
         self._period = period
         self._names = {access.node.identity.id: name for name, access in accesses.items()}
-        self._wakeup = threading.Condition()
-        self._stopping = False
-        self._error: Exception | None = None
-        self._threads: list[threading.Thread] = []
+        self._pollers = Background("peer list poller", clock)
 
     def start(self) -> None:
         """Start polling each node's list of peers in a background thread."""
-        self._stopping = False
+        self._pollers.resume()
         for name in self._accesses:
-            thread = threading.Thread(
-                target=self._watch, args=(name,), name=f"peers: {name}", daemon=True
-            )
-            self._threads.append(thread)
-            thread.start()
+            self._pollers.start(self._watch, name)
 
     def stop(self) -> None:
-        """Stop polling the lists of peers. If a polling thread failed, raise its error."""
-        with self._wakeup:
-            self._stopping = True
-            self._wakeup.notify_all()
-        for thread in self._threads:
-            thread.join(_JOIN)
-        self._threads = []
-        if self._error is not None:
-            raise self._error
+        """Stop polling the lists of peers."""
+        self._pollers.stop(_JOIN)
 
     def _watch(self, name: str) -> None:
         last: tuple[str, ...] | None = None
         last_sent = self._clock.monotonic()
-        try:
-            while not self._stopping:
-                sent = self._clock.monotonic()
-                last = self._read(name, last, last_sent)
-                last_sent = sent
-                with self._wakeup:
-                    if not self._stopping:
-                        self._clock.wait(self._wakeup, self._period)
-        except Exception as error:  # noqa: BLE001 - kept, and raised by `stop`
-            _log.exception("reading the node lists failed")
-            self._error = error
+        while not self._pollers.stopping:
+            sent = self._clock.monotonic()
+            last, last_sent = self._read(name, last, last_sent), sent
+            self._pollers.sleep(self._period)
 
     def _read(
         self, name: str, last: tuple[str, ...] | None, since: float
@@ -96,7 +73,7 @@ class NodeListWatcher:
         try:
             ids = self._peers.ids(self._accesses[name], timeout=_TIMEOUT)
         except AccessError as error:
-            if last is not None and not self._stopping:
+            if last is not None and not self._pollers.stopping:
                 self._recorder.record(ReadMissed(node=name, what="peers", reason=str(error)))
             return None
         peers = tuple(sorted(self._names.get(node_id, f"#{node_id}") for node_id in ids))

@@ -6,7 +6,6 @@ host whether the process has crashed. It also checks the process if a stopped no
 
 from __future__ import annotations
 
-import logging
 import threading
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Self
@@ -14,6 +13,7 @@ from typing import TYPE_CHECKING, Self
 from raftfleet.cluster.hosts.pace import back_off
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.events import CoverageSampled
+from raftfleet.util.background import Background
 from raftfleet.util.portability import pin_thread_to_one_cpu
 
 from .poller import Poller
@@ -26,8 +26,6 @@ if TYPE_CHECKING:
     from raftfleet.util.clock import Clock
 
 __all__ = ["PERIOD", "TIMEOUT", "Observer"]
-
-_log = logging.getLogger(__name__)
 
 PERIOD = 0.02
 """Seconds between two polls of a node."""
@@ -70,13 +68,12 @@ class Observer:
         self._reconcile = reconcile
         self._timeout = timeout
         self._recheck_after = max(_RECHECK_AFTER, _RECHECK_PERIODS * period)
-        self._wakeup = threading.Condition()
+        self._threads = Background("observe: statuses", clock)
+        self._threads.cancel()
         self._observing = threading.Lock()  # held until `stop`; the cheapest object to sleep on
-        self._stopping = True
         self._full_rate = threading.Event()
         self._full_rate.set()
         self._suspects: dict[str, float] = {}
-        self._errors: list[tuple[str, Exception]] = []
         status_recorder = recorder.status_recorder()
         self._pollers = {
             name: Poller(
@@ -92,39 +89,29 @@ class Observer:
             )
             for name, access in accesses.items()
         }
-        self._threads: list[threading.Thread] = []
 
     def start(self) -> None:
         """Start the threads that poll the nodes' statuses."""
         self._observing = threading.Lock()
         self._observing.acquire()
-        with self._wakeup:
-            self._stopping = False
-            self._suspects.clear()
+        self._suspects.clear()
         for poller in self._pollers.values():
             poller.begin()
-        self._run("tick", self._tick)
-        self._run("processes", self._reconcile_suspects)
+        self._threads.resume().start(self._tick).start(self._reconcile_suspects)
         for poller in self._pollers.values():
-            self._run(f"poll {poller.name}", lambda poller=poller: self._poll(poller))  # type: ignore[misc]
+            self._threads.start(self._poll, poller)
 
     def stop(self) -> None:
         """Stop all observer threads and flush their observations to the journal."""
-        with self._wakeup:
-            if not self._stopping:
+        with self._threads.changed:
+            if not self._threads.stopping:
                 self._observing.release()
-            self._stopping = True
-            self._wakeup.notify_all()
-        for thread in self._threads:
-            thread.join(_JOIN)
-        alive = [thread.name for thread in self._threads if thread.is_alive()]
-        self._threads = []
+            self._threads.cancel()
+        has_stopped = self._threads.join(_JOIN)
         self._sample()
         self._recorder.flush()
-        if alive:
-            raise RuntimeError(
-                f"the threads that poll the nodes did not stop in time: {', '.join(alive)}"
-            )
+        if not has_stopped:
+            raise RuntimeError("the threads that poll the nodes did not stop in time")
 
     def __enter__(self) -> Self:
         self.start()
@@ -146,13 +133,12 @@ class Observer:
 
     def check(self) -> None:
         """If a thread that polls the nodes has crashed, raise its exception."""
-        errors = self._errors + [
-            (poller.name, poller.defect) for poller in self._pollers.values() if poller.defect
-        ]
-        for where, error in errors:
-            if isinstance(error, RaftfleetError):
+        self._threads.check()
+        for name, poller in self._pollers.items():
+            if isinstance(error := poller.defect, RaftfleetError):
                 raise error
-            raise RuntimeError(f"observing {where} failed: {error!r}") from error
+            if error:
+                raise RuntimeError(f"observing {name} failed: {error!r}") from error
 
     def await_fresh_status(self) -> None:
         """Wait until every responsive node has responded to a poll sent after this call."""
@@ -168,19 +154,6 @@ class Observer:
         self._recorder.flush()
 
     # --- threads ---------------------------------------------------------------------------
-
-    def _run(self, name: str, body: Callable[[], None]) -> None:
-        def guarded() -> None:
-            try:
-                body()
-            except Exception as error:  # noqa: BLE001 - kept, and raised by `check`
-                _log.exception("observing %s failed", name)
-                self._errors.append((name, error))
-                self._recorder.wake()
-
-        thread = threading.Thread(target=guarded, name=f"observe: {name}", daemon=True)
-        self._threads.append(thread)
-        thread.start()
 
     def _sleep_until(self, due: float) -> bool:
         """Sleep until the monotonic time ``due``. Return False early if the observer is stopped."""
@@ -234,7 +207,7 @@ class Observer:
             name
             for name, (polls, _, gap) in sampled.items()
             if not (polls or self._pollers[name].missing)
-            and (gap < self._timeout or self._stopping)
+            and (gap < self._timeout or self._threads.stopping)
         )
         self._recorder.record(
             CoverageSampled(
@@ -249,10 +222,10 @@ class Observer:
     # --- processes -------------------------------------------------------------------------
 
     def _suspect(self, name: str) -> None:
-        with self._wakeup:
+        with self._threads.changed:
             if name not in self._suspects:
                 self._suspects[name] = self._clock.monotonic()
-                self._wakeup.notify_all()
+                self._threads.changed.notify_all()
 
     def _reconcile_suspects(self) -> None:
         """Keep checking on the hosts whether nodes have crashed or started unexpectedly.
@@ -268,17 +241,17 @@ class Observer:
             self._postpone(name, pause)
 
     def _next_suspect(self) -> str | None:
-        with self._wakeup:
-            while not self._stopping:
+        with self._threads.changed:
+            while not self._threads.stopping:
                 now = self._clock.monotonic()
                 due = [name for name, at in self._suspects.items() if at <= now]
                 if due:
                     return due[0]
-                self._clock.wait(self._wakeup, min(self._suspects.values(), default=now + 1) - now)
+                self._threads.sleep(min(self._suspects.values(), default=now + 1) - now)
         return None
 
     def _postpone(self, name: str, pause: float) -> None:
-        with self._wakeup:
+        with self._threads.changed:
             if self._pollers[name].suspicious:
                 self._suspects[name] = self._clock.monotonic() + pause
             else:

@@ -7,8 +7,9 @@ import threading
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.util.clock import Deadline
+from raftfleet.util.background import Background
 from raftfleet.util.reasons import Cause, Reason
+from raftfleet.util.waiting import attempts
 from raftfleet.workload.participants import Participant
 
 from .domain import RELEVANT, AlertHistory, describe_state, incident_in
@@ -78,7 +79,7 @@ class DrillAlerts(Participant):
         self._clock = clock
         self._check_interrupt = check_interrupt
         self._events: list[Event] = []
-        self._closed = threading.Event()
+        self._pollers = Background("alert poller")
         self._holding = threading.Lock()  # a task in the background can undo a fault too
         self._held = self._tasks_ended = False
         # A wait allows for the poll that is in progress at a deadline, and for the next poll.
@@ -92,13 +93,10 @@ class DrillAlerts(Participant):
         try:
             for expected in self._expected:
                 self._recorder.record(expected)
-                name = f"alert {expected.alert}"
-                threading.Thread(
-                    target=self._repeat, args=(expected,), name=name, daemon=True
-                ).start()
+                self._pollers.start(self._repeat, expected)
             yield self._await_quiet()
         finally:
-            self._closed.set()
+            self._pollers.cancel()
             self._recorder.unsubscribe(self._follow)
 
     def before_undo(self) -> None:
@@ -143,7 +141,7 @@ class DrillAlerts(Participant):
 
         end = incident.restored + max(expected.resolve_deadline for expected in self._expected)
         self._await(undecided, "the alerts to resolve", end - self._clock.monotonic())
-        self._closed.set()
+        self._pollers.cancel()
         return ""
 
     def _await_quiet(self) -> str:
@@ -167,14 +165,12 @@ class DrillAlerts(Participant):
 
     def _await(self, undecided: Callable[[AlertExpected], bool], what: str, seconds: float) -> None:
         timeout = max(seconds, 0.0) + self._grace
-        deadline, wakeup = Deadline.after(timeout, self._clock), threading.Condition()
-        with self._recorder.waiting(what, timeout) as wait, wakeup:
-            while names := [expected.alert for expected in filter(undecided, self._expected)]:
-                self._check_interrupt()
-                if deadline.passed:
-                    wait.met, wait.last_seen = False, f"no response about {', '.join(names)}"
+        with self._recorder.waiting(what, timeout) as wait:
+            for _ in attempts(timeout, _TICK, self._clock):
+                if not (names := [each.alert for each in filter(undecided, self._expected)]):
                     return
-                self._clock.wait(wakeup, _TICK)
+                self._check_interrupt()
+            wait.met, wait.last_seen = False, f"no response about {', '.join(names)}"
 
     def _history(self, expected: AlertExpected) -> AlertHistory:
         events = self._events[:]
@@ -194,8 +190,8 @@ class DrillAlerts(Participant):
             self._events.append(event)
 
     def _repeat(self, expected: AlertExpected) -> None:
-        while not self._closed.is_set():
+        while not self._pollers.stopping:
             polled = poll(self._readers[expected.alert], expected, self._clock)
-            if not self._closed.is_set():
+            if not self._pollers.stopping:
                 self._recorder.record(polled)
-            self._closed.wait(polled.sent + expected.interval - self._clock.monotonic())
+            self._pollers.sleep(polled.sent + expected.interval - self._clock.monotonic())

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import logging
 import math
-import threading
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.progress import RecoveryProgressed
+from raftfleet.util.background import Background
 from raftfleet.workload.participants import Participant
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ class _Operation:
         self.has_successor = False
         self.unconfirmed: set[str] = set()
         self.reported: set[str] = set()
-        self.ended = threading.Event()
+        self.watcher = Background("stop diagnosis")
 
 
 class StopWatcher(Participant):
@@ -90,15 +90,15 @@ class StopWatcher(Participant):
             return  # a retry
         self._end(operation.node)
         self._operations[operation.node] = operation
-        threading.Thread(target=self._repeat, args=(operation,), name="stop", daemon=True).start()
+        operation.watcher.start(self._repeat, operation)
 
     def _end(self, node: str) -> None:
         if operation := self._operations.pop(node, None):
-            operation.ended.set()
+            operation.watcher.cancel()
 
     def _repeat(self, operation: _Operation) -> None:
         try:
-            while not operation.ended.wait(_CONFIRMATION if operation.unconfirmed else _PERIOD):
+            while operation.watcher.sleep(_CONFIRMATION if operation.unconfirmed else _PERIOD):
                 self.poll(operation.node)
         except Exception:  # noqa: BLE001 - the verdict does not depend on the diagnosis
             _log.debug("cannot diagnose %s", operation.node, exc_info=True)
@@ -125,7 +125,7 @@ class StopWatcher(Participant):
             and not (diagnosis.causes or operation.reported)
         ):
             causes = diagnosis.candidates
-        if causes and not (operation.ended.is_set() or self._is_advancing(operation)):
+        if causes and not (operation.watcher.stopping or self._is_advancing(operation)):
             operation.reported.update(causes)
             self._recorder.record(
                 ev.StopDelayed(
@@ -137,4 +137,4 @@ class StopWatcher(Participant):
                 )
             )
         if operation.has_successor and not operation.unconfirmed:
-            operation.ended.set()
+            operation.watcher.cancel()

@@ -6,13 +6,12 @@ responses are recorded, so that linearizability and mutual exclusion can be chec
 
 from __future__ import annotations
 
-import logging
-import threading
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.errors import UnreachableError
+from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.journal.cluster_state import ProcessState
+from raftfleet.util.background import Background
 from raftfleet.workload.shared_key import SharedKey
 
 from .locks import LastingLease, Lock, LockRequests
@@ -27,7 +26,6 @@ if TYPE_CHECKING:
 
 __all__ = ["Clients"]
 
-_log = logging.getLogger(__name__)
 _MAX_PERIOD: Final = 5.0
 """Maximum seconds between two operations of a client, so that leases are renewed in time.
 
@@ -66,10 +64,7 @@ class Clients:
             name = prefix.rstrip("-")
             self._jobs += [Lock(requests, f"{name}.lock"), LastingLease(requests, f"{name}.lease")]
         self._period = min(float(len(accesses)), _MAX_PERIOD)
-        self._wakeup = threading.Condition()
-        self._ending = False
-        self._threads: list[threading.Thread] = []
-        self._error: Exception | None = None
+        self._clients: Background | None = None
 
     @property
     def keys(self) -> list[str]:
@@ -78,48 +73,29 @@ class Clients:
 
     def begin(self) -> None:
         """Start the clients. They run until `end` is called."""
-        if self._threads or not self._jobs:
-            return
-        self._ending = False
-        for via in self._accesses:
-            client = threading.Thread(
-                target=self._work, args=(via,), name=f"client: {via}", daemon=True
-            )
-            self._threads.append(client)
-            client.start()
+        if self._jobs and not self._clients:
+            self._clients = Background("client: contention", self._clock, RaftfleetError)
+            for via in self._accesses:
+                self._clients.start(self._work, via, self._clients)
 
     def end(self) -> None:
-        """Stop the clients and release their locks. Re-raise any client thread's exception."""
-        with self._wakeup:
-            self._ending = True
-            self._wakeup.notify_all()
-        if not self._threads:
-            return
-        while self._threads:
-            self._threads.pop().join()
-        for job in self._jobs:
-            job.end()
-        if self._error is not None:
-            raise self._error
+        """Stop the clients and release their locks. Raise the error that ended a client, if any."""
+        clients, self._clients = self._clients, None
+        if clients:
+            try:
+                clients.stop()
+            finally:
+                for job in self._jobs:
+                    job.end()
 
-    def _work(self, via: str) -> None:
-        tolerated = (
-            [UnreachableError]
-            if self._recorder.cluster_state.run_kind.tolerates_access_errors
-            else []
-        )
-        try:
-            while not self._ending:
-                now = self._clock.monotonic()
-                turn = int(now // self._period) + 1
-                with self._wakeup:
-                    if not self._ending:
-                        self._clock.wait(self._wakeup, turn * self._period - now)
-                down = self._recorder.cluster_state.node(via).process is ProcessState.DOWN
-                if not (down or self._ending):
-                    job = self._jobs[turn % len(self._jobs)]
-                    with suppress(*tolerated):
-                        job.act(via, self._accesses[via], turn // len(self._jobs))
-        except Exception as error:  # noqa: BLE001 - kept, and raised by `end`
-            _log.exception("a client failed")
-            self._error = self._error or error
+    def _work(self, via: str, clients: Background) -> None:
+        is_tolerant = self._recorder.cluster_state.run_kind.tolerates_access_errors
+        while not clients.stopping:
+            now = self._clock.monotonic()
+            turn = int(now // self._period) + 1
+            clients.sleep(turn * self._period - now)
+            down = self._recorder.cluster_state.node(via).process is ProcessState.DOWN
+            if not (down or clients.stopping):
+                job = self._jobs[turn % len(self._jobs)]
+                with suppress(*[UnreachableError] * is_tolerant):
+                    job.act(via, self._accesses[via], turn // len(self._jobs))

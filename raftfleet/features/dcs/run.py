@@ -6,7 +6,6 @@ While the DCS has no leader, the cluster that uses it cannot fail over.
 from __future__ import annotations
 
 import logging
-import threading
 from collections import Counter
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
@@ -16,7 +15,8 @@ from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.events import StoreLed
 from raftfleet.journal.values import majority
 from raftfleet.session.feature_run import FeatureRun
-from raftfleet.workload.participants import Background, Participant
+from raftfleet.util.background import Background
+from raftfleet.workload.participants import ContextParticipant, Participant
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -39,7 +39,7 @@ class DcsRun(FeatureRun):
         del drill
         if not control.system.votes(self.run.fleet.nodes[0]).elsewhere:
             return None
-        return Background(watching_dcs(control, self.run.related.store))
+        return ContextParticipant(watching_dcs(control, self.run.related.store))
 
 
 @contextmanager
@@ -56,20 +56,14 @@ def watching_dcs(control: Control, find_store: Callable[[], Control]) -> Iterato
         _log.debug("cannot observe the coordinator: %s", error.message)
         yield
         return
-    ended = threading.Event()
-    follower = threading.Thread(target=_follow, args=(control, store, ended), name="watch the DCS")
-    with store.cluster.observing():
-        follower.start()
-        try:
-            yield
-        finally:
-            ended.set()
-            follower.join()
+    with store.cluster.observing(), Background("DCS watcher") as watcher:
+        watcher.start(_follow, control, store, watcher)
+        yield
 
 
-def _follow(control: Control, store: Control, ended: threading.Event) -> None:
+def _follow(control: Control, store: Control, watcher: Background) -> None:
     leader, since = None, control.now
-    while not ended.wait(_EVERY):
+    while watcher.sleep(_EVERY):
         now = control.now
         current = dcs_leader(store.recorder.cluster_state, store.cluster.names, now)
         if current is not None:

@@ -20,6 +20,7 @@ from raftfleet.cluster.api.routes import is_loopback
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.events import ChangeApplied
 from raftfleet.systems.protocol import AccessError
+from raftfleet.util.background import Background
 from raftfleet.util.record import Record
 from raftfleet.workload.participants import Participant
 
@@ -102,23 +103,14 @@ class ApiClients(Participant):
         del undo
         if names := tuple(server.name for server in self._servers):
             self._control.recorder.record(ApiClientsStarted(servers=names))
-        ended = threading.Event()
-        # With one client per host, the loss of a host does not interrupt the measurement.
-        threads = [
-            threading.Thread(
-                target=self._apply_until, args=(server, host, ended), name=f"apply: {server.name}"
-            )
-            for server in self._servers
-            for host in server.hosts
-        ]
-        for thread in threads:
-            thread.start()
         try:
-            yield ""
+            with Background("Kubernetes API client") as clients:
+                # With one client per host, the loss of a host does not interrupt the measurement.
+                for server in self._servers:
+                    for host in server.hosts:
+                        clients.start(self._apply_until, server, host, clients)
+                yield ""
         finally:
-            ended.set()
-            for thread in threads:
-                thread.join()
             for helper in self._helpers.values():
                 helper.close()
 
@@ -136,7 +128,7 @@ class ApiClients(Participant):
             self._control.waits.until(unmet, "`kubectl apply` to work again", self._timeout)
         return ""
 
-    def _apply_until(self, server: _Server, host: str, ended: threading.Event) -> None:
+    def _apply_until(self, server: _Server, host: str, clients: Background) -> None:
         path = f"{_OBJECTS}/{server.config_map}"
         config_map = {
             "apiVersion": "v1",
@@ -153,7 +145,7 @@ class ApiClients(Participant):
                 if not reason:
                     self._last_success[server.name] = began
                 self._control.recorder.record(applied)
-            if ended.wait(max(0.0, began + self._period - self._control.now)):
+            if not clients.sleep(began + self._period - self._control.now):
                 break
         for sender in dict.fromkeys((host, *server.hosts)):
             with suppress(AccessError, RaftfleetError):

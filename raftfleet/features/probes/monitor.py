@@ -8,6 +8,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final, Protocol, Self
 
 from raftfleet.errors import ExitCode, InterruptedRun, RaftfleetError
+from raftfleet.util.background import Background
 from raftfleet.util.clock import Deadline
 from raftfleet.util.reasons import Cause, Reason
 
@@ -136,12 +137,11 @@ class Monitor:
         self._recorder = recorder
         self._clock = clock
         self._probes = [_Progress(probe) for probe in probes]
-        self._changed = threading.Condition()
+        self._threads = Background("health probe", clock)
+        self._changed = self._threads.changed
         self._undo: Callable[[], object] | None = None
-        self._undoing: threading.Thread | None = None
-        self._disarmed = threading.Event()
+        self._undoing = Background("undo after a failed health probe")
         self._watching = False
-        self._closed = False
 
     def __enter__(self) -> Self:
         for progress in self._probes:
@@ -157,8 +157,7 @@ class Monitor:
                     compare=probe.compare,
                 )
             )
-            name = f"probe {probe.name}"
-            threading.Thread(target=self._repeat, args=(progress,), name=name, daemon=True).start()
+            self._threads.start(self._repeat, progress)
         return self
 
     def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
@@ -170,9 +169,7 @@ class Monitor:
 
     def close(self) -> None:
         """Stop running the probes. Attempts that are in progress are not recorded."""
-        with self._changed:
-            self._closed = True
-            self._changed.notify_all()
+        self._threads.cancel()
 
     # --- the steps of a drill, in order --------------------------------------------------------
 
@@ -218,9 +215,7 @@ class Monitor:
         """
         with self._changed:
             self._undo, reason = None, self.reason
-        self._disarmed.set()
-        if self._undoing:
-            self._undoing.join()
+        self._undoing.stop()
         return reason
 
     def await_recovery(self) -> None:
@@ -228,7 +223,7 @@ class Monitor:
 
         The wait for a probe is given up once it has been failing for longer than its time limit.
         """
-        if self._closed:
+        if self._threads.stopping:
             return
         now = self._clock.monotonic()
 
@@ -246,7 +241,9 @@ class Monitor:
     def _await(self, decided: Callable[[_Progress], bool], what: str, timeout: float) -> None:
         deadline = Deadline.after(timeout, self._clock)
         with self._recorder.waiting(what, timeout) as wait, self._changed:
-            while not (all(map(decided, self._probes)) or deadline.passed or self._run.interrupted):
+            while not (all(map(decided, self._probes)) or deadline.passed):
+                if self._run.interrupted or self._threads.failed:
+                    break
                 self._clock.wait(self._changed, _TICK)
             results = [progress.last for progress in self._probes if progress.last]
             wait.last_seen = "; ".join(f"{r.probe}: {r.reason}" for r in results if r.reason)
@@ -260,7 +257,7 @@ class Monitor:
             with suppress(RaftfleetError):
                 self._run.connect(probe.host)
         progress.awake, baseline = clock.boottime(), Baseline(probe)
-        while not self._closed:
+        while not self._threads.stopping:
             sent = clock.monotonic()
             timeout = min(probe.timeout, progress.left(sent) + _LAST_CHANCE)
             was_down = self._run.host_is_down(probe)
@@ -294,7 +291,7 @@ class Monitor:
                 results.append(Health("unknown", f"internal error: {type(error).__name__}"))
             done.set()
 
-        threading.Thread(target=run, name=f"attempt {probe.name}", daemon=True).start()
+        self._threads.start(run)
         stalled = self._wait(progress, done, timeout + (_KILL_COMMAND if probe.host else 0.0))
         return results[-1], stalled
 
@@ -309,7 +306,7 @@ class Monitor:
             done.wait(min(_TICK, deadline.left))
             before, progress.awake = progress.awake, self._clock.boottime()
             stalled = stalled or progress.awake - before > _STALL
-            if done.is_set() or deadline.passed or self._closed:
+            if done.is_set() or deadline.passed or self._threads.stopping:
                 return stalled
 
     def _record(
@@ -332,7 +329,7 @@ class Monitor:
             output=output,
         )
         with self._changed:
-            if self._closed:
+            if self._threads.stopping:
                 return
             progress.add(self._recorder.record(result))
             exceeded = not excused and progress.spent.get(result.outcome, 0.0) >= probe.limit
@@ -356,11 +353,10 @@ class Monitor:
         )
         if undo := self._undo:
             self._run.halt()
-            self._undoing = threading.Thread(target=self._undo_early, args=(undo,), daemon=True)
-            self._undoing.start()
+            self._undoing.start(self._undo_early, undo)
 
     def _undo_early(self, undo: Callable[[], object]) -> None:
-        while not self._disarmed.wait(2 * _TICK):
+        while self._undoing.sleep(2 * _TICK):
             if not self._run.in_cluster_task:
                 undo()
                 return

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal.events import StoreRead
 from raftfleet.journal.history_events import EvictionsRead
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.background import Background
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -40,18 +40,14 @@ class EvictionRecorder:
     @contextmanager
     def sampling(self) -> Iterator[None]:
         """Sample the counters in the background, because a restart resets them."""
-        done = threading.Event()
 
         def repeat() -> None:
-            while self._before and not done.wait(_PERIOD):
+            while self._before and sampler.sleep(_PERIOD):
                 self.sample()
 
-        with ThreadPool(1, "evictions") as pool:
-            pool.submit(repeat)
-            try:
-                yield
-            finally:
-                done.set()
+        with Background("eviction sampler") as sampler:
+            sampler.start(repeat)
+            yield
 
     def sample(self) -> dict[str, EvictionCounters]:
         """Return each node's counters, and keep them as the latest of its process."""

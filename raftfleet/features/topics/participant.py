@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import threading
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Final
 
@@ -11,7 +9,9 @@ from raftfleet.errors import RaftfleetError
 from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.journal.values import majority
 from raftfleet.systems.protocol import AccessError
-from raftfleet.workload.participants import Background
+from raftfleet.util.background import Background
+from raftfleet.util.threads import parallel_map
+from raftfleet.workload.participants import ContextParticipant
 
 from .domain import is_of_drill
 from .events import DataLeaderSelected, TopicsListed, TopicsMoved
@@ -27,7 +27,7 @@ _TIMEOUT: Final = 5.0
 _PERIOD: Final = 0.2
 
 
-class DrillTopics(Background):
+class DrillTopics(ContextParticipant):
     """The topics and queues of a cluster during one drill."""
 
     def __init__(self, control: Control) -> None:
@@ -35,16 +35,14 @@ class DrillTopics(Background):
         self._control = control
         self._replicas: dict[str, int] = {}
         self._pending: dict[str, set[str]] = {}
-        self._threads: list[threading.Thread] = []
-        self._ended = threading.Event()
+        self._pollers = Background("topic poller")
 
     @contextmanager
     def _during_drill(self) -> Iterator[None]:
         recorder = self._control.recorder
         nodes = recorder.cluster_state.live() if self._control.system.lists_topics else ()
-        with ThreadPoolExecutor(thread_name_prefix="topics") as pool:
-            for event in pool.map(self._listing, nodes):
-                self._replicas |= recorder.record(event).replicas
+        for event in parallel_map(self._listing, nodes):
+            self._replicas |= recorder.record(event).replicas
         try:
             yield
         finally:
@@ -75,15 +73,13 @@ class DrillTopics(Background):
         unobserved = movable.intersection(names) - self._control.view.dynamic.keys()
         if pending := {name for name in unobserved if not is_of_drill(name)}:
             self._pending[node] = pending
-            thread = threading.Thread(target=self._poll, args=[node], name="topics", daemon=True)
-            self._threads.append(thread)
-            thread.start()
+            self._pollers.start(self._poll, node)
 
     def _poll(self, node: str) -> None:
         now, others = self._control.cluster.clock.monotonic, {*self._control.view.up} - {node}
         names = slowest = self._pending[node]
         pending, moved = now(), None
-        while moved is None and not self._ended.wait(_PERIOD):
+        while moved is None and self._pollers.sleep(_PERIOD):
             asked = now()
             with suppress(AccessError, RaftfleetError):
                 remaining = slowest.difference(*map(self.led_by, others))
@@ -116,8 +112,6 @@ class DrillTopics(Background):
 
     def before_undo(self) -> None:
         """Stop polling, because a node that returns can lead its topics again."""
-        self._ended.set()
-        while self._threads:
-            self._threads.pop().join()
+        self._pollers.stop()
+        self._pollers.resume()
         self._pending.clear()
-        self._ended.clear()

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import ExitCode, InterruptedRun
 from raftfleet.journal import events as ev
+from raftfleet.util.background import Background
 from raftfleet.util.reasons import Cause, Reason
 from raftfleet.workload.participants import Participant
 
@@ -64,7 +65,7 @@ class ViolationWatcher(Participant):
         self._waits: dict[int, float] = {}
         self._due = 0
         self._logs_read = -math.inf
-        self._closed = threading.Event()
+        self._evaluator = Background("violation watcher")
         self._evaluating = threading.Lock()
 
     @contextmanager
@@ -87,7 +88,7 @@ class ViolationWatcher(Participant):
 
     def begin(self) -> str:
         """Start evaluating in the background."""
-        threading.Thread(target=self._repeat, name="violations", daemon=True).start()
+        self._evaluator.start(self._repeat)
         return ""
 
     def halted(self) -> str:
@@ -105,7 +106,7 @@ class ViolationWatcher(Participant):
 
     def _stop(self) -> None:
         with self._evaluating:
-            self._closed.set()
+            self._evaluator.cancel()
 
     def _note(self, event: ev.Event) -> None:
         if isinstance(event, ev.WaitBegan):
@@ -133,7 +134,7 @@ class ViolationWatcher(Participant):
     def _repeat(self) -> None:
         pause = _PERIOD
         try:
-            while not self._closed.wait(pause):
+            while self._evaluator.sleep(pause):
                 began = time.thread_time()
                 self.poll()
                 cost = time.thread_time() - began
@@ -150,7 +151,7 @@ class ViolationWatcher(Participant):
         if self._fails_fast or self._due or now - waiting_since >= _LONG_WAIT:
             lines, self._logs_read = self._cluster.logged_problems(), now
         with self._evaluating:
-            if not self._closed.is_set() and (self._fails_fast or self._due or lines):
+            if not self._evaluator.stopping and (self._fails_fast or self._due or lines):
                 self._due = max(0, self._due - 1)
                 self._lines += lines
                 self.evaluate()

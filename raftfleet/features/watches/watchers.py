@@ -8,7 +8,6 @@ settings does, and so receives whatever the node delivers while it catches up.
 
 from __future__ import annotations
 
-import logging
 import threading
 from typing import TYPE_CHECKING, Final, cast
 
@@ -21,6 +20,7 @@ from raftfleet.systems.protocol import (
     LeaderlessWatches,
     StreamingAccess,
 )
+from raftfleet.util.background import Background
 from raftfleet.workload.load.padding import PaddedSystem
 
 from .events import Delivery, WatchClosed, WatchOpened, WatchReceived
@@ -35,7 +35,6 @@ if TYPE_CHECKING:
 
 __all__ = ["Watchers"]
 
-_log = logging.getLogger(__name__)
 _OPEN_TIMEOUT: Final = 2.0
 _RECEIVE_TIMEOUT: Final = 0.5
 _RETRY_AFTER: Final = 0.2
@@ -74,6 +73,7 @@ class Watchers:
         kinds = {} if watches is None else {False: watches.open}
         if isinstance(watches, LeaderlessWatches):
             kinds[True] = watches.open_leaderless
+        self._threads = Background("watch client")
         self._watchers = [
             _Watcher(node, open_watch, streaming, recorder, clock, prefix, padding, pinned=pinned)
             for pinned, open_watch in kinds.items()
@@ -85,22 +85,18 @@ class Watchers:
         if self._watchers:
             self._recorder.subscribe(self._on_event)
         for watcher in self._watchers:
-            watcher.thread.start()
+            self._threads.start(watcher.run)
 
     def end(self) -> None:
         """Wait until the clients have received the acknowledged writes, and stop them.
 
-        Call this after the last write has ended. Re-raises any client thread's exception.
+        Call this after the last write has ended.
         """
         watchers, self._watchers = self._watchers, []
         self._recorder.unsubscribe(self._on_event)
         for watcher in watchers:
             watcher.drain()
-        for watcher in watchers:
-            watcher.thread.join()
-        for watcher in watchers:
-            if watcher.error is not None:
-                raise watcher.error
+        self._threads.join()
 
     def acknowledged(self, write: ev.WriteEnded) -> None:
         """Take note of an acknowledged write, which the clients have to receive."""
@@ -132,10 +128,7 @@ class _Watcher:
         *,
         pinned: bool,
     ) -> None:
-        name = f"{node} (pinned)" if pinned else node
-        self.thread = threading.Thread(target=self._run, name=f"watch: {name}", daemon=True)
-        self.error: Exception | None = None
-        self._name = name
+        self._name = f"{node} (pinned)" if pinned else node
         self._node = node
         self._pinned = pinned
         self._open_watch = open_watch
@@ -191,14 +184,11 @@ class _Watcher:
     def _is_done(self) -> bool:
         return self._draining.is_set() and not self._outstanding
 
-    def _run(self) -> None:
+    def run(self) -> None:
         try:
             self._watch()
         except RaftfleetError as error:  # a retry cannot fix it, for example a denied permission
             self._recorder.record(WatchClosed(watcher=self._name, via="", reason=error.message))
-        except Exception as error:  # noqa: BLE001 - kept, and raised by `Watchers.end`
-            _log.exception("a watch client failed")
-            self.error = error
 
     def _watch(self) -> None:
         """Keep a watch open, reconnecting through other nodes as needed, until the drill ends.

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from raftfleet.features import provided_classes
 from raftfleet.journal.cluster_state import ClusterState
+from raftfleet.journal.error_events import is_thread_failure
 from raftfleet.journal.fold import fold
 from raftfleet.journal.values import Interval
 
@@ -214,6 +215,11 @@ def drills_of(run: Run, first: int = 0, until: int | None = None) -> Iterator[Dr
 
 
 def _facts(run: Run, span: Span, before: ClusterState) -> DrillFacts:
+    # Measurements are unreliable once a background thread has died, and no further drill follows.
+    for index, event in run.journal.notable_between(span.start, span.end or span.until):
+        if is_thread_failure(event):
+            span = span._replace(end=None, until=index + 1)
+            break
     recorded = run.journal.events[span.start : span.until]
     facts = DrillFacts(run, span, recorded, before)
     if not facts.drill.run_kind.excuses_own_damage:

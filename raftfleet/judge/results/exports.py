@@ -5,12 +5,12 @@ from __future__ import annotations
 import logging
 import os
 import time
-from threading import Thread
 from typing import TYPE_CHECKING, TypeVar
 
 from raftfleet.errors import RaftfleetError, UsageError
 from raftfleet.journal.run_folder import INDEX, REPORT, write_file
 from raftfleet.journal.run_order import Arrival
+from raftfleet.util.background import Background
 from raftfleet.util.debug_log import internal_error_text
 from raftfleet.util.messages import say, warn
 
@@ -59,7 +59,7 @@ class Exports:
         self._gateway = _open_gateway(options.push_gateway)
         self._grafana = _open_grafana(options.grafana_url)
         self._live: Live | None = None
-        self._starting: list[Thread] = []
+        self._starting = Background("metrics export")
         self._listener = None
         self._just_ended = ""
         if options.metrics_port is not None:
@@ -86,9 +86,7 @@ class Exports:
         from raftfleet.journal.events import DrillStarted  # noqa: PLC0415
 
         if isinstance(event, DrillStarted) and (described := recorder.cluster_state.cluster):
-            thread = Thread(target=self._start_counters, args=(described, event.drill), daemon=True)
-            self._starting.append(thread)
-            thread.start()
+            self._starting.start(self._start_counters, described, event.drill)
 
     def _start_counters(self, described: ClusterDescribed, drill: str) -> None:
         from raftfleet.judge.metrics.run_samples import cluster_name  # noqa: PLC0415 - slow
@@ -114,8 +112,7 @@ class Exports:
         from raftfleet.judge.metrics import run_metrics, write_textfile  # noqa: PLC0415 - slow
         from raftfleet.judge.metrics.backfill import write_openmetrics  # noqa: PLC0415
 
-        for thread in self._starting:
-            thread.join()
+        self._starting.join()
         self._just_ended = judgement.run if just_ended else ""
         metric_values: MetricValues | None = None
         if _has_cluster(journal):

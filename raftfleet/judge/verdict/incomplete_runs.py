@@ -7,6 +7,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
+from raftfleet.journal.error_events import is_thread_failure
 from raftfleet.judge.checks.aborted_drills import abort_finding, evidence_gap, failed_tasks
 from raftfleet.judge.checks.finding import Finding, Severity
 from raftfleet.judge.checks.missing_evidence import HINT_COPY
@@ -31,7 +32,9 @@ def _hint_cut(journal: Journal) -> str:
 
 def interruptions(window: DrillFacts) -> Iterator[Finding]:
     """Yield findings for a drill that was aborted, had a failed task or is missing events."""
-    if window.ended is None and window.run.journal.running:
+    if window.ended is None and is_thread_failure(failure := window.recorded[-1]):
+        yield evidence_gap(f"the drill did not run to its end: {failure.message}", failure.hint)
+    elif window.ended is None and window.run.journal.running:
         yield evidence_gap(
             "the drill is still running, so its evidence is incomplete", _HINT_RUNNING
         )

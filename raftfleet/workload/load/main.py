@@ -16,11 +16,11 @@ import pickle
 import resource
 import selectors
 import sys
-import threading
 import time
 import traceback
 from typing import TYPE_CHECKING, Any, NoReturn
 
+from raftfleet.util.background import Background
 from raftfleet.util.portability import lower_priority
 
 from .generator import MAX_IN_FLIGHT, Generator
@@ -85,7 +85,7 @@ def main() -> NoReturn:
 
     lower_priority(_NICENESS)
     gc.freeze()
-    threading.Thread(target=listen, daemon=True).start()
+    Background("commands").start(listen)
     loop.run_forever()
     os._exit(0)
 

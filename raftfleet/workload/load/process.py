@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from raftfleet.journal.values import MissingKeys
 from raftfleet.systems.protocol import UNUSED_KEY, AccessError, needed
+from raftfleet.util.background import Background
 
 from .plan import Plan
 
@@ -60,8 +61,7 @@ class GeneratorProcess:
             stderr=self._stderr,
             start_new_session=True,
         )
-        self._reader = threading.Thread(target=self._read, name="load: results", daemon=True)
-        self._reader.start()
+        self._reader = Background("load: results").start(self._read)
         self._send(plan)
 
     def call(self, method: str, *arguments: object) -> Future[Any]:

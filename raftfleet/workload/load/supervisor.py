@@ -13,6 +13,7 @@ from raftfleet.journal.events import WritesRemoved
 from raftfleet.journal.load_events import LoadRead, LoadSampled, LoadStarted, LoadThrottled
 from raftfleet.journal.values import MissingKeys
 from raftfleet.systems.protocol import AccessError
+from raftfleet.util.background import Background
 from raftfleet.util.sizes import format_size
 
 from .padding import PaddedSystem
@@ -86,8 +87,7 @@ class LoadSupervisor:
         self._halted = ""
         self._quotas: dict[str, int | None] = {}
         self._lock = threading.RLock()
-        self._ended = threading.Event()
-        self._guard = threading.Thread(target=self._guard_quota, name="write: quota", daemon=True)
+        self._guard = Background("write: quota")
 
     def start(self) -> None:
         """Start the load generator if the rate calls for it. It writes once `set_pace` is called."""
@@ -117,7 +117,7 @@ class LoadSupervisor:
         )
         if (self.rate or self._rates.value_size) and self._system.fast_writes:
             self._check_quota()
-            self._guard.start()
+            self._guard.start(self._guard_quota)
 
     def set_pace(self, pace: float | None) -> None:
         """Write at this fraction of the full rate. None pauses, and waits for writes in flight."""
@@ -156,9 +156,7 @@ class LoadSupervisor:
 
     def end(self) -> None:
         """Stop checking the storage quota, after the last write."""
-        self._ended.set()
-        if self._guard.is_alive():
-            self._guard.join()
+        self._guard.stop()
 
     def read_back(
         self, nodes: Sequence[str], number: int, seconds: float | None, stop: threading.Event
@@ -221,7 +219,7 @@ class LoadSupervisor:
 
     def _guard_quota(self) -> None:
         try:
-            while self._padding.enabled and not self._ended.wait(_QUOTA_INTERVAL):
+            while self._padding.enabled and self._guard.sleep(_QUOTA_INTERVAL):
                 self._check_quota()
         except Exception as error:  # noqa: BLE001 - writing without the check could fill the cluster
             _log.exception("checking the storage quota failed")

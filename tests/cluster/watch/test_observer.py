@@ -94,8 +94,9 @@ def test_pollers_share_one_processor_and_leave_all_to_the_rest(pair: Cluster) ->
     allowed = os.sched_getaffinity(0)
     with pair.observing():
         until(lambda: pair.recorder.cluster_state.live() == ("n1", "n2"), "both answer")
-        pollers = [one for one in threading.enumerate() if one.name.startswith("observe: poll")]
-        used = set().union(*(os.sched_getaffinity(one.native_id) for one in pollers))
+        threads = [t for t in threading.enumerate() if t.name == "observe: statuses"]
+        _tick, _reconciler, *pollers = threads
+        used = set().union(*(os.sched_getaffinity(poller.native_id) for poller in pollers))
         assert (len(pollers), len(used)) == (2, 1)
         assert os.sched_getaffinity(0) == allowed
 
@@ -196,7 +197,7 @@ def test_watching_can_be_nested_and_repeated(bench: Bench, pair: Cluster) -> Non
         with pair.observing():
             with pair.observing():
                 until(lambda: pair.recorder.cluster_state.live() == ("n1", "n2"), "both answer")
-            assert any(t.name == "observe: poll n1" for t in threading.enumerate())
+            assert any(t.name == "observe: statuses" for t in threading.enumerate())
         assert not any(t.name.startswith("observe") for t in threading.enumerate())
     assert bench.all(CoverageSampled)
 
@@ -247,9 +248,10 @@ def test_a_defect_beside_the_polls_surfaces(bench: Bench) -> None:
     watcher = observer(bench, system, reconcile)
     bench.recorder.record(NodeFound(node="n1", incarnation=None))
     watcher.start()
-    with pytest.raises(RuntimeError, match="observing processes failed: ZeroDivisionError"):
+    with pytest.raises(ZeroDivisionError):
         until(watcher.check, "the defect")
-    watcher.stop()
+    with pytest.raises(ZeroDivisionError):
+        watcher.stop()
 
 
 def test_a_host_that_cannot_be_asked_is_asked_again(bench: Bench) -> None:

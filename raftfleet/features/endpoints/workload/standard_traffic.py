@@ -64,8 +64,7 @@ class StandardTraffic(EndpointTraffic):
 
     def _not_working(self, since: float) -> str | None:
         (writer,) = self._writers
-        if writer.defect is not None:
-            raise writer.defect
+        writer.check()
         if writer.last_acknowledged > since or not self._running:
             return None
         return writer.last_error or "no write was acknowledged"

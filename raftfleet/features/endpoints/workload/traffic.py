@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.features.endpoints import events as ev
 from raftfleet.features.endpoints.domain import IN_A_ROW, works_since
 from raftfleet.util.clock import Deadline
+from raftfleet.util.waiting import attempts
 from raftfleet.workload.connection import ClientError, Connector
 from raftfleet.workload.connection_hints import ENDPOINT_SETTINGS, connection_hint, is_rejection
 
@@ -199,8 +200,7 @@ class EndpointTraffic:
 
     def _not_working(self, since: float) -> str | None:
         for writer in self._writers:
-            if writer.defect is not None:
-                raise writer.defect
+            writer.check()
             if not works_since(writer.reads[:], since):
                 return writer.last_error or (
                     f"no operation failed, but fewer than {IN_A_ROW} in a row completed; "
@@ -220,14 +220,10 @@ class EndpointTraffic:
         If the deadline passes or the run stops first, its last result is returned as an error
         message. So is a result for which ``is_final`` is true.
         """
-        wakeup = threading.Condition()
-        while problem := problem_now():
-            stopped = self._stop.is_set() or self._connector.bug
-            if stopped or deadline.passed or is_final(str(problem)):
-                return str(problem)
-            with wakeup:
-                self._clock.wait(wakeup, min(interval or _CHECK_INTERVAL, deadline.left))
-        return None
+        for _ in attempts(deadline.left, interval or _CHECK_INTERVAL, self._clock, self._stop):
+            if not (problem := problem_now()) or self._connector.bug or is_final(str(problem)):
+                break
+        return str(problem) if problem else None
 
     def read_back(self) -> None:
         """Read every acknowledged key through the endpoint, and record which of them are missing."""

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import threading
 from contextlib import closing
 from itertools import cycle
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.features.messaging import events as ev
-from raftfleet.util.clock import Deadline
+from raftfleet.util.waiting import attempts
 from raftfleet.workload.connection import ClientError
 from raftfleet.workload.unremoved import unremoved
 
@@ -31,9 +30,8 @@ def remove_partitions(
     context: Context, subscriptions: Sequence[str], nodes: Sequence[str]
 ) -> ev.MessagingRemoved:
     """Delete a workload's partitions and subscriptions through any of ``nodes``. Return the result."""
-    deadline, wakeup = Deadline.after(_PATIENCE, context.clock), threading.Condition()
     reason = ""
-    for node in cycle(nodes):
+    for node, _ in zip(cycle(nodes), attempts(_PATIENCE, _RETRY_INTERVAL, context.clock)):
         with closing(context.connection(node)) as connection:
             try:
                 connection.clean_up(subscriptions)
@@ -41,10 +39,8 @@ def remove_partitions(
                 reason = str(error)
             else:
                 reason = ""
-        if not reason or deadline.passed or context.bug:
+        if not reason or context.bug:
             break
-        with wakeup:
-            context.clock.wait(wakeup, _RETRY_INTERVAL)
     return ev.MessagingRemoved(workload=context.workload.name, prefix=context.prefix, reason=reason)
 
 

@@ -11,6 +11,7 @@ from msgspec import structs
 
 from raftfleet.features.messaging import events as ev
 from raftfleet.util.clock import Deadline
+from raftfleet.util.waiting import attempts
 from raftfleet.workload.connection import ClientError
 from raftfleet.workload.connection_hints import is_rejection
 
@@ -190,12 +191,9 @@ class MessagingTraffic:
         Returns its last result, which is an error message if the wait timed out or was stopped, or if
         that message ``is_final``.
         """
-        deadline, wakeup = Deadline.after(timeout, self._clock), threading.Condition()
-        while problem := problem_now():
-            if deadline.passed or self._stop.is_set() or self._context.bug or is_final(problem):
+        for _ in attempts(timeout, interval, self._clock, self._stop):
+            if not (problem := problem_now()) or self._context.bug or is_final(problem):
                 break
-            with wakeup:
-                self._clock.wait(wakeup, min(interval, deadline.left))
         return problem
 
     def set_paused(self, paused: bool) -> None:  # noqa: FBT001 - a callback

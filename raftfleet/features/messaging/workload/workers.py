@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-import logging
 import math
 import threading
 from abc import ABC, abstractmethod
+from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 from msgspec import structs
 
+from raftfleet.errors import RaftfleetError
 from raftfleet.features.messaging import events as ev
 from raftfleet.systems.messaging import Confirmed
+from raftfleet.util.background import Background
 from raftfleet.workload.connection import ClientError, Connector
 from raftfleet.workload.connection_hints import connection_hint
 from raftfleet.workload.writer import outcome_name
@@ -32,7 +34,6 @@ if TYPE_CHECKING:
 
 __all__ = ["Burst", "Consumer", "Context", "Producer", "Worker", "stop_all"]
 
-_log = logging.getLogger(__name__)
 
 _RECEIVE_TIMEOUT: Final = 0.5
 _LONGEST_BACK_OFF: Final = 0.4
@@ -88,17 +89,14 @@ class Worker(ABC):
         self.name = name
         self.node = node
         self.last_error = ""
-        self.defect: Exception | None = None
         self.connection = context.connection(node)
         self._context = context
         self._ledger = ledger
         self._workload = context.workload.name
         self._record = context.recorder.record
         self._now = context.clock.monotonic
-        self._wakeup = threading.Condition()
-        self._stopping = False
         self._failures = 0
-        self._thread: threading.Thread | None = None
+        self._thread = Background(name)
 
     @abstractmethod
     def _work(self) -> None:
@@ -106,33 +104,21 @@ class Worker(ABC):
 
     def start(self) -> None:
         """Start the worker's thread, unless it has been started already."""
-        if self._thread is None:
-            self._stopping = False
+        if not self._thread.running:
             name = f"{self._workload} {self.name}"
-            self._thread = threading.Thread(target=self._run, name=name, daemon=True)
-            self._thread.start()
+            self._thread = Background(name, self._context.clock, RaftfleetError)
+            self._thread.start(self._work)
 
     def request_stop(self) -> None:
         """Ask the worker to stop after its current operation, without waiting for it."""
-        with self._wakeup:
-            self._stopping = True
-            self._wakeup.notify_all()
+        self._thread.cancel()
 
     def join(self, deadline: Deadline) -> None:
         """Wait until the worker has stopped. An operation that outlasts the deadline is abandoned."""
-        if self._thread is not None:
-            self._thread.join(deadline.left)
-            while self._thread.is_alive():
-                self.connection.abandon()
-                self._thread.join(0.1)
-            self._thread = None
-
-    def _run(self) -> None:
-        try:
-            self._work()
-        except Exception as error:  # noqa: BLE001 - kept, and raised by `stop_all`
-            _log.exception("a messaging worker failed")
-            self.defect = error
+        timeout = deadline.left
+        while not self._thread.join(timeout):
+            self.connection.abandon()
+            timeout = 0.1
 
     def _note_result(self, error: str) -> float:
         """Note the error of an operation, or "" for success. Return the seconds to back off."""
@@ -140,21 +126,17 @@ class Worker(ABC):
         return min(0.025 * 2.0**self._failures, _LONGEST_BACK_OFF) if error else 0.0
 
     def _wait_until(self, t: float, unless: Callable[[], object] = bool) -> None:
-        with self._wakeup:
-            while not (self._stopping or unless()) and (left := t - self._now()) > 0:
-                self._context.clock.wait(self._wakeup, left)
+        with self._thread.changed:
+            while not (self._thread.stopping or unless()) and (left := t - self._now()) > 0:
+                self._thread.sleep(left)
 
 
 def stop_all(workers: Sequence[Worker], deadline: Deadline) -> None:
     """Stop these workers, and wait for their operations in flight until the deadline."""
-    for worker in workers:
-        worker.request_stop()
-    for worker in workers:
-        worker.join(deadline)
-    for worker in workers:
-        defect, worker.defect = worker.defect, None
-        if defect is not None:
-            raise defect
+    with ExitStack() as joins:  # an error in one worker does not leave the others running
+        for worker in workers:
+            worker.request_stop()
+            joins.callback(worker.join, deadline)
 
 
 @dataclass
@@ -194,9 +176,9 @@ class Producer(Worker):
 
     def join_burst(self, burst: Burst | None) -> None:
         """Take part in sending a burst of messages. None ends the participation."""
-        with self._wakeup:
+        with self._thread.changed:
             self._burst = burst
-            self._wakeup.notify_all()
+            self._thread.changed.notify_all()
 
     def _work(self) -> None:
         workload, state = self._workload, self._context.recorder
@@ -206,7 +188,11 @@ class Producer(Worker):
         while True:
             self._wait_until(due, unless=lambda: self._burst and self._burst.left > 0)
             # A wipe of all nodes also deletes the partitions and the subscriptions.
-            if self._stopping or self._context.bug or state.cluster_state.generation != generation:
+            if (
+                self._thread.stopping
+                or self._context.bug
+                or state.cluster_state.generation != generation
+            ):
                 break
             if (burst := self._burst) and burst.take():
                 self._send(self._now())
@@ -289,7 +275,7 @@ class Consumer(Worker):
 
     def _work(self) -> None:
         self._note_result("")
-        while not (self._stopping or self._context.bug):
+        while not (self._thread.stopping or self._context.bug):
             try:
                 self._subscribe()
                 self._consume(self.connection.receive(_RECEIVE_TIMEOUT))
