@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from raftfleet.domain.drill_names import drill_id
 from raftfleet.drills.time_limits import named_limit
-from raftfleet.judge.report.verdict_summary import DrillSummary, VerdictSummary, summarize_verdict
+from raftfleet.judge.verdict.summary import DrillSummary, VerdictSummary
 from raftfleet.project.ansible_cfg import ansible_settings
 from raftfleet.project.passwords import read_passwords
 from raftfleet.session import RunOptions, Session
@@ -119,6 +119,6 @@ def result_of(result: RunResult) -> Drilled:
     """Return the summary of a stored run."""
     assert result.judgement is not None  # noqa: S101 - a kept run is judged
     assert result.folder is not None  # noqa: S101 - it is kept
-    glance = summarize_verdict(result.judgement, result.journal)
+    glance = result.judgement.summary
     answers = {field: getattr(glance.whole, field) for field in DrillSummary.__struct_fields__}
     return Drilled(**answers, folder=result.folder, glance=glance)

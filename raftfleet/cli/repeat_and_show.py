@@ -16,7 +16,6 @@ from raftfleet.journal.reader import journal_of, read_journal
 from raftfleet.judge.analysis.percentiles import values_needed
 from raftfleet.judge.report.series import show_run_of_series, show_series
 from raftfleet.judge.report.summary_json import series_json
-from raftfleet.judge.report.verdict_summary import judged_final_state
 from raftfleet.judge.results.exports import Exports, write_series_junit
 from raftfleet.judge.verdict import judge
 from raftfleet.project.options import PROJECT
@@ -138,7 +137,7 @@ def _with_final_state(series: Series, folder: Path) -> Series:
         journal = read_journal(journal_of(folder / "latest"))
     except (OSError, RaftfleetError):
         return series
-    return replace(series, final=judged_final_state(judge(journal), journal))
+    return replace(series, final=judge(journal).ending.final)
 
 
 def show_result(series: Series, folder: Path, output: OutputOptions) -> None:

@@ -141,12 +141,11 @@ def show_details(folder: Path, terminal: Terminal | None = None, *, as_markdown:
     journal = read_journal(folder)
     judgement = judge(journal)
     if wants_json():
-        print_json(judgement_json(judgement, journal))
+        print_json(judgement_json(judgement))
     elif as_markdown:
         from raftfleet.judge.report.markdown import markdown
-        from raftfleet.judge.report.verdict_summary import summarize_verdict
 
-        click.echo(markdown(summarize_verdict(judgement, journal)), nl=False)
+        click.echo(markdown(judgement.summary), nl=False)
     else:
         show_judgement(judgement, journal, folder, terminal)
     return judgement.exit_code

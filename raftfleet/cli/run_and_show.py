@@ -69,7 +69,7 @@ def print_summary(result: RunResult) -> None:
         from raftfleet.judge.report.summary_json import judgement_json
         from raftfleet.judge.verdict import judge
 
-        print_json(judgement_json(result.judgement or judge(result.journal), result.journal))
+        print_json(judgement_json(result.judgement or judge(result.journal)))
 
 
 def show_notices(options: RunOptions) -> None:

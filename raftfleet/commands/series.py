@@ -33,13 +33,13 @@ from raftfleet.journal.events import (
     RunError,
 )
 from raftfleet.journal.run_folder import SERIES
-from raftfleet.judge.report.verdict_summary import judged_final_state
 from raftfleet.judge.results.exports import write_index, write_series_page
 from raftfleet.judge.verdict import Severity, Verdict, judge
 from raftfleet.judge.verdict.accepted import recorded_entries
 from raftfleet.judge.verdict.drill_outcomes import not_passed
 from raftfleet.judge.verdict.parallel import can_fork, in_parallel
 from raftfleet.judge.verdict.series import Series, SeriesRun
+from raftfleet.judge.verdict.summary import Ending
 from raftfleet.project.secret_variables import register_secret_variables
 from raftfleet.util.redaction import same_without_secrets, without_secrets
 
@@ -235,8 +235,7 @@ def _attempt(journal: Journal, judgement: Judgement) -> _Attempt:
         for finding in drill.of(Severity.VIOLATION)[:1]
     )
     ended = journal.events[-1].wall if journal.events else 0.0
-    final = judged_final_state(judgement, journal)
-    return _Attempt(run, ended, violations, recorded_entries(journal), final)
+    return _Attempt(run, ended, violations, recorded_entries(journal), judgement.ending.final)
 
 
 def _with(series: Series, attempt: _Attempt) -> Series:
@@ -246,9 +245,8 @@ def _with(series: Series, attempt: _Attempt) -> Series:
         return replace(series, stopped=run, violations=series.violations + attempt.violations)
     before = series.runs[-1].cluster if series.runs else None
     if before and run.cluster and _unstamped(before) == _unstamped(run.cluster):
-        run = replace(
-            run, cluster=before
-        )  # share the description, which is a large part of each run's memory
+        # The description is a large part of each run's memory, so the runs share it.
+        run = replace(run, judgement=replace(run.judgement, described=before))
     kept = run.in_brief() if series.brief else run
     return replace(series, runs=(*series.runs, kept), stopped="", acceptances=attempt.acceptances)
 
@@ -278,10 +276,9 @@ def _run_or_why_not(journal: Journal, judgement: Judgement) -> SeriesRun | str:
     errors += [event.message for event in journal.of(RunError)]
     if errors and not any(drill.evidence["strikes"] for drill in judgement.drills):
         return f"the next run did not start: {errors[0]}"
-    clusters, drills = journal.of(ClusterDescribed), journal.of(DrillStarted)
+    drills = journal.of(DrillStarted)
     return SeriesRun(
-        judgement,
-        clusters[-1] if clusters else None,
+        replace(judgement, ending=Ending()),  # `Series.final` has the only state that matters
         left_down=bool(drills) and drills[-1].leaves == "down",
         not_passed=not_passed(judgement, journal),
     )

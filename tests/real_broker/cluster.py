@@ -15,14 +15,13 @@ import pytest
 from raftfleet import sandbox
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal import Journal, read_journal
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import judge
 from raftfleet.sandbox.model import Init
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.judge.report.verdict_summary import DrillSummary
+    from raftfleet.judge.verdict.summary import DrillSummary
 
     from .expectations import Expected
 
@@ -73,7 +72,7 @@ class Drilled(NamedTuple):
 
 def judged(journal: Journal) -> DrillSummary:
     """Judge the run of one drill."""
-    return summarize_verdict(judge(journal), journal).whole
+    return judge(journal).summary.whole
 
 
 class Cluster:

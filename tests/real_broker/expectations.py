@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from raftfleet.judge.checks import Finding
-    from raftfleet.judge.report.verdict_summary import DrillSummary
+    from raftfleet.judge.verdict.summary import DrillSummary
 
 __all__ = ["FILE", "Expected", "chosen", "read_expected"]
 

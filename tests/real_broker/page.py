@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from raftfleet.domain.drill_names import listed_name
-from raftfleet.judge.report.verdict_lines import table_cells
+from raftfleet.judge.report.table_cells import table_cells
 
 from .recorded import recorded_answers, recorded_drills
 

@@ -25,7 +25,7 @@ from .cluster import judged
 from .expectations import Expected, read_expected
 
 if TYPE_CHECKING:
-    from raftfleet.judge.report.verdict_summary import DrillSummary
+    from raftfleet.judge.verdict.summary import DrillSummary
 
 __all__ = ["FINDINGS", "found", "record", "recorded_answers", "recorded_drills", "write_findings"]
 

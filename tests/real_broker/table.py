@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.judge.report.table_cells import table_cells
 from raftfleet.judge.report.text import aligned, shortened
-from raftfleet.judge.report.verdict_lines import table_cells
 from raftfleet.util.redaction import one_line
 
 if TYPE_CHECKING:

@@ -9,7 +9,6 @@ import pytest
 
 from raftfleet.journal.reader import parse_journal
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import judge
 from raftfleet.project.shipped_drills import drills
 
@@ -37,7 +36,7 @@ def test_the_findings_are_unchanged(expected: Expected) -> None:
 def test_a_quick_restart_does_not_hide_an_earlier_change_of_the_leader() -> None:
     (path,) = FINDINGS.parent.glob("disk-full-leader*.xz")
     journal = parse_journal(lzma.decompress(path.read_bytes()), path)
-    rows = {row.about: row.text for row in result_rows(summarize_verdict(judge(journal), journal))}
+    rows = {row.about: row.text for row in result_rows(judge(journal).summary)}
     assert rows["failover"] == "not timed: n3 replaced n1 as leader"
 
 

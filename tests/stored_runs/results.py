@@ -45,10 +45,9 @@ checks, certain, metrics, textfile, report, page, summary_json = (
         "report.summary_json",
     )
 )
-verdict_summary, markdown, junit, run_list, series_screen, extract = (
+markdown, junit, run_list, series_screen, extract = (
     import_module(f"{_JUDGE}.{name}")
     for name in (
-        "report.verdict_summary",
         "report.markdown",
         "report.junit",
         "report.run_list",
@@ -74,6 +73,13 @@ def load(file: Path) -> Journal:
 def summary_of(judgement: Any, journal: Journal) -> Any:
     takes_journal = "journal" in inspect.signature(summary_json.judgement_json).parameters
     return summary_json.judgement_json(judgement, *[journal] * takes_journal)
+
+
+def key_results(judgement: Any, journal: Journal) -> Any:
+    if hasattr(judgement, "summary"):
+        return judgement.summary
+    before = import_module(f"{_JUDGE}.report.verdict_summary")  # as in 1.5.0
+    return before.summarize_verdict(judgement, journal)
 
 
 def exported(judgement: Any, journal: Journal, xml: str = "") -> dict[str, Any]:
@@ -190,7 +196,7 @@ def results(file: Path) -> dict[str, Any]:
         return {}
     judgement, xml = checks.judge(journal), report.junit_xml(journal)
     for_programs = exported(judgement, journal, xml)
-    summary = verdict_summary.summarize_verdict(judgement, journal)
+    summary = key_results(judgement, journal)
     return for_programs | {
         "running": violations_while_running(journal),
         "screen": printed(lambda out: report.show_end(judgement, journal, None, out)),

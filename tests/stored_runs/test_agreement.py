@@ -15,20 +15,26 @@ from msgspec.structs import replace
 from raftfleet.commands.validate import result as validation
 from raftfleet.commands.validate import wording
 from raftfleet.commands.validate.record import Attempt
+from raftfleet.features.recovery.result import Recovery
 from raftfleet.journal import write_summary
+from raftfleet.journal.claims import Evidence
+from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.contribution import USER_DATA, LossKind
+from raftfleet.judge.analysis.measurements import Measurement, Owner
+from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.judge.history.extract import entries_of
-from raftfleet.judge.metrics.run_samples import samples
+from raftfleet.judge.metrics.run_samples import per_run_samples, samples
 from raftfleet.judge.report import Terminal, junit, show_end
 from raftfleet.judge.report.json_values import json_interval
 from raftfleet.judge.report.markdown import markdown
 from raftfleet.judge.report.page import run_page
 from raftfleet.judge.report.run_list import run_rows
 from raftfleet.judge.report.summary_json import judgement_json
-from raftfleet.judge.report.text import precise_range, seconds
-from raftfleet.judge.report.verdict_lines import result_rows, table_cells
-from raftfleet.judge.report.verdict_summary import summarize_verdict
+from raftfleet.judge.report.table_cells import result_cells, table_cells, wide_table_cells
+from raftfleet.judge.report.text import duration_range, precise_range, seconds
+from raftfleet.judge.report.verdict_lines import result_rows
 from raftfleet.judge.verdict import judge
+from raftfleet.judge.verdict.series import SeriesRun
 from tests.stored_runs.comparison import REPOSITORY, journals_in
 from tests.stored_runs.results import load
 
@@ -58,7 +64,7 @@ class Outputs:
         judgement = judge(journal)
         for module in (junit, validation):  # each would judge the journal again
             monkeypatch.setattr(module, "judge", lambda _: judgement)
-        self.result = summarize_verdict(judgement, journal)
+        self.result = judgement.summary
         self.rows = {row.about: row for row in result_rows(self.result)}
         show_end(judgement, journal, None, Terminal(paper := io.StringIO(), colour=False))
         self.screen = words(paper.getvalue())
@@ -67,13 +73,15 @@ class Outputs:
         self.page = words(re.sub("<[^>]*>", "", top))
         outputs = ET.fromstring(junit.junit_xml(journal)).iterfind("testsuite/system-out")
         self.suites = [words(output.text) for output in outputs]
-        self.json = json.loads(json.dumps(judgement_json(judgement, journal)))
+        self.json = json.loads(json.dumps(judgement_json(judgement)))
         (runs / "run").mkdir()
         write_summary(runs / "run", self.json)
         (self.listed,) = run_rows(runs)
         self.attempt = validation.attempt_result(journal, Attempt("run"))
+        self.series_run = SeriesRun(judgement)
         self.history = [entry.run for entry in entries_of(judgement, journal)]
         self.samples = [sample for sample in samples(judgement, journal) if sample.value]
+        self.samples += [s for s in per_run_samples(judgement, journal) if s.value]
         self.has_started = any(drill.started for drill in judgement.drills)
 
     def metric(self, name: str) -> list:
@@ -103,37 +111,77 @@ def assert_same_loss(shown: Outputs) -> None:
     assert wording.figures(shown.attempt)[2] == cell
     assert shown.json["data_loss"] == shown.listed.data_loss
     assert (shown.json["data_loss"]["kind"], shown.attempt.lost_writes) == (loss.kind, loss.count)
-    for drill, suite, in_json in zip(
+    for drill, suite, stored in zip(
         shown.result.drills, shown.suites, shown.json["drills"], strict=True
     ):
         assert words(f"lost: {table_cells(drill)['lost']}") in suite
-        assert in_json["data_loss"]["kind"] == drill.loss.kind
+        assert stored["data_loss"]["kind"] == drill.loss.kind
+
+
+def as_json(timings) -> dict:
+    return {k: {"seconds": json_interval(t.bounds), "of": t.owner.name} for k, t in timings.items()}
 
 
 def assert_same_timings(shown: Outputs) -> None:
     whole = shown.result.whole
-    texts = (shown.screen, shown.markdown, shown.page)
-    if whole.slowest:
-        took = "handover" if whole.only_handovers else seconds(whole.slowest.elected)
+    texts, timings = (shown.screen, shown.markdown, shown.page), whole.timings
+    assert shown.json["timings"] == shown.listed.timings == as_json(timings)
+    assert shown.attempt.cells == result_cells(whole)
+    assert ("failover" in timings, "exit" in timings) == (
+        bool(shown.listed.failover),
+        bool(shown.listed.exit),
+    )
+    if failover := timings.get("failover"):
+        took = "handover" if whole.only_handovers else seconds(failover.bounds)
         assert all(words(took) in text for text in texts)
-        assert json_interval(shown.listed.failover)[1] == json_interval(whole.slowest.elected)[1]
-        assert shown.attempt.failover
-    for latency in [*whole.exit_latencies.values()][:1]:
-        assert all(words(precise_range(latency)) in text for text in texts)
-        assert shown.attempt.exit[1] == json_interval(latency)[1]
-        assert shown.listed.exit.hi >= latency.hi - 1e-6  # it includes exits between drills
-    for drill, suite, run in zip(shown.result.drills, shown.suites, shown.history, strict=False):
-        cells = table_cells(drill)
-        assert all(
-            words(f"{name}: {cells[name]}") in suite for name in ("failover", "outage", "exits")
+        assert json_interval(shown.listed.failover) == json_interval(failover.bounds)
+        assert shown.listed.group == failover.owner.name
+    if exit_ := timings.get("exit"):
+        assert all(words(precise_range(exit_.bounds)) in text for text in texts)
+        assert json_interval(shown.listed.exit) == json_interval(exit_.bounds)
+        assert next(iter(shown.attempt.exits.items())) == (
+            shown.listed.exit_node,
+            (*json_interval(exit_.bounds),),
         )
+    if outage := whole.worst_outage:
+        cell = duration_range(outage.bounds)
+        assert table_cells(whole)["outage"] == cell
+        assert wording.figures(shown.attempt)[1] == f"{cell} ({outage.owner.name})"
+        own = [
+            m.total or m.value
+            for m in whole.measurements
+            if (m.key, m.owner) == ("outage", outage.owner)
+        ]
+        assert longest_of(own).lo == outage.bounds.lo
+    counted = shown.series_run.longest("outage")
+    assert json_interval(counted) == (shown.attempt.outage and [*shown.attempt.outage])
+    for drill, suite, run, stored in zip(
+        shown.result.drills, shown.suites, shown.history, shown.json["drills"], strict=False
+    ):
+        assert stored["timings"] == as_json(drill.timings)
+        assert all(words(f"{name}: {text}") in suite for name, text in result_cells(drill).items())
         if shown.result.drills[1:]:
-            assert all(words(cells["drill"]) in text for text in texts)
-        if exits := [sample.hi for sample in run.samples if sample.measure == "exit"]:
-            assert max(exits) == pytest.approx(drill.longest["exit"].hi, abs=1e-6)
-    counted = [drill["counted_outage"] for drill in shown.json["drills"] if drill["counted_outage"]]
-    if counted:
-        assert shown.attempt.outage[0] >= max(low for low, _ in counted)
+            row = words("|".join(wide_table_cells(drill).values()))
+            assert row in shown.markdown
+            assert row.replace("|", "") in shown.page
+        assert_same_samples(shown, drill, run)
+
+
+def assert_same_samples(shown: Outputs, drill, run) -> None:
+    """Each outage in the history is the measurement of its owner, and Prometheus gets the history."""
+    outages = {m.owner.label: m.value for m in drill.measurements if m.key == "outage"}
+    outages[""] = drill.longest["outage"]
+    for sample in run.samples:
+        if sample.measure == "outage":
+            owner = sample.kind.removesuffix("no failover").removesuffix(", ")
+            assert [sample.lo, sample.hi] == json_interval(outages[owner])
+    for measure in {"failover", "exit"} & {sample.measure for sample in run.samples}:
+        slowest = max(sample.hi for sample in run.samples if sample.measure == measure)
+        is_whole = not any(f.unobserved or f.outcome != "elected" for f in drill.failovers)
+        assert slowest == json_interval(drill.timings[measure].bounds)[1] or not is_whole
+    exported = {(*s.labels[-2:], s.value) for s in shown.metric("drill_run_timing_seconds")}
+    if not shown.result.drills[1:]:
+        assert exported == {(s.measure, s.kind, s.reported) for s in run.samples if s.reported}
 
 
 def assert_same_final_state(shown: Outputs) -> None:
@@ -172,6 +220,39 @@ def test_the_outputs_of_a_stored_run_agree(name, tmp_path, monkeypatch) -> None:
 def test_an_output_that_decides_by_itself_is_detected(tmp_path, monkeypatch) -> None:
     journal = load(FILES["stored_runs/journals/kafka-observe-fail.jsonl.xz"])
     shown = Outputs(journal, tmp_path, monkeypatch)
-    shown.attempt = replace(shown.attempt, loss=shown.result.whole.losses[0])
+    shown.attempt = replace(shown.attempt, cells=shown.attempt.cells | {"lost": "none"})
     with pytest.raises(AssertionError, match="user data"):
         assert_agreement(shown)
+
+
+def test_a_new_timing_of_a_feature_reaches_every_output(tmp_path, monkeypatch) -> None:
+    """Only the feature's result changes. Its line below the verdict is in the feature's report."""
+    took, cache = Interval(7.2, 7.4), Owner("cache app", "app")
+    warm_up = Measurement(
+        "warm_up", "", took, Evidence(1, "read"), cache, counts=False, tracked=True
+    )
+    monkeypatch.setattr(Recovery, "measurements", lambda *_: [warm_up])
+    journal = load(FILES["stored_runs/journals/etcd-crash-pass.jsonl.xz"])
+    shown = Outputs(journal, tmp_path, monkeypatch)
+    assert_agreement(shown)
+    assert shown.listed.as_json()["timings"]["warm_up"] == {"seconds": [7.2, 7.4], "of": "app"}
+    assert words("warm_up: 7.2-7.4 s (app)") in shown.suites[0]
+    assert wording.cells(shown.attempt)["warm_up"] == "7.2-7.4 s (app)"
+    assert shown.history[0].samples[-1].measure == "warm_up"
+    assert shown.metric("drill_run_timing_seconds")[-1].value == pytest.approx(7.3)
+
+
+@pytest.mark.parametrize(
+    ("name", "label", "cell"),
+    [
+        ("etcd-kubernetes-crash-pass", "kubectl", "kubectl"),
+        ("nats-crash-data-leader-pass", "your topics and queues", "topics"),
+        ("etcd-crash-pass", "endpoint client", "client"),
+        ("vault-crash-pass", "", "nodes"),
+    ],
+)
+def test_an_outage_is_shown_with_the_client_that_had_it(name, label, cell) -> None:
+    journal = load(FILES[f"stored_runs/journals/{name}.jsonl.xz"])
+    attempt = validation.attempt_result(journal, Attempt("run"))
+    assert attempt.outage_of == label
+    assert wording.figures(attempt)[1].endswith(f" s ({cell})")

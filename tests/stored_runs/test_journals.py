@@ -17,7 +17,6 @@ from raftfleet.journal.claims import Violated
 from raftfleet.journal.cleanup_events import SetupReplaced
 from raftfleet.judge.analysis.final_state import final_state
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, judge
 from raftfleet.judge.verdict.new_errors import NEW_ERROR
 from tests.products import GENERAL, PRODUCTS
@@ -61,6 +60,6 @@ def test_a_disagreement_after_the_clean_up_is_reported_until_the_stream_is_recre
 
 def test_the_bug_of_a_client_is_not_reported_as_missing_acknowledgements() -> None:
     journal = load(JOURNALS["nats-messaging-client-bug-inconclusive"])
-    text = " ".join(row.text for row in result_rows(summarize_verdict(judge(journal), journal)))
+    text = " ".join(row.text for row in result_rows(judge(journal).summary))
     assert "not evaluated" in text
     assert "no message was acknowledged" not in text

@@ -94,6 +94,8 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
         time_to_detection: The longest time from a fault until an alert fired.
         lost_writes: The number of acknowledged writes that were lost, even if the cluster's
             configuration allows the loss. It is only a lower bound unless ``is_read_back``.
+        cells: The text of the drill's own table for its failover, outage, loss, exits and further
+            timings. They include the time in which the drill left no quorum.
         loss: The worst result for the test data of any client and for the user's data.
         endpoints: The client endpoints whose measurements ``outage``, ``data_loss`` and
             ``lost_writes`` include. It is empty if the run measured only directly on the nodes.
@@ -108,6 +110,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
         refused: Whether the drill did not start, because the audit predicted lasting damage.
         roles: The roles of the nodes into which faults were injected, such as "leader".
         undecided_limits: The limits that applied but could not be checked, such as "outage".
+        reduced_limits: The limits that were compared with less than the duration in ``cells``.
         missing_evidence: Why the run would be inconclusive even without its violations, or "".
         verified_writes: Whether any acknowledged write or message was checked for loss.
         ended: The Unix time of the run's last event.
@@ -134,6 +137,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     time_to_redundancy: Bounds | None = None
     time_to_detection: Bounds | None = None
     lost_writes: int = 0
+    cells: dict[str, str] = {}
     loss: DataLoss | None = None
     endpoints: tuple[str, ...] = ()
     standard_client: str = ""
@@ -147,6 +151,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     refused: bool = False
     roles: tuple[str, ...] = ()
     undecided_limits: tuple[str, ...] = ()
+    reduced_limits: tuple[str, ...] = ()
     missing_evidence: str = ""
     verified_writes: bool = True
     ended: float = 0.0
@@ -219,7 +224,8 @@ class Objective(msgspec.Struct, frozen=True, kw_only=True):
     ``status`` is ``met``, ``missed`` or ``unknown``. ``worst`` is the worst measured value, and ``drill``
     names the drill that measured it. ``untested`` has the roles on which writes depend, but for which
     no drill measured the value. The limit is then not ``met``. ``only_on_nodes`` is true if no
-    drill measured the outage of a client.
+    drill measured the outage of a client. ``excludes_time`` is true if ``worst`` leaves out time in
+    which the drill left no quorum.
     """
 
     name: str
@@ -229,6 +235,7 @@ class Objective(msgspec.Struct, frozen=True, kw_only=True):
     drill: str = ""
     untested: tuple[str, ...] = ()
     only_on_nodes: bool = False
+    excludes_time: bool = False
 
 
 class ClusterResult(msgspec.Struct, frozen=True, kw_only=True):

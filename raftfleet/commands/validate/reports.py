@@ -246,7 +246,7 @@ def _junit_case(drill: DrillResult, where: str) -> Case:
         f"{label}: {text}" for label, text in wording.remarks(drill) if text not in violations
     ]
     if final := drill.final:
-        lines.append("failover {}, outage {}, lost {}, exit {}".format(*wording.figures(final)))
+        lines.append(", ".join(f"{name} {text}" for name, text in wording.cells(final).items()))
         lines += [recommendation.sentence for recommendation in final.recommendations]
         lines += [f"run: {final.run}"] if final.run else []
     seconds = sum(attempt.seconds for attempt in drill.attempts)

@@ -9,18 +9,20 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from raftfleet.domain.drill_names import listed_name
+from raftfleet.domain.limits import LOST_WRITES
 from raftfleet.domain.recommendations import distinct
 from raftfleet.errors import ExitCode, JournalError
 from raftfleet.journal import read_journal
 from raftfleet.journal.claims import Holds
 from raftfleet.journal.events import RunEnded, RunError
 from raftfleet.journal.run_folder import REPORT
+from raftfleet.judge.analysis.measurements import longest
 from raftfleet.judge.analysis.roles import SERVING
 from raftfleet.judge.analysis.scope import combined_scope
 from raftfleet.judge.history.extract import entries_of
-from raftfleet.judge.report.verdict_cluster import CLUSTER, cluster_rows
-from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
+from raftfleet.judge.report.table_cells import result_cells
+from raftfleet.judge.report.verdict_cluster import cluster_rows
+from raftfleet.judge.report.verdict_lines import caveat_rows
 from raftfleet.judge.verdict import Severity, Verdict, judge
 from raftfleet.judge.verdict.drill_outcomes import offered_entries
 from raftfleet.util.reasons import Cause
@@ -44,7 +46,6 @@ if TYPE_CHECKING:
 
     from raftfleet.journal import Journal
     from raftfleet.journal.values import Interval
-    from raftfleet.judge.verdict import DrillJudgement
 
     from .outcomes import Acceptance, Bounds
     from .record import Attempt, ClusterPlan, PlannedDrill, Validation
@@ -56,10 +57,6 @@ _PERMANENT: Final = frozenset(
     {Cause.ADAPTER_INCOMPLETE, Cause.AFTER_START_IMPOSSIBLE, Cause.FAULT_SKIPPED, Cause.INHERENT}
 )
 """The causes with which a second attempt would be aborted too."""
-_SHOWN_ELSEWHERE: Final = frozenset(
-    {CLUSTER, "failover", "expected", "exits", "recovery", "limits"}
-)
-"""The result lines that are not minor, but which a validation shows in its table or below it."""
 
 
 class Attempts:
@@ -90,8 +87,8 @@ class Attempts:
 def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
     """Evaluate the journal of one run of a drill. A violation counts even if the run was cut short."""
     judgement = judge(journal)
-    results = summarize_verdict(judgement, journal)
-    summary = results.whole
+    results = judgement.summary
+    summary, final = results.whole, results.final
     problems = tuple(
         Problem(
             f.check,
@@ -118,13 +115,15 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
     else:
         outcome = Outcome.INCONCLUSIVE
         reasons = [*errors, *reasons, (f"the run ended with exit code {int(code)}", "")]
-    drills, rows = judgement.drills, result_rows(results)
-    clients = [client for drill in drills for client in drill.features.clients]
-    scope = summary.features.scope
+    drills, scope = judgement.drills, summary.features.scope
     expected = [failover.predicted.hi for failover in summary.failovers if failover.predicted]
-    lost = max(loss.count for loss in summary.losses)
-    outage, longest = summary.counted_outage, summary.longest
-    data_loss = _worst([*map(_data_loss, drills), *(_bounds(c.data_loss) for c in clients)])
+    limits = {"failover": summary.failover_limit, "outage": summary.outage_limit}
+    outage = longest(summary.measurements, "outage", counted=True)
+
+    def counted(key: str) -> Bounds | None:
+        worst = longest(summary.measurements, key, counted=True)
+        return _bounds(worst.bounds) if worst else None
+
     refused = any(Cause.AUDIT_REFUSAL in error.causes for error in journal.of(RunError))
     gaps = [drill.missing_evidence for drill in drills]
     gaps += [finding.message for finding in judgement.findings if finding.severity is Severity.GAP]
@@ -136,71 +135,48 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         reason=reasons[0][0],
         hint=reasons[0][1],
         seconds=round(journal.events[-1].t - journal.events[0].t, 3) if journal.events else 0.0,
-        failover=_bounds(longest.get("failover")),
+        failover=counted("failover"),
         handover=summary.only_handovers,
         untimed_failover=not all(isinstance(c, Holds) for c in summary.unchanged_leaders),
         expected_failover=max(filter(math.isfinite, expected), default=None),
-        outage=_bounds(outage.bounds) if outage else None,
-        outage_of=outage.client if outage else "",
+        outage=counted("outage"),
+        outage_of=outage.owner.label if outage else "",
         undecided_limits=tuple(limit.key for limit in summary.limits if limit.is_undecided),
-        exit=_bounds(longest.get("exit")),
-        exits={
-            node: bounds
-            for node, took in summary.exit_latencies.items()
-            if (bounds := _bounds(took))
-        },
-        latency=_bounds(longest.get("latency")),
-        time_to_redundancy=_bounds(longest.get("time_to_redundancy")),
-        time_to_detection=_bounds(longest.get("time_to_detection")),
-        data_loss=data_loss,
-        data_loss_writes=data_loss and (lost, None if data_loss[1] is None else lost),
+        reduced_limits=tuple(key for key, limit in limits.items() if limit and limit.excludes_time),
+        exit=counted("exit"),
+        exits={node: _bounds(took) for node, took in summary.exit_latencies.items()},
+        latency=counted("latency"),
+        time_to_redundancy=counted("time_to_redundancy"),
+        time_to_detection=counted("time_to_detection"),
+        data_loss=counted("data_loss"),
+        data_loss_writes=counted(LOST_WRITES),
+        cells=result_cells(summary) if drills else {},
         lost_writes=summary.loss.count,
         loss=summary.loss if drills else None,
         messaging=scope.messaging,
         endpoints=scope.endpoints,
         standard_client=scope.standard,
         problems=problems,
-        assistance=next((row.text for row in rows if row.about == "assisted"), ""),
-        caveats=tuple(
-            (row.about, row.text)
-            for row in rows
-            if not (row.minor or row.about in _SHOWN_ELSEWHERE or row.verdict is Verdict.PASS)
-        ),
+        assistance=summary.features.contribution.assistance,
+        caveats=tuple((row.about, row.text) for row in caveat_rows(results)),
         recommendations=judgement.recommendations,
         samples=tuple(sample for entry in entries for sample in entry.run.samples),
         state=entries[0].state if entries else {},
         missing_evidence=next(filter(None, gaps), attempt.error),
         verified_writes=any(drill.verified_writes for drill in drills),
         ended=journal.events[-1].wall if journal.events else 0.0,
-        to_restore="".join(row.text for row in cluster_rows(results.final) if row.urgent),
+        to_restore=cluster_rows(final)[0].text if final and final.needs_action else "",
         refused=refused and outcome is Outcome.INCONCLUSIVE,
         roles=tuple(sorted({role for drill in drills for role in drill.roles})),
     )
 
 
-def _bounds(interval: Interval | None) -> Bounds | None:
-    if interval is None:
-        return None
+def _bounds(interval: Interval) -> Bounds:
     return round(interval.lo, 6), round(interval.hi, 6) if math.isfinite(interval.hi) else None
 
 
 def _severity(bounds: Bounds) -> tuple[float, float]:
     return math.inf if bounds[1] is None else bounds[1], bounds[0]
-
-
-def _worst(values: Sequence[Bounds | None]) -> Bounds | None:
-    """Return the bounds of the longest duration. Its two bounds can come from different values."""
-    known = [bounds for bounds in values if bounds]
-    return (max(lo for lo, _ in known), max(known, key=_severity)[1]) if known else None
-
-
-def _data_loss(drill: DrillJudgement) -> Bounds | None:
-    stores = drill.stores
-    if not stores.looked_for:
-        return None
-    span = round(max((loss.span for loss in stores.failovers), default=0.0), 6)
-    unbounded = any(stores.lost.values()) or stores.not_read
-    return span, None if unbounded else span
 
 
 def is_impossible(attempt: AttemptResult) -> bool:
@@ -335,7 +311,7 @@ def drill_result(
             drill=drill.name,
             outcome=Outcome.INCONCLUSIVE,
             reason=final.missing_evidence,
-            hint=next((p.hint for p in final.problems if p.message == final.missing_evidence), ""),
+            hint=next((p.hint for p in final.problems if p.severity is Severity.GAP), ""),
             attempts=attempts,
             note=f"the failure of {', '.join(sorted(final.violated))} is accepted, but missing evidence cannot be accepted",
         )
@@ -399,4 +375,7 @@ def _objective(
         drill=drill_name,
         untested=untested,
         only_on_nodes=name == "outage" and not has_client,
+        excludes_time=any(
+            d.final and name in d.final.reduced_limits for d in drills if d.drill == drill_name
+        ),
     )

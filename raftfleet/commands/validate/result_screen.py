@@ -135,10 +135,13 @@ def _show_omitted(terminal: Terminal, cluster: ClusterResult, layout: _Layout) -
 
 
 def _show_table(terminal: Terminal, ran: Sequence[DrillResult], layout: _Layout) -> None:
-    rows = [(drill.name, drill.label, *wording.figures(drill.final)) for drill in ran]
-    head, *lines = aligned(
-        [("drill", "verdict", "failover", "longest outage", "lost", "exit"), *rows]
-    )
+    figures = [wording.cells(drill.final) for drill in ran]
+    columns = [*dict.fromkeys(column for row in figures for column in row)]
+    rows = [
+        (d.name, d.label, *(row.get(c, "-") for c in columns))
+        for d, row in zip(ran, figures, strict=True)
+    ]
+    head, *lines = aligned([("drill", "verdict", *columns), *rows])
     terminal.line(f"  {head}", "dim")
     for drill, line in zip(ran, lines, strict=True):
         style = "yellow" if drill.accepted else STYLES[drill.outcome]

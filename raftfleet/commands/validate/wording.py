@@ -13,8 +13,6 @@ from raftfleet.judge.analysis.scope import MessagingScope, Scope, combined_scope
 from raftfleet.judge.checks.finding import count_of
 from raftfleet.judge.report.scope_text import scope_text
 from raftfleet.judge.report.text import duration_range, precise_range
-from raftfleet.judge.report.verdict_lines import HANDOVER
-from raftfleet.judge.report.verdict_loss import loss_cell
 from raftfleet.judge.verdict import Severity, Verdict
 
 from .baseline import NOT_COMPARED, REGRESSED
@@ -41,6 +39,7 @@ __all__ = [
     "assistance",
     "audit_findings",
     "baseline_text",
+    "cells",
     "change_text",
     "cluster_title",
     "cluster_verdict",
@@ -96,19 +95,15 @@ def _interval(bounds: Bounds) -> Interval:
     return Interval(bounds[0], math.inf if bounds[1] is None else bounds[1])
 
 
-def figures(attempt: AttemptResult | None) -> tuple[str, str, str, str]:
+def cells(attempt: AttemptResult | None) -> dict[str, str]:
+    """Return a run's results as in the drill's own table, by column name."""
+    empty = dict.fromkeys(("failover", "outage", "lost", "exits"), "-" if attempt else "")
+    return empty | attempt.cells if attempt else empty
+
+
+def figures(attempt: AttemptResult | None) -> list[str]:
     """Return a run's slowest failover, longest outage, data loss and slowest exit."""
-    if attempt is None:
-        return "", "", "", ""
-    loss = attempt.loss
-    lost = loss_cell(loss.kind, loss.count, loss.subject) if loss else "-"
-    client = attempt.outage_of.partition(" ")[2] or attempt.outage_of or "nodes"
-    outage = f"{measured(attempt.outage)} ({client})" if attempt.outage else "-"
-    failover = HANDOVER if attempt.handover else measured(attempt.failover)
-    if attempt.failover is None and attempt.outcome is Outcome.PASSED:
-        failover = "not timed" if attempt.untimed_failover else "none"
-    exit_ = precise_range(_interval(attempt.exit)) if attempt.exit else "-"
-    return failover, outage, lost, exit_
+    return [*cells(attempt).values()][:4]
 
 
 def headline(result: Result) -> str:
@@ -167,6 +162,7 @@ def objective_text(objective: Objective) -> str:
     if objective.name == LOST_WRITES:
         worst = f"{objective.worst[0]:.0f} lost"
     where = " on the nodes" * (objective.only_on_nodes and objective.status == "met")
+    worst += " (not counting the time without a quorum)" * objective.excludes_time
     return f"{text}: {objective.status}{where}, {worst} in {listed_name(objective.drill)}"
 
 

@@ -10,7 +10,8 @@ from raftfleet.journal.claims import Evidence
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.fault_periods import fault_periods
 from raftfleet.judge.analysis.feature_results import FeatureResult
-from raftfleet.judge.analysis.limits import Measurement, meets
+from raftfleet.judge.analysis.limits import meets
+from raftfleet.judge.analysis.measurements import Measurement
 from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.util.record import Record
 
@@ -18,7 +19,7 @@ from .domain import RELEVANT, AlertHistory, describe_labels, describe_state, inc
 from .events import AlertExpected, AlertRuleRead
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator
 
     from raftfleet.judge.analysis.window import Window
 
@@ -95,8 +96,10 @@ class Alerts(FeatureResult, frozen=True):
     def measurements(self, drill: Window) -> Iterator[Measurement]:
         """Yield the times until each alert fired and resolved."""
         del drill
-        for key, slowest in self.longest.items():
-            yield Measurement(key, "alerts", slowest, Evidence(len(self.alerts), "alert"))
+        if slowest := longest_of(alert.time_to_detection for alert in self.alerts):
+            yield Measurement(
+                "time_to_detection", "alerts", slowest, Evidence(len(self.alerts), "alert")
+            )
         for alert in self.alerts:
             for setting, seconds, deadline in (
                 ("deadline", alert.time_to_detection, alert.deadline),
@@ -107,12 +110,6 @@ class Alerts(FeatureResult, frozen=True):
                     yield Measurement(
                         key, "alerts", seconds, Evidence(1, "alert"), own_limit=deadline
                     )
-
-    @property
-    def longest(self) -> Mapping[str, Interval | None]:
-        """The time to detection of the slowest alert."""
-        slowest = longest_of(alert.time_to_detection for alert in self.alerts)
-        return {"time_to_detection": slowest} if slowest else {}
 
 
 def _results(window: Window) -> Iterator[AlertResult]:

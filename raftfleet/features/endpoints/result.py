@@ -11,7 +11,7 @@ from raftfleet.journal.claims import Evidence, Unknown
 from raftfleet.journal.old_formats import was_configured
 from raftfleet.judge.analysis.contribution import Contribution, DataLoss, LossKind, PathOutage
 from raftfleet.judge.analysis.feature_results import WorkloadResult
-from raftfleet.judge.analysis.limits import Measurement, loss_measurements
+from raftfleet.judge.analysis.measurements import Measurement, Owner, loss_measurements
 from raftfleet.judge.analysis.scope import Scope
 from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.judge.analysis.write_paths import (
@@ -89,18 +89,27 @@ class Endpoints(WorkloadResult, frozen=True):
                 "endpoints",
                 None,
                 Evidence(0, "write"),
-                "the standard client",
+                Owner("the standard client", "client"),
                 reason,
                 hint=HINT_NOT_RUN,
             )
         for endpoint in self.endpoints:
-            writes, label = Evidence(endpoint.acknowledged, "write"), endpoint.label
-            yield Measurement("outage", "endpoints", endpoint.counted, writes, label)
+            writes = Evidence(endpoint.acknowledged, "write")
+            owner = Owner(endpoint.label, endpoint.name)
+            yield Measurement(
+                "outage",
+                "endpoints",
+                endpoint.counted,
+                writes,
+                owner,
+                total=endpoint.outage,
+                tracked=True,
+            )
             if endpoint.lost is not None or not (
                 endpoint.write_only or drill.drill.leaves == "down"
             ):
                 yield from loss_measurements(
-                    "endpoints", endpoint.data_loss, endpoint.total_lost, writes, label
+                    "endpoints", endpoint.data_loss, endpoint.total_lost, writes, owner
                 )
 
     @classmethod

@@ -10,7 +10,7 @@ from raftfleet.journal.claims import Evidence, Unknown
 from raftfleet.judge.analysis.client_hosts import hosts_down
 from raftfleet.judge.analysis.client_outages import Attempt, PeriodicClient
 from raftfleet.judge.analysis.feature_results import FeatureResult
-from raftfleet.judge.analysis.limits import Measurement
+from raftfleet.judge.analysis.measurements import Measurement, Owner
 from raftfleet.judge.analysis.spans import longest_of, within
 from raftfleet.judge.analysis.write_paths import unobserved_periods
 from raftfleet.util.record import Record
@@ -91,11 +91,12 @@ class ApiServers(FeatureResult, frozen=True):
     def measurements(self, drill: DrillFacts) -> Iterator[Measurement]:
         """Yield the outage of the control plane."""
         del drill
+        kubectl = Owner("kubectl", "kubectl")
         if self.unmeasured and not self.limited:
-            yield Measurement("outage", "api-servers", None, Evidence(0, "request"), "kubectl")
+            yield Measurement("outage", "api-servers", None, Evidence(0, "request"), kubectl)
         for changes in self.limited:
             requests = Evidence(changes.requests, "request")
-            yield Measurement("outage", "api-servers", changes.counted, requests, "kubectl")
+            yield Measurement("outage", "api-servers", changes.counted, requests, kubectl)
 
     @classmethod
     def combined(cls, results: Sequence[Self]) -> Self:

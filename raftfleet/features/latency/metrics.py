@@ -30,7 +30,7 @@ def _samples(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
     """
     for path in drill.features[WriteLatency].paths:
         yield from _path(path, (*labels, path.endpoint or "direct", path.connection or "direct"))
-    if counted := drill.longest.get("latency"):
+    if counted := drill.features[WriteLatency].counted:
         yield Sample("raftfleet_latency_counted_seconds", labels, counted.lo)
 
 

@@ -9,7 +9,7 @@ from raftfleet.journal.claims import Evidence
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.distance import TRIPS_PER_MESSAGE, request_delay
 from raftfleet.judge.analysis.feature_results import FeatureResult
-from raftfleet.judge.analysis.limits import Measurement
+from raftfleet.judge.analysis.measurements import Measurement
 from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.judge.analysis.write_paths import MESSAGES, partition_by_overlap
 
@@ -56,11 +56,6 @@ class WriteLatency(FeatureResult, frozen=True):
         if "latency" in drill.drill.budget and (self.counted or lacks_writes(drill)):
             writes = sum(measured.writes for measured in drill.derived(measurements_of))
             yield Measurement("latency", "latency", self.counted, Evidence(writes, "write"))
-
-    @property
-    def longest(self) -> dict[str, Interval | None]:
-        """The p99 that is compared with `max_latency`."""
-        return {"latency": self.counted}
 
 
 class _Measured(NamedTuple):

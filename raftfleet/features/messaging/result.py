@@ -9,9 +9,8 @@ from msgspec.structs import replace
 from raftfleet.journal.claims import Evidence, Unknown
 from raftfleet.judge.analysis.contribution import Contribution, DataLoss, LossKind
 from raftfleet.judge.analysis.feature_results import Loss, Substitute, WorkloadResult
-from raftfleet.judge.analysis.limits import Measurement, loss_measurements
+from raftfleet.judge.analysis.measurements import Measurement, Owner, loss_measurements
 from raftfleet.judge.analysis.scope import MessagingScope, Scope
-from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.util.redaction import one_line
 
 from .analysis.history import History
@@ -22,7 +21,6 @@ from .events import DeliverySampled, MessageSent, MessagingDescribed, MessagingO
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.journal.values import Interval
     from raftfleet.judge.analysis.drill import DrillFacts
     from raftfleet.judge.analysis.write_paths import WritePath
 
@@ -54,11 +52,20 @@ class Messaging(WorkloadResult, frozen=True):
     def measurements(self, drill: DrillFacts) -> Iterator[Measurement]:
         """Yield the longest stall and the data loss of each workload."""
         for result in self.workloads:
-            messages, label = Evidence(result.acknowledged, "message"), result.label
-            yield Measurement("outage", "message-flow", result.counted, messages, label)
+            messages = Evidence(result.acknowledged, "message")
+            owner = Owner(result.label, result.name, is_main=self.only_messages)
+            yield Measurement(
+                "outage",
+                "message-flow",
+                result.counted,
+                messages,
+                owner,
+                total=result.outage,
+                tracked=True,
+            )
             if result.is_verified or result.lost or drill.drill.leaves != "down":
                 yield from loss_measurements(
-                    "messages-delivered", result.data_loss, result.lost, messages, label
+                    "messages-delivered", result.data_loss, result.lost, messages, owner
                 )
 
     def in_brief(self) -> Self:
@@ -105,16 +112,6 @@ class Messaging(WorkloadResult, frozen=True):
     def has_only_samples(self) -> bool:
         """Whether a drill sent messages with `raft_deliver`, but ran no continuous workload."""
         return bool(self.samples) and self.only_messages and not self.workloads
-
-    @property
-    def longest(self) -> dict[str, Interval | None]:
-        """The longest stalls, as the outages of a drill without key-value writes."""
-        if not self.only_messages:
-            return {}
-        return {
-            "outage": longest_of(result.counted for result in self.workloads),
-            "total outage": longest_of(result.outage for result in self.workloads),
-        }
 
     def paths(self, drill: DrillFacts) -> list[WritePath]:
         """Return the end-to-end latencies of each workload's messages."""

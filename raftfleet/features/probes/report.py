@@ -27,8 +27,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from raftfleet.journal import Journal
-    from raftfleet.judge.report.verdict_summary import DrillSummary
     from raftfleet.judge.verdict import DrillJudgement, Judgement
+    from raftfleet.judge.verdict.summary import DrillSummary
 
     from .result import ProbeResult
 

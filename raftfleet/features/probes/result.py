@@ -11,7 +11,8 @@ from raftfleet.journal.claims import Evidence
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.client_outages import Attempt, PeriodicClient
 from raftfleet.judge.analysis.feature_results import FeatureResult
-from raftfleet.judge.analysis.limits import Measurement, meets
+from raftfleet.judge.analysis.limits import meets
+from raftfleet.judge.analysis.measurements import Measurement
 from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.util.record import Record
 

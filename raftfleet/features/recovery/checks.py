@@ -58,6 +58,7 @@ def _node(awaited: ReturnAwaited, outcome: NodeReturn) -> Iterator[Finding]:
             stated=True,
             hint=outcome.hint,
             has_cause=True,
+            names_fault=True,
         )
     if units := ", ".join(outcome.other_units):
         text = f"{units} ran on the host of {who}, but did not start {after}"

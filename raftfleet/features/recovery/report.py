@@ -10,7 +10,6 @@ from raftfleet.judge.report.json_values import From, Seconds, to_json
 from raftfleet.judge.report.rows import Place, ResultRow
 from raftfleet.judge.report.text import duration_range
 from raftfleet.judge.verdict import Verdict
-from raftfleet.util.redaction import one_line
 
 from .checks import RETURNS_UNASSISTED
 from .result import Recovery
@@ -18,8 +17,8 @@ from .result import Recovery
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.judge.report.verdict_summary import DrillSummary
     from raftfleet.judge.verdict import DrillJudgement
+    from raftfleet.judge.verdict.summary import DrillSummary
 
     from .result import Incident
 
@@ -57,17 +56,15 @@ class RecoveryReport(FeatureReport):
         result = drill.features[Recovery]
         if result.incidents:
             verdict = Verdict.of(f for f in drill.look_at if f.check == RETURNS_UNASSISTED.name)
-            yield ResultRow(
-                "recovery", _describe(result.incidents), verdict, place=Place.AVAILABILITY
-            )
+            yield ResultRow("recovery", _describe(result.incidents), verdict, place=Place.RECOVERY)
         if result.assistance:
-            yield ResultRow("assisted", _sentence(result.assistance), place=Place.EXITS)
+            yield ResultRow("assisted", result.contribution.assistance, place=Place.EXITS)
 
     def details(self, drill: DrillJudgement) -> list[str]:
         """Return a line for each incident, and one for the assistance."""
         result = drill.features[Recovery]
         lines = [f"{incident.name}: {_describe([incident])}" for incident in result.incidents]
-        return [*lines, _sentence(result.assistance)] if result.assistance else lines
+        return [*lines, result.contribution.assistance] if result.assistance else lines
 
     def json(self, drill: DrillJudgement) -> _Keys:
         """Return the keys `unassisted_incidents` and `assistance`."""
@@ -85,8 +82,3 @@ def _describe(incidents: Sequence[Incident]) -> str:
     assert back and redundant  # noqa: S101, PT018 - there is an incident
     text = f"back after {duration_range(back)}, full redundancy after {duration_range(redundant)}"
     return f"{text} (the slowest of {len(incidents)})" if incidents[1:] else text
-
-
-def _sentence(actions: Sequence[str]) -> str:
-    *first, last = dict.fromkeys(actions)
-    return one_line(f"raftfleet {', '.join(first)} and {last}" if first else f"raftfleet {last}")

@@ -10,10 +10,11 @@ from raftfleet.journal.claims import Evidence
 from raftfleet.journal.values import Interval, NodeReturn
 from raftfleet.judge.analysis.contribution import Contribution
 from raftfleet.judge.analysis.feature_results import FeatureResult
-from raftfleet.judge.analysis.limits import Measurement
+from raftfleet.judge.analysis.measurements import Measurement
 from raftfleet.judge.analysis.rejoins import ready_at
 from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.util.record import Record
+from raftfleet.util.redaction import one_line
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -65,21 +66,19 @@ class Recovery(FeatureResult, frozen=True):
     def measurements(self, drill: DrillFacts) -> Iterator[Measurement]:
         """Yield the longest time until full redundancy."""
         del drill
-        for key, took in self.longest.items():
-            yield Measurement(
-                key, "returns-unassisted", took, Evidence(len(self.incidents), "incident")
-            )
+        if took := longest_of(incident.redundant for incident in self.incidents):
+            incidents = Evidence(len(self.incidents), "incident")
+            yield Measurement("time_to_redundancy", "returns-unassisted", took, incidents)
 
     @property
     def contribution(self) -> Contribution:
-        """An incident ends a node's process without a measured exit."""
-        return Contribution(exits_hidden_by="a reboot" if self.incidents else "")
-
-    @property
-    def longest(self) -> dict[str, Interval | None]:
-        """The duration that is compared with `max_time_to_redundancy`, if one was measured."""
-        longest = longest_of(incident.redundant for incident in self.incidents)
-        return {"time_to_redundancy": longest} if longest else {}
+        """The assistance, and that an incident ends a node's process without a measured exit."""
+        *first, last = dict.fromkeys(self.assistance or [""])
+        actions = " and ".join(filter(None, [", ".join(first), last]))
+        return Contribution(
+            exits_hidden_by="a reboot" if self.incidents else "",
+            assistance=actions and one_line(f"raftfleet {actions}"),
+        )
 
 
 def _incident(drill: DrillFacts, awaited: ev.ReturnAwaited) -> Incident:

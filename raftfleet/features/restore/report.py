@@ -16,8 +16,8 @@ from .result import Restores
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.judge.report.verdict_summary import DrillSummary
     from raftfleet.judge.verdict import DrillJudgement
+    from raftfleet.judge.verdict.summary import DrillSummary
 
     from .result import Restore
 

@@ -11,7 +11,7 @@ from raftfleet.journal.events.procedures import INCIDENT_MARK
 from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.contribution import Contribution
 from raftfleet.judge.analysis.feature_results import FeatureResult
-from raftfleet.judge.analysis.limits import Measurement, loss_measurements
+from raftfleet.judge.analysis.measurements import Measurement, loss_measurements
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:

@@ -17,8 +17,8 @@ from .result import StateChanges, in_one_line
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from raftfleet.judge.report.verdict_summary import DrillSummary
     from raftfleet.judge.verdict import DrillJudgement, Judgement
+    from raftfleet.judge.verdict.summary import DrillSummary
 
 __all__ = ["StateReport"]
 

@@ -18,8 +18,8 @@ from .result import Topics, merged
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.judge.report.verdict_summary import DrillSummary
     from raftfleet.judge.verdict import DrillJudgement
+    from raftfleet.judge.verdict.summary import DrillSummary
 
 __all__ = ["TopicsReport"]
 

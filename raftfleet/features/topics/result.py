@@ -16,7 +16,7 @@ from raftfleet.journal.dynamic_groups import needed_to_write, newest_status, som
 from raftfleet.journal.values import Interval, majority
 from raftfleet.judge.analysis.client_outages import excluded_in
 from raftfleet.judge.analysis.feature_results import FeatureResult
-from raftfleet.judge.analysis.limits import Measurement
+from raftfleet.judge.analysis.measurements import Measurement, Owner
 from raftfleet.judge.analysis.outage_meter import OutageMeter, Pause
 from raftfleet.judge.analysis.outages import outage_cause
 from raftfleet.judge.analysis.roles import DATA_LEADER
@@ -116,8 +116,9 @@ class Topics(FeatureResult, frozen=True):
                 "topics-available",
                 longest_of(outage.counted for outage in self.outages) or Interval(0.0, 0.0),
                 Evidence(len(names), "topic"),
-                client="your topics and queues",
+                Owner("your topics and queues", "topics"),
                 missing="the topics and queues could not be listed" if self.problems else "",
+                total=longest_of(outage.lasted for outage in self.outages),
             )
 
 

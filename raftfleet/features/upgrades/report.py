@@ -22,8 +22,8 @@ from . import result
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.judge.report.verdict_summary import DrillSummary
     from raftfleet.judge.verdict import DrillJudgement
+    from raftfleet.judge.verdict.summary import DrillSummary
 
 __all__ = ["UpgradesReport"]
 

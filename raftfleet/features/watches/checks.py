@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
-from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
+from raftfleet.judge.checks.finding import Check, Examines, Finding, ReportUpstream, Severity
 from raftfleet.judge.checks.traits import Excuse, Stage, Trait, Traits
 
 from .events import WatchClosed, WatchOpened
@@ -92,7 +92,9 @@ def _was_restored(window: DrillFacts) -> bool:
 WATCHES_COMPLETE = Check(
     _NAME,
     _judge,
-    hint="clients that rely on watches can end up with wrong data: report it to the system's maintainers with the `watch.received` events of journal.jsonl",
+    hint=ReportUpstream(
+        "clients that rely on watches can end up with wrong data: report it to the system's maintainers with the `watch.received` events of journal.jsonl"
+    ),
     gap_hint="the `watch.closed` events of journal.jsonl in the run directory show why the watches failed",
     examines=Examines(
         "watch event",

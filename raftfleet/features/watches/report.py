@@ -13,8 +13,8 @@ from . import result
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.judge.report.verdict_summary import DrillSummary
     from raftfleet.judge.verdict import DrillJudgement
+    from raftfleet.judge.verdict.summary import DrillSummary
 
     from .result import WatchSummary
 

@@ -71,9 +71,11 @@ class Contribution(Record, frozen=True):
         standard_outage: The outage of the product's standard client.
         verified_on: The cluster that the test data was read from, if there were several.
         exits_hidden_by: Why exits could not be measured, such as "a reboot".
+        assistance: raftfleet's repairs that a real incident would not get, as a sentence.
     """
 
     losses: tuple[DataLoss, ...] = ()
     standard_outage: PathOutage | None = None
     verified_on: str = ""
     exits_hidden_by: str = ""
+    assistance: str = ""

@@ -251,7 +251,7 @@ class _Case(Record, frozen=True):
     def judged(self) -> _Class:
         status = self.event.status
         if self.process.supervisor_kill:
-            return _Class(ExitClass.KILLED, self.process.supervisor_kill)
+            return _Class(ExitClass.KILLED, self.process.supervisor_kill.text)
         if not self.signal:
             shown = f"with {describe_status(status)}"
             if self.process.ended_by_removal:

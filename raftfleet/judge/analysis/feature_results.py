@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.claims import Claim
     from raftfleet.journal.values import Interval
 
-    from .limits import Measurement
+    from .measurements import Measurement
     from .outages import Outage
     from .write_paths import WritePath
 
@@ -59,7 +59,7 @@ class FeatureResult(Record, frozen=True):
         return ""
 
     def measurements(self, drill: Any) -> Iterable[Measurement]:
-        """Return the values to which the user's limits apply, given the drill's `DrillFacts`."""
+        """Return the values that the limits and all outputs read, given the drill's `DrillFacts`."""
         del drill
         return ()
 
@@ -72,11 +72,6 @@ class FeatureResult(Record, frozen=True):
     def claims(self) -> Sequence[Claim]:
         """The feature's claims besides its checks. The verdict lists those that are unknown."""
         return ()
-
-    @property
-    def longest(self) -> Mapping[str, Interval | None]:
-        """The durations to add to `DrillJudgement.longest`, which the user's limits apply to."""
-        return {}
 
     @property
     def faulted_roles(self) -> Sequence[str]:
@@ -227,13 +222,6 @@ class FeatureResults(Record, frozen=True):
     def claims(self) -> list[Claim]:
         """The claims that the features add to `DrillJudgement.claims`."""
         return [claim for result in self.by_class.values() for claim in result.claims]
-
-    @property
-    def longest(self) -> dict[str, Interval | None]:
-        """The durations that the features add to `DrillJudgement.longest`."""
-        return {
-            key: value for each in self.by_class.values() for key, value in each.longest.items()
-        }
 
     @property
     def faulted_roles(self) -> list[str]:

@@ -110,6 +110,11 @@ class FinalState(Record, frozen=True):
         return [runnable(f"`raftfleet {name}`", self.argv).strip("`") for name in names]
 
     @property
+    def needs_action(self) -> bool:
+        """Whether the user has to restore the cluster, or to wait for the end of the run."""
+        return self.is_running or bool(self.next_commands and not self.is_observed_only)
+
+    @property
     def is_left_down(self) -> bool:
         """Whether the drill has stopped the whole cluster on purpose, and left no other fault."""
         has_others = self.faults or self.removed or self.is_uncertain

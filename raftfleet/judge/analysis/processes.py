@@ -15,7 +15,7 @@ from raftfleet.journal.fold import same_process
 from raftfleet.journal.values import Interval, MemberState
 from raftfleet.util.record import Record
 
-from .supervisor_kills import SupervisorKills
+from .supervisor_kills import SupervisorKill, SupervisorKills
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -80,7 +80,7 @@ class NodeProcess(Record):
     """The safety timer on the host started the process, to undo a stop."""
     interfered: bool = False
     """Something other than raftfleet started the process while the drill kept the node down."""
-    supervisor_kill: str = ""
+    supervisor_kill: SupervisorKill | None = None
     """For example "killed by systemd (WatchdogSec=)"; empty unless its supervisor ended it."""
 
     @property
@@ -150,16 +150,16 @@ def processes_of(events: Sequence[tuple[int, ev.Event]]) -> dict[str, list[NodeP
     return collector.processes
 
 
-def _supervisor_kill(kills: SupervisorKills, process: NodeProcess) -> str:
+def _supervisor_kill(kills: SupervisorKills, process: NodeProcess) -> SupervisorKill | None:
     if reported := kills.reported(process.node, process.incarnation):
         return reported
     if process.signals or process.stop_intent or process.rebooted:
-        return ""
+        return None
     if process.ended is not None:
         return kills.inferred(process.node, process.ended.lo, process.ended.hi)
     if process.vanished is not None:
         return kills.inferred(process.node, process.last_seen, process.vanished)
-    return ""
+    return None
 
 
 def _reboots(events: Sequence[tuple[int, ev.Event]]) -> dict[str, list[float]]:

@@ -7,24 +7,31 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.fold import same_process
+from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from raftfleet.journal.values import Incarnation
 
-__all__ = ["START_TIMEOUT", "SupervisorKills"]
+__all__ = ["SupervisorKill", "SupervisorKills"]
 
-START_TIMEOUT: Final = "killed by systemd (TimeoutStartSec=)"
-_SYSTEMD: Final = {
-    "watchdog": "killed by systemd (WatchdogSec=)",
-    "timeout": "killed by systemd (TimeoutStopSec=)",
-    "start-timeout": START_TIMEOUT,
+_SETTINGS: Final = {
+    "watchdog": " (WatchdogSec=)",
+    "timeout": " (TimeoutStopSec=)",
+    "start-timeout": " (TimeoutStartSec=)",
 }
 _UNRESPONSIVE: Final = frozenset({"pause", "hanging-disk"})
 """The faults under which a node cannot answer a health check."""
 _KILL_DELAY: Final = 30.0
 """A kill by the kubelet can follow a fault's end by this many seconds, its default grace period."""
+
+
+class SupervisorKill(Record, frozen=True):
+    """The kill of a process by its supervisor. ``text`` is a phrase such as "killed by systemd"."""
+
+    text: str
+    is_start_timeout: bool = False
 
 
 class SupervisorKills:
@@ -51,24 +58,25 @@ class SupervisorKills:
             event.fault: event.t for _, event in events if isinstance(event, ev.FaultUndone)
         }
 
-    def reported(self, node: str, incarnation: Incarnation) -> str:
-        """Return a phrase such as "killed by systemd" if the host reported that kill, or else ""."""
+    def reported(self, node: str, incarnation: Incarnation) -> SupervisorKill | None:
+        """Return the kill of a process, if its host reported one."""
         for kill in self._reported:
             if kill.node == node and same_process(kill.incarnation, incarnation):
-                return _SYSTEMD.get(kill.reason, "killed by systemd")
-        return ""
+                text = f"killed by systemd{_SETTINGS.get(kill.reason, '')}"
+                return SupervisorKill(text, is_start_timeout=kill.reason == "start-timeout")
+        return None
 
-    def inferred(self, node: str, earliest: float, latest: float) -> str:
-        """Return "probably killed by ..." if a failed liveness probe explains an exit, or else "".
+    def inferred(self, node: str, earliest: float, latest: float) -> SupervisorKill | None:
+        """Return the probable kill of a process, if a failed liveness probe explains its exit.
 
         The node's process ended between ``earliest`` and ``latest``.
         """
         limit = self._limits.get(node)
         if limit is None:
-            return ""
+            return None
         for fault in self._faults:
             undone = self._ends.get(fault.fault, math.inf)
             long_enough = min(undone, latest) - fault.t >= limit.kills_after
             if node in fault.targets and long_enough and earliest <= undone + _KILL_DELAY:
-                return f"probably killed by {limit.by}"
-        return ""
+                return SupervisorKill(f"probably killed by {limit.by}")
+        return None

@@ -14,7 +14,6 @@ from msgspec.structs import replace
 from raftfleet.journal import events as ev
 from raftfleet.journal.progress import RecoveryProgressed
 from raftfleet.judge.analysis.exits import describe_status
-from raftfleet.judge.analysis.supervisor_kills import START_TIMEOUT
 
 from .exit_advice import HINT_START_TIMEOUT
 from .finding import Check, Examines, Finding, Severity
@@ -26,6 +25,7 @@ if TYPE_CHECKING:
 
     from raftfleet.judge.analysis.drill import DrillFacts
     from raftfleet.judge.analysis.processes import NodeProcess
+    from raftfleet.judge.analysis.supervisor_kills import SupervisorKill
 
 __all__ = ["BYSTANDERS_ALIVE"]
 
@@ -40,8 +40,8 @@ _SOON = 60.0
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     action = _last_action(window)
     for process in window.present:
-        if process.supervisor_kill and not process.signals:
-            yield from _killed_by_supervisor(window, process)
+        if (kill := process.supervisor_kill) and not process.signals:
+            yield from _killed_by_supervisor(window, process, kill)
             continue
         if not _is_bystander(window, process):
             continue
@@ -61,12 +61,15 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         )
 
 
-def _killed_by_supervisor(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
+def _killed_by_supervisor(
+    window: DrillFacts, process: NodeProcess, kill: SupervisorKill
+) -> Iterator[Finding]:
     if not window.inside(max(process.exited_index, process.vanished_index)):
         return
     earliest, latest = _end_of(process)
-    if process.supervisor_kill == START_TIMEOUT:
-        yield _timed_out(window, process, latest)
+    text = f"{process.node} was {kill.text}"
+    if kill.is_start_timeout:
+        yield _timed_out(window, process, text, latest)
         return
     provoked = any(
         process.node in fault.targets and fault.intended <= latest and earliest <= fault.hi + _SOON
@@ -76,7 +79,7 @@ def _killed_by_supervisor(window: DrillFacts, process: NodeProcess) -> Iterator[
     yield Finding(
         _NAME,
         Severity.WARNING if provoked else Severity.VIOLATION,
-        f"{process.node} was {process.supervisor_kill} {cause}",
+        f"{text} {cause}",
         process.node,
         t=latest,
         hint="to test the fault without the kill, shorten it or raise the supervisor's timeout"
@@ -85,14 +88,13 @@ def _killed_by_supervisor(window: DrillFacts, process: NodeProcess) -> Iterator[
     )
 
 
-def _timed_out(window: DrillFacts, process: NodeProcess, ended: float) -> Finding:
+def _timed_out(window: DrillFacts, process: NodeProcess, text: str, ended: float) -> Finding:
     """Return the violation for a start timeout, with the recovery that it interrupted."""
     activities = [
         event.progress.activity
         for event in window.of(RecoveryProgressed)
         if event.progress.node == process.node and process.began <= event.t <= ended
     ]
-    text = f"{process.node} was {START_TIMEOUT}"
     finding = Finding(_NAME, Severity.VIOLATION, text, process.node, t=ended)
     if not activities:
         return finding

@@ -127,7 +127,9 @@ def _at_end(window: DrillFacts) -> Iterator[Finding]:
             if seconds := _overdue_election(window, group):
                 severity = Severity.VIOLATION
                 text += f". All its replicas have been running for {seconds:.0f} s without a leader"
-            yield Finding(_NAME, severity, text, node, group, window.end)
+            yield Finding(
+                _NAME, severity, text, node, group, window.end, peers=tuple(disagreement.nodes)
+            )
     if not cluster_state.groups:
         yield Finding(
             _NAME,

@@ -9,7 +9,7 @@ from raftfleet.domain.limits import LOST_WRITES
 from raftfleet.journal.claims import Evidence
 from raftfleet.journal.events import RestoreAwaited
 from raftfleet.journal.values import Interval
-from raftfleet.judge.analysis.limits import Measurement, loss_measurements
+from raftfleet.judge.analysis.measurements import Measurement, loss_measurements
 
 if TYPE_CHECKING:
     from raftfleet.journal.events import DrillStarted

@@ -7,13 +7,15 @@ from typing import Final
 from raftfleet.judge.analysis.exits import describe_status
 from raftfleet.judge.analysis.log_evidence import SIGNAL_BASE
 
+from .finding import ReportUpstream
+
 __all__ = ["HINT_START_TIMEOUT", "exit_advice", "is_crash"]
 
 HINT_START_TIMEOUT: Final = (
     "if the node was still recovering, set `TimeoutStartSec=infinity` in a drop-in of its unit on every "
     "host, and run `systemctl daemon-reload`. Otherwise check why it does not notify systemd that it is ready"
 )
-_CRASH: Final = (
+_CRASH: Final = ReportUpstream(
     "the program itself crashed. Look for a core dump with `coredumpctl list` on its host, and check "
     "how the binary was built and which libraries it loads. Report it to the product's maintainers "
     "if it is an official build"
@@ -48,7 +50,7 @@ def exit_advice(status: int | None, *, has_error: bool) -> str:
 
 def is_crash(status: int | None) -> bool:
     """Return whether an exit status shows a crash of the program, which no log line can explain."""
-    return _signal_advice(status) == _CRASH
+    return _signal_advice(status) is _CRASH
 
 
 def _signal_advice(status: int | None) -> str:

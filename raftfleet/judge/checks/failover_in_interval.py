@@ -189,7 +189,8 @@ def _censored(failover: Failover) -> Finding:
 
 
 def _finding(failover: Failover, severity: Severity, text: str) -> Finding:
-    return Finding(_NAME, severity, text, failover.victim, failover.group, failover.t)
+    peers = (failover.new_leader,) if failover.new_leader else ()
+    return Finding(_NAME, severity, text, failover.victim, failover.group, failover.t, peers=peers)
 
 
 FAILOVER_IN_INTERVAL = Check(

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from .traits import Traits
 
-__all__ = ["Check", "Counter", "Examines", "Finding", "Severity", "count_of"]
+__all__ = ["Check", "Counter", "Examines", "Finding", "ReportUpstream", "Severity", "count_of"]
 
 
 class Severity(enum.StrEnum):
@@ -33,6 +33,12 @@ class Severity(enum.StrEnum):
     NOTE = "note"
 
 
+class ReportUpstream(str):
+    """A hint that asks for a bug report to the product's maintainers. A known cause replaces it."""
+
+    __slots__ = ()
+
+
 class Finding(Record, frozen=True):
     """One thing that a check reports about a drill: a violation, missing evidence, warning or note.
 
@@ -45,6 +51,8 @@ class Finding(Record, frozen=True):
         during: The end of ``message`` if that names the probable cause, as in "while n1 was
             paused".
         client: The `ClientResult.label` of the client that it concerns, such as "endpoint app".
+        peers: The nodes besides ``node`` whose faults can explain it.
+        names_fault: Whether ``message`` already names the fault, so that none is appended.
         explains: Whether it quotes the log line that most probably explains the drill's failure.
         has_cause: Whether ``message`` names the root cause, so that no log line has to explain it.
         abort_causes: If it reports that the drill was aborted, each `Cause` of the abort.
@@ -81,6 +89,8 @@ class Finding(Record, frozen=True):
     untested: str = ""
     loses_writes: bool = False
     urgent: bool = False
+    peers: tuple[str, ...] = ()
+    names_fault: bool = False
 
     @property
     def endpoint(self) -> str:

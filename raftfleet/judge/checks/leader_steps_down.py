@@ -49,7 +49,15 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
                     f"{describe_group(leader.group)}: {leader.node} still reported itself as leader {lasted:.1f} s "
                     f"after it was partitioned from the majority (expected at most {limit:g} s)"
                 )
-                yield Finding(_NAME, Severity.VIOLATION, text, leader.node, leader.group, last_seen)
+                yield Finding(
+                    _NAME,
+                    Severity.VIOLATION,
+                    text,
+                    leader.node,
+                    leader.group,
+                    last_seen,
+                    names_fault=True,
+                )
     if not tested:
         text = (
             f"no leader was observed under a partition from the majority for {limit + _SLACK:g} s"

@@ -24,7 +24,7 @@ from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.log_rules import HARMLESS_LINES, LogVerdict
 from raftfleet.judge.analysis.log_evidence import HINT_NOT_COLLECTED, hint_for, missing
 
-from .finding import Check, Examines, Finding, Severity
+from .finding import Check, Examines, Finding, ReportUpstream, Severity
 from .standard import WITHOUT_IO_ERRORS
 from .traits import Excuse, Stage, Trait, Traits
 
@@ -124,11 +124,12 @@ def _declared_harmless(window: DrillFacts) -> Iterator[Finding]:
 def about_lines(window: DrillFacts, lines: LogLines, severity: Severity) -> Finding:
     """Return a finding that quotes a node's log lines, with advice on what to do about them."""
     text = str(lines)
-    hint = f"{_READ}; if the line is harmless, add it to `{HARMLESS_LINES}` in the inventory"
+    otherwise = f"if the line is harmless, add it to `{HARMLESS_LINES}` in the inventory"
     if window.cluster and window.cluster.log_rules_in:
-        hint += f", or add a rule to {window.cluster.log_rules_in}"
+        otherwise += f", or add a rule to {window.cluster.log_rules_in}"
+    hint = f"{_READ}; {otherwise}"
     if lines.rule and lines.is_defect:
-        hint = lines.rule.next or hint.replace(_READ, _REPORT)
+        hint = lines.rule.next or ReportUpstream(f"{_REPORT}; {otherwise}")
     if lines.report_full_disk:
         text = f"a disk is full: {text}"
         hint = "free disk space on the host, then restart the node: it may not recover by itself"
@@ -144,6 +145,7 @@ def about_lines(window: DrillFacts, lines: LogLines, severity: Severity) -> Find
         effects=lines.rule.effects if lines.rule else (),
         broken=(lines.tally.node,) if lines.rule and lines.rule.fatal else (),
         rule=lines.tally.rule,
+        names_fault=lines.report_full_disk,
     )
 
 

@@ -63,7 +63,14 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     for (listing, _, severity), omission in sorted(worst.items()):
         hint = f"restart {listing} to rebuild its node list" if omission.before else ""
         yield Finding(
-            _NAME, severity, _text(window, omission), listing, t=omission.since, hint=hint
+            _NAME,
+            severity,
+            _text(window, omission),
+            listing,
+            t=omission.since,
+            hint=hint,
+            peers=(omission.missing,),
+            names_fault=bool(omission.before or _back_before(window, omission)),
         )
     for name, node in sorted(window.after.nodes.items()):
         if name not in watch.read and node.process is not ProcessState.DOWN:

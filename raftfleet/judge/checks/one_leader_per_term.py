@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Role, describe_group
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Finding, ReportUpstream, Severity
 from .missing_evidence import HINT_STATUS
 from .standard import ALWAYS
 from .statuses import STATUSES
@@ -100,7 +100,9 @@ def _leaders_of_several_terms(
 ONE_LEADER_PER_TERM = Check(
     _NAME,
     _judge,
-    hint="two leaders in one term can lose writes: report it to the system's maintainers with the status.seen events of the journal",
+    hint=ReportUpstream(
+        "two leaders in one term can lose writes: report it to the system's maintainers with the status.seen events of the journal"
+    ),
     gap_hint=HINT_STATUS,
     examines=STATUSES,
     traits=Traits(

@@ -30,8 +30,8 @@ from raftfleet.journal.progress import RecoveryProgressed
 from raftfleet.journal.values import Interval, reaction_of
 from raftfleet.judge.analysis.client_outages import excluded_in
 from raftfleet.judge.analysis.failovers import Outcome
-from raftfleet.judge.analysis.limits import Measurement
-from raftfleet.judge.analysis.outages import shortest_always_detectable, writing
+from raftfleet.judge.analysis.measurements import Measurement
+from raftfleet.judge.analysis.outages import longest_bounds, shortest_always_detectable, writing
 from raftfleet.judge.analysis.spans import overlapping, within
 
 from .distance import naming_distance
@@ -314,7 +314,16 @@ def measured_outage(window: DrillFacts) -> Iterator[Measurement]:
     if not window.has_only_messages:
         writes = Evidence(len(window.of(ev.WriteEnded)), "write")
         missing = next((finding.message for finding in _missing_writes(window)), "")
-        yield Measurement("outage", _NAME, longest_outage(window), writes, missing=missing)
+        outages = [outage for outage in window.outages if not outage.via]
+        yield Measurement(
+            "outage",
+            _NAME,
+            longest_outage(window),
+            writes,
+            missing=missing,
+            total=longest_bounds(outages),
+            tracked=not any(outage.gaps for outage in outages),
+        )
 
 
 def _no_quorum_seen(window: DrillFacts, outage: Outage) -> list[str]:

@@ -23,7 +23,6 @@ from raftfleet.journal.fold import same_process
 from raftfleet.judge.analysis.exits import describe_status
 from raftfleet.judge.analysis.log_evidence import is_own_exit
 from raftfleet.judge.analysis.readiness import abandoned_wait, expired_wait
-from raftfleet.judge.analysis.supervisor_kills import START_TIMEOUT
 from raftfleet.util.reasons import LAST_LINES, Cause
 
 from .exit_advice import HINT_START_TIMEOUT, exit_advice, is_crash
@@ -232,8 +231,8 @@ def _error_of_start(window: DrillFacts, intent: ev.NodeStartIntent) -> str:
 
 def _ended(window: DrillFacts, process: NodeProcess, text: str, t: float) -> Finding:
     """Return a violation for an unexpected exit, with its logged cause and advice that fits it."""
-    if process.supervisor_kill == START_TIMEOUT:
-        finding = _wrong(process, f"{text}: it was {START_TIMEOUT}", t)
+    if (kill := process.supervisor_kill) and kill.is_start_timeout:
+        finding = _wrong(process, f"{text}: it was {kill.text}", t)
         return replace(finding, hint=HINT_START_TIMEOUT, has_cause=True)
     status = process.exited.status if process.exited else None
     error = window.run.logs.last_error(process, t)

@@ -15,7 +15,7 @@ from raftfleet.judge.verdict.accepted import accepted_until
 
 from .identity import identity_of
 from .model import Entry, Run
-from .samples import MEASURES, Sample
+from .samples import MEASURES, Sample, measure_order
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -108,11 +108,11 @@ def samples_of(drill: DrillJudgement, timing: Timing | None = None) -> tuple[Sam
     if drill.verdict is Verdict.INCONCLUSIVE or drill.damaged or not drill.completed:
         return ()
     failovers = list(_failovers(drill, timing))
-    samples = [*failovers, *_exits(drill), *_outages(drill, failovers), *_rejoins(drill)]
+    samples = [*failovers, *_exits(drill), *_tracked(drill, failovers), *_rejoins(drill)]
     samples += _unfinished(drill)
     longest = {(s.measure, s.kind): s for s in sorted(samples, key=lambda sample: sample.seconds)}
     measured = (sample for sample in longest.values() if math.isfinite(sample.hi))
-    return tuple(sorted(measured, key=lambda s: (MEASURES.index(s.measure), s.kind)))
+    return tuple(sorted(measured, key=lambda s: (measure_order(s.measure), s.kind)))
 
 
 def _unfinished(drill: DrillJudgement) -> Iterator[Sample]:
@@ -161,21 +161,21 @@ def _was_leader(exit_: Exit, duration: Interval, drill: DrillJudgement) -> bool:
     )
 
 
-def _outages(drill: DrillJudgement, failovers: list[Sample]) -> Iterator[Sample]:
-    """Yield the outage of the direct writes and of each client.
+def _tracked(drill: DrillJudgement, failovers: list[Sample]) -> Iterator[Sample]:
+    """Yield the outage of the direct writes and of each client, and the timings of the features.
 
     Handovers and elections share a series here, which reveals a handover that no longer works.
     """
     elections = max((failover.elections for failover in failovers), default=1)
     expected = OUTAGE_PER_FAILOVER * max((failover.expected for failover in failovers), default=0.0)
-    outages = {client.label: client.counted for client in drill.features.clients}
-    if not any(outage.gaps for outage in drill.outages if not outage.via):
-        outages[""] = drill.longest.get("outage")
-    for client, duration in outages.items():
+    tracked = {(m.key, m.owner.label): m.value for m in drill.measurements if m.tracked}
+    if not (drill.summary.has_direct_writes or drill.summary.unobserved_outage):
+        tracked["outage", ""] = drill.longest["outage"]  # the messages stand for the direct writes
+    for (measure, client), duration in tracked.items():
         if duration:
             kind = ", ".join(filter(None, [client, "" if drill.failovers else "no failover"]))
             lo, hi = _bounds(duration)
-            yield Sample("outage", kind, lo, hi, "", elections, 0.0 if client else expected)
+            yield Sample(measure, kind, lo, hi, "", elections, 0.0 if client else expected)
 
 
 def _rejoins(drill: DrillJudgement) -> Iterator[Sample]:

@@ -14,7 +14,7 @@ from .database import transaction
 from .detection import Detector
 from .identity import Identity, identity_of
 from .model import Acceptance, Change, Cluster, History, Point, Run, Series, Status
-from .samples import MEASURES
+from .samples import measure_order
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -111,14 +111,13 @@ class _DrillReader:
         for run in runs:
             for sample in run.samples:
                 points[sample.measure, sample.kind].append(Point(run, sample))
-        for measure in MEASURES:
-            for key in sorted(key for key in points if key[0] == measure):
-                detector = self._detectors.get(key, Detector())
-                shifts = detector.shifts
-                changes = tuple(self._change(shift, shifts[-1].after) for shift in shifts)
-                yield Series(
-                    self._label, self._drill, *key, tuple(points[key]), changes, detector.total
-                )
+        for key in sorted(points, key=lambda key: (measure_order(key[0]), key[1])):
+            detector = self._detectors.get(key, Detector())
+            shifts = detector.shifts
+            changes = tuple(self._change(shift, shifts[-1].after) for shift in shifts)
+            yield Series(
+                self._label, self._drill, *key, tuple(points[key]), changes, detector.total
+            )
 
     def _change(self, shift: Shift, latest: float) -> Change:
         is_reduced = shift.recovered is None and shift.before < latest < shift.after

@@ -16,6 +16,7 @@ __all__ = [
     "Sample",
     "duration_text",
     "factor_text",
+    "measure_order",
     "median_text",
     "timing_name",
 ]
@@ -36,7 +37,7 @@ class Sample(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     A drill has one sample of each kind, because its measurements are not independent.
 
     Attributes:
-        measure: One of `MEASURES`.
+        measure: One of `MEASURES`, or the key of a feature's tracked measurement.
         kind: Separates the durations that are not comparable, such as "kill" and "handover".
         node: The node that failed, exited or rejoined.
         elections: The election rounds within the duration. Each split vote adds one.
@@ -65,6 +66,11 @@ class Sample(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     def per_election(self) -> float:
         """The duration of one election round, which a split vote does not double."""
         return (self.lo + self.hi) / 2 / self.elections
+
+
+def measure_order(measure: str) -> tuple[int, str]:
+    """Return a sort key that puts `MEASURES` before the measures of features."""
+    return (*MEASURES, measure).index(measure), measure
 
 
 def timing_name(measure: str, kind: str) -> str:

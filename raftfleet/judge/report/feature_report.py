@@ -13,11 +13,11 @@ if TYPE_CHECKING:
 
     from raftfleet.journal import Journal
     from raftfleet.judge.verdict import DrillJudgement, Judgement
+    from raftfleet.judge.verdict.summary import DrillSummary
 
     from .junit_cases import Case
     from .marks import Lane
     from .rows import ResultRow
-    from .verdict_summary import DrillSummary
 
 __all__ = ["FeatureReport", "feature_reports", "time_origin"]
 

@@ -29,10 +29,10 @@ from .feature_report import feature_reports
 from .junit_cases import NOT_PASSED, Case, unverified_cases
 from .results import outcome, result_lines
 from .series_results import run_rows, series_rows
+from .table_cells import result_cells
 from .text import plain
 from .verdict_cluster import cluster_rows
-from .verdict_lines import format_verdict, wide_table_cells
-from .verdict_summary import judged_final_state, summarize_drill
+from .verdict_lines import format_verdict
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -46,7 +46,6 @@ if TYPE_CHECKING:
 
 __all__ = ["Suite", "junit_xml", "series_junit_xml", "suites_xml"]
 
-_RESULTS: Final = ("failover", "outage", "lost", "exits")
 _NO_XML: Final = re.compile("[\ufffe\uffff]")  # not escaped by `plain`, but invalid in XML
 
 
@@ -195,7 +194,7 @@ def _clean(text: str, *, lines: bool = False) -> str:
 
 def _suites(journal: Journal, judgement: Judgement) -> list[Suite]:
     drills = {drill.start: drill for drill in judgement.drills}
-    rows = cluster_rows(judged_final_state(judgement, journal)) if drills else []
+    rows = cluster_rows(judgement.ending.final) if drills else []
     final = [f"{row.about}: {row.text}" for row in rows]
     suites: list[Suite] = []
     checks: list[Suite] = []
@@ -271,7 +270,7 @@ def _task_case(
 def _drill_case(drill: DrillJudgement, cluster: Sequence[str]) -> Case:
     name, seconds = f"verdict: {drill.drill}", drill.end - drill.start
     if drill.verdict not in NOT_PASSED:
-        words = format_verdict(summarize_drill(drill))
+        words = format_verdict(drill.summary)
         text = "" if words == str(drill.verdict).upper() else words
         return Case(name, "raftfleet.drill", seconds, text=text)
     case = _judged_case(name, seconds, drill.verdict, cause_first(drill.findings))
@@ -313,8 +312,8 @@ def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted, cluster: Sequ
     output has the drill's row of the table of drills, and the lines in ``cluster``.
     """
     suite = Suite(f"drill {drill.drill}", drill.start, started.wall, drill.end)
-    cells = wide_table_cells(summarize_drill(drill))
-    suite.output = "\n".join([*(f"{column}: {cells[column]}" for column in _RESULTS), *cluster])
+    cells = result_cells(drill.summary)
+    suite.output = "\n".join([*(f"{column}: {text}" for column, text in cells.items()), *cluster])
     kinds = {severity: (kind, verdict) for verdict, (kind, severity) in NOT_PASSED.items()}
     not_passed = [
         finding.check

@@ -11,12 +11,13 @@ from raftfleet.util.redaction import one_line
 from raftfleet.util.suggestions import runnable
 
 from .finding_labels import check_name
-from .verdict_lines import headline, result_rows, wide_table_cells
+from .table_cells import wide_table_cells
+from .verdict_lines import headline, result_rows
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from .verdict_summary import VerdictSummary
+    from raftfleet.judge.verdict.summary import VerdictSummary
 
 __all__ = ["escaped", "markdown"]
 

@@ -11,25 +11,25 @@ from .text import duration_range
 
 if TYPE_CHECKING:
     from raftfleet.journal.values import Interval
-
-    from .verdict_summary import Limit
+    from raftfleet.judge.verdict.summary import Limit
 
 __all__ = ["Place", "ResultRow", "is_much_longer", "limit_phrase", "with_limit"]
-
-_ROUNDING = 0.05
 
 
 class Place(enum.IntEnum):
     """The sections of the result lines, from top to bottom."""
 
+    CLUSTER = enum.auto()
     DAMAGE = enum.auto()
     ACTIONS = enum.auto()
     FAILOVER = enum.auto()
     OUTAGE = enum.auto()
+    RECOVERY = enum.auto()
     AVAILABILITY = enum.auto()
     LOSS = enum.auto()
     OTHERS = enum.auto()
     EXITS = enum.auto()
+    LIMITS = enum.auto()
 
 
 class ResultRow(NamedTuple):
@@ -84,6 +84,6 @@ def with_limit(text: str, verdict: Verdict, limit: Limit | None) -> tuple[str, V
     text += f"; {limit_phrase(limit.seconds, met=met)}"
     if limit.client:
         return f"{text} for {limit.client}", Verdict.worst([verdict, limit.verdict])
-    if limit.total and limit.counted and limit.counted.hi < limit.total.hi - _ROUNDING:
+    if limit.counted and limit.excludes_time:
         text += f" (only {duration_range(limit.counted)} counts: the drill had broken the quorum for the rest)"
     return text, Verdict.worst([verdict, limit.verdict])

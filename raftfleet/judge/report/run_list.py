@@ -23,10 +23,10 @@ from .text import aligned, precise_range, seconds
 from .verdict_loss import loss_cell
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
     from pathlib import Path
 
-    from .summary_types import DataLoss, FinalState
+    from .summary_types import DataLoss, FinalState, Timing
 
 __all__ = ["RunRow", "run_rows", "run_table"]
 
@@ -40,8 +40,8 @@ class RunRow(Record, frozen=True):
     simulator instead of the real product. ``cluster`` is empty if the run's summary does not name it.
     ``validation`` names the directory of the validation to which the run belongs, if any.
     ``exit`` is the longest exit latency after a request to shut down, which ``exit_node`` had.
-    ``groups`` is the number of Raft groups that failed over. ``data_loss`` and ``final_state`` are
-    those of the summary, if it has them.
+    ``groups`` is the number of Raft groups that failed over. ``data_loss``, ``final_state`` and
+    ``timings`` are those of the summary, if it has them.
     """
 
     folder: Path
@@ -56,6 +56,7 @@ class RunRow(Record, frozen=True):
     groups: int = 0
     data_loss: DataLoss | None = None
     final_state: FinalState | None = None
+    timings: Mapping[str, Timing] = {}
 
     @property
     def remarks(self) -> str:
@@ -88,6 +89,7 @@ class RunRow(Record, frozen=True):
             "exit_node": self.exit_node or None,
             "data_loss": self.data_loss,
             "final_state": self.final_state,
+            "timings": self.timings,
         }
 
     @property
@@ -122,42 +124,50 @@ def _row(folder: Path) -> RunRow:
         summary["verdict"] = "running"
     if not (summary["drills"] or summary.get("not_run") or "series" in summary):
         return RunRow(folder, "")
-    measured = [
-        (Interval(low, math.inf if high is None else high), str(failover["group"]))
-        for failover in summary["failovers"]
-        for low, high in [failover["seconds_after_exit"]]
-    ]
-    slowest, group = max(measured, key=lambda pair: pair[0].hi, default=(None, ""))
-    simulated, cluster = bool(summary.get("simulated")), str(summary.get("cluster", ""))
-    latency, node = _slowest_exit(summary)
-    verdict, groups = str(summary["verdict"]), len({name for _, name in measured})
+    timings = summary["timings"] if "timings" in summary else _earlier_timings(summary)
+    (failover, group), (latency, node) = (_timing(timings.get(key)) for key in ("failover", "exit"))
     return RunRow(
         folder,
-        verdict,
-        slowest,
+        str(summary["verdict"]),
+        failover,
         group,
-        simulated,
-        cluster,
+        bool(summary.get("simulated")),
+        str(summary.get("cluster", "")),
         exit=latency,
         exit_node=node,
-        groups=groups,
+        groups=len({failover["group"] for failover in summary["failovers"]}),
         data_loss=summary.get("data_loss"),
         final_state=summary.get("final_state"),
+        timings=timings,
     )
 
 
-def _slowest_exit(summary: dict[str, Any]) -> tuple[Interval | None, str]:
-    """Return the longest `Exit.shutdown_time` in the summary.json of any release, and its node."""
-    measured = [
-        (
-            Interval(low, math.inf if high is None or exit_["class"] == "none" else high),
-            exit_["node"],
-        )
-        for exit_ in summary.get("exits", ())
-        if exit_["seconds"] and exit_["signal"] != "KILL" and not exit_["late"]
-        for low, high in [exit_["seconds"]]
-    ]
-    return max(measured, key=lambda pair: pair[0].hi, default=(None, ""))
+def _timing(timing: Timing | None) -> tuple[Interval | None, str]:
+    if timing is None:
+        return None, ""
+    low, high = timing["seconds"]
+    return Interval(low or 0.0, math.inf if high is None else high), timing["of"]
+
+
+def _earlier_timings(summary: dict[str, Any]) -> dict[str, Timing]:
+    """Return the slowest failover and exit in a summary.json of release 1.5.0 or earlier."""
+    timings: dict[str, list[Timing]] = {
+        "failover": [
+            {"seconds": each["seconds_after_exit"], "of": each["group"]}
+            for each in summary["failovers"]
+        ],
+        "exit": [
+            {"seconds": [low, None if each["class"] == "none" else high], "of": each["node"]}
+            for each in summary.get("exits", ())
+            if each["seconds"] and each["signal"] != "KILL" and not each["late"]
+            for low, high in [each["seconds"]]
+        ],
+    }
+
+    def upper_bound(timing: Timing) -> float:
+        return math.inf if (high := timing["seconds"][1]) is None else high
+
+    return {key: max(values, key=upper_bound) for key, values in timings.items() if values}
 
 
 def run_table(rows: Sequence[RunRow]) -> list[str]:

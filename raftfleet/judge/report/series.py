@@ -45,7 +45,7 @@ def show_run_of_series(series: Series, each: float, out: Terminal) -> None:
     verdict = run.judgement.verdict
     parts = [f"{len(series.runs)} of {series.wanted}", str(verdict)]
     parts += [f"{what} {seconds(run.longest(what))}" for what in series.measures]
-    total, counted = run.longest("total outage"), run.longest("outage")
+    total, counted = run.longest("outage", counted=False), run.longest("outage")
     if total and counted and total.hi > counted.hi:
         parts.append(f"total {seconds(total)}")
     if left:
@@ -120,7 +120,7 @@ def spread(series: Series, what: str) -> Iterator[Spread]:
         none = len(series.runs) - len(measured)
         others = f"; none was measured in {none} runs" if none else ""
         yield Spread("worst", seconds(worst), f"in {run.judgement.run}{others}")
-        totals = [total for run in series.runs if (total := run.longest(f"total {what}"))]
+        totals = [total for run in series.runs if (total := run.longest(what, counted=False))]
         longest = max(totals, key=lambda total: (total.hi, total.lo), default=worst)
         if longest.hi > worst.hi:
             yield Spread(

@@ -9,7 +9,6 @@ from raftfleet.judge.verdict import Verdict
 from .rows import ResultRow
 from .verdict_cluster import cluster_rows
 from .verdict_lines import result_rows
-from .verdict_summary import summarize_judgement
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -25,7 +24,7 @@ _ROUTINE: Final = frozenset({"failover", "expected", "groups", "outage", "exits"
 
 def run_rows(run: SeriesRun) -> list[ResultRow]:
     """Return the result lines of one run of a repeated drill."""
-    return _rows(run.judgement, [run])
+    return _rows(run.judgement)
 
 
 def series_rows(series: Series) -> Iterator[ResultRow]:
@@ -35,7 +34,7 @@ def series_rows(series: Series) -> Iterator[ResultRow]:
     """
     yield from cluster_rows(series.final, in_series=True)
     judgement = series.judgement()
-    combined = _by_label(_rows(judgement, series.runs))
+    combined = _by_label(_rows(judgement))
     runs = {run.judgement.run: _by_label(run_rows(run)) for run in series.runs}
     labels = dict.fromkeys(label for rows in (combined, *runs.values()) for label in rows)
     for label in labels:
@@ -56,9 +55,8 @@ def series_rows(series: Series) -> Iterator[ResultRow]:
     yield from (ResultRow("recommend", advice.change) for advice in judgement.recommendations)
 
 
-def _rows(judgement: Judgement, runs: Iterable[SeriesRun]) -> list[ResultRow]:
-    clusters = [run.cluster for run in runs if run.cluster]
-    return result_rows(summarize_judgement(judgement, clusters)) if judgement.drills else []
+def _rows(judgement: Judgement) -> list[ResultRow]:
+    return result_rows(judgement.summary) if judgement.drills else []
 
 
 def _by_label(rows: Iterable[ResultRow]) -> dict[str, list[ResultRow]]:

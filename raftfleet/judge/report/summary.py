@@ -29,7 +29,6 @@ from .text import aligned, duration_range, seconds
 from .unknown_claims import by_reason, describe_unknowns
 from .verdict_cluster import cluster_rows
 from .verdict_lines import format_verdict
-from .verdict_summary import summarize_verdict
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -45,8 +44,7 @@ if TYPE_CHECKING:
         Outage,
         Timeline,
     )
-
-    from .verdict_summary import DrillSummary
+    from raftfleet.judge.verdict.summary import DrillSummary
 
 __all__ = ["show_judgement"]
 
@@ -72,7 +70,7 @@ def show_judgement(
 ) -> None:
     """Print each drill's verdict, measurements and findings, followed by the run directory."""
     out = terminal or Terminal()
-    summary = summarize_verdict(judgement, journal)
+    summary = judgement.summary
     complete = partial(runnable, argv=summary.argv, run=run_argument(folder, summary.argv))
     for drill, answers in zip(judgement.drills, summary.drills, strict=True):
         _show_drill(out, drill, answers, complete)

@@ -10,16 +10,15 @@ from raftfleet.journal.claims import Holds, Violated
 from raftfleet.judge.analysis.failovers import Outcome
 from raftfleet.judge.checks.finding import Severity
 from raftfleet.judge.verdict.evidence import adds_up
+from raftfleet.judge.verdict.measure import TIMED
 
 from . import summary_types as json
 from .feature_report import feature_reports
 from .json_values import to_json
-from .verdict_summary import judged_final_state, summarize_drill, summarize_judgement
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-    from raftfleet.journal import Journal
     from raftfleet.journal.claims import Claim
     from raftfleet.judge.analysis.failovers import Failover
     from raftfleet.judge.verdict.judgement import DrillJudgement, Judgement
@@ -31,11 +30,10 @@ __all__ = ["judgement_json", "series_json"]
 _WEIGHT = (Severity.VIOLATION, Severity.GAP, Severity.WARNING, Severity.NOTE)
 
 
-def judgement_json(judgement: Judgement, journal: Journal | None = None) -> json.Summary:
+def judgement_json(judgement: Judgement) -> json.Summary:
     """Return a run's verdict, findings and measurements as the content of `summary.json`.
 
-    JSON has no infinity, so an infinite bound of a measurement is returned as None. The key
-    `final_state` needs the ``journal``.
+    JSON has no infinity, so an infinite bound of a measurement is returned as None.
     """
 
     def rows(shape: type, results: Callable[[DrillJudgement], Iterable[object]]) -> list[Any]:
@@ -51,15 +49,12 @@ def judgement_json(judgement: Judgement, journal: Journal | None = None) -> json
         json.Summary,
         judgement,
         scope="endpoints" if judgement.features.scope.endpoints else "nodes",
-        data_loss=summarize_judgement(judgement, ()).whole.loss if judgement.drills else UNSET,
-        final_state=judged_final_state(judgement, journal)
-        if journal and judgement.has_verdict
-        else UNSET,
+        data_loss=judgement.summary.whole.loss if judgement.drills else UNSET,
+        timings=judgement.summary.whole.timings,
+        final_state=(judgement.has_verdict and judgement.ending.final) or UNSET,
         drills=map(_drill, judgement.drills),
         findings=sorted(findings, key=lambda row: _WEIGHT.index(row["severity"])),
-        failovers=rows(
-            json.Failover, lambda drill: _failovers(drill, Outcome.ELECTED, Outcome.CENSORED)
-        ),
+        failovers=rows(json.Failover, lambda drill: _failovers(drill, *TIMED)),
         outages=rows(json.Outage, lambda drill: drill.outages),
         timelines=rows(json.Timeline, lambda drill: drill.timelines),
         rejoins=rows(json.Rejoin, lambda drill: drill.rejoins),
@@ -116,7 +111,6 @@ def _drill(drill: DrillJudgement) -> json.Drill:
         drill,
         not_exercised=not_exercised,
         claims=map(_claim, drill.claims),
-        data_loss=summarize_drill(drill).loss,
     )
     of_features = (item for report in feature_reports() for item in report.json(drill).items())
     return cast("json.Drill", {**core, **dict(of_features)})

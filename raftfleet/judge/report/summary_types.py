@@ -30,6 +30,7 @@ __all__ = [
     "Series",
     "Summary",
     "Timeline",
+    "Timing",
     "summary_schema",
 ]
 
@@ -84,6 +85,17 @@ class Claim(TypedDict):
     message: NotRequired[str]
 
 
+class Timing(TypedDict):
+    """The longest duration of one kind, including any time in which the drill left no quorum.
+
+    ``of`` is the Raft group of a failover, or the node of an exit. For an outage it is ``nodes``, or
+    the name of the client that had it.
+    """
+
+    seconds: Annotated[Seconds, From("bounds")]
+    of: Annotated[str, From("owner.name")]
+
+
 class DataLoss(TypedDict):
     """The worst result for the test data of any client and for the user's own data.
 
@@ -120,7 +132,8 @@ class Drill(TypedDict):
     ``lost_as_configured`` is the number of writes whose loss the system's configuration allows;
     older versions omit it.
 
-    ``longest_outage`` is the range of the longest outage, or null if there was none.
+    ``timings`` has the durations that the tables show. ``longest_outage`` is the range of the
+    longest outage of the main workload, or null if there was none.
     ``counted_outage`` and ``counted_failover`` are compared with limits, and exclude the time in
     which the drill left no quorum. ``counted_exit`` is the longest exit latency after a request to
     shut down. If ``journal_damaged`` is true, measurements may be missing.
@@ -133,7 +146,8 @@ class Drill(TypedDict):
     needed: dict[str, int]
     lost: NotRequired[Annotated[dict[str, int], From("stores.lost")]]
     lost_as_configured: NotRequired[Annotated[int, From("stores.lost_as_configured")]]
-    data_loss: NotRequired[DataLoss]
+    data_loss: NotRequired[Annotated[DataLoss, From("summary.loss")]]
+    timings: NotRequired[Annotated[dict[str, Timing], From("summary.timings")]]
     write_rate: NotRequired[WriteRate | None]
     not_exercised: list[NotExercised]
     longest_outage: NotRequired[Annotated[Seconds | None, _longest("total outage")]]
@@ -293,7 +307,7 @@ class SeriesRun(TypedDict):
     failover: Annotated[Seconds | None, From(lambda run: run.longest("failover"))]
     outage: Annotated[Seconds | None, From(lambda run: run.longest("outage"))]
     total_outage: NotRequired[
-        Annotated[Seconds | None, From(lambda run: run.longest("total outage"))]
+        Annotated[Seconds | None, From(lambda run: run.longest("outage", counted=False))]
     ]
     exit: NotRequired[Annotated[Seconds | None, From(lambda run: run.longest("exit"))]]
 
@@ -343,6 +357,7 @@ class Summary(TypedDict):
     simulated: NotRequired[list[str]]
     checksums: NotRequired[dict[str, str]]
     data_loss: NotRequired[DataLoss]
+    timings: NotRequired[dict[str, Timing]]
     final_state: NotRequired[FinalState]
     drills: list[Drill]
     not_run: NotRequired[list[NotRun]]

@@ -4,37 +4,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from msgspec.structs import replace
-
-from raftfleet.domain.drill_names import listed_name
-from raftfleet.journal.claims import unknowns
 from raftfleet.util.redaction import one_line
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterable
 
     from raftfleet.journal.claims import Unknown
-    from raftfleet.judge.verdict import DrillJudgement
 
-__all__ = ["UNKNOWN", "by_reason", "describe_unknowns", "unknowns_of_drills"]
+__all__ = ["UNKNOWN", "by_reason", "describe_unknowns"]
 
 UNKNOWN: Final = "unknown"
 """The label of the line."""
-_NAMED_DRILLS: Final = 2
-
-
-def unknowns_of_drills(drills: Sequence[DrillJudgement]) -> Iterator[Unknown]:
-    """Yield the unknown claims for a verdict. A claim names its drills unless it concerns all."""
-    affected: dict[Unknown, dict[str, None]] = {}
-    for drill in drills:
-        for claim in unknowns(drill.claims):
-            if not claim.minor:
-                affected.setdefault(claim, {})[listed_name(drill.drill)] = None
-    total = len({drill.drill for drill in drills})
-    for claim, names in affected.items():
-        where = " and ".join(names) if len(names) <= _NAMED_DRILLS else f"{len(names)} drills"
-        partial = replace(claim, reason=f"in {where}, {claim.reason}", scope=f"in {where}")
-        yield claim if len(names) == total else partial
 
 
 def by_reason(claims: Iterable[Unknown]) -> list[list[Unknown]]:

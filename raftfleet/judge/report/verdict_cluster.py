@@ -9,7 +9,7 @@ from raftfleet.judge.analysis.final_state import Condition
 from raftfleet.judge.verdict import Verdict
 from raftfleet.util.redaction import one_line
 
-from .rows import ResultRow
+from .rows import Place, ResultRow
 from .text import shortened
 
 if TYPE_CHECKING:
@@ -28,7 +28,11 @@ def cluster_rows(state: FinalState | None, *, in_series: bool = False) -> list[R
         text = "the run is STILL IN PROGRESS, so these results are not final"
         if names := _named(state):
             text += f"; it will undo {names} itself"
-        return [ResultRow(CLUSTER, one_line(text), Verdict.INCONCLUSIVE, urgent=True)]
+        return [
+            ResultRow(
+                CLUSTER, one_line(text), Verdict.INCONCLUSIVE, urgent=True, place=Place.CLUSTER
+            )
+        ]
     if state is None or state.is_observed_only:
         return []
     health, verdict = _health(state)
@@ -45,7 +49,11 @@ def cluster_rows(state: FinalState | None, *, in_series: bool = False) -> list[R
             "no fault is active" if state.has_injected or in_series else "no fault was injected"
         )
     text = one_line(f"{health}; {faults}")
-    return [ResultRow(CLUSTER, text, verdict, urgent=bool(commands), brief=text)]
+    return [
+        ResultRow(
+            CLUSTER, text, verdict, urgent=state.needs_action, brief=text, place=Place.CLUSTER
+        )
+    ]
 
 
 def _named(state: FinalState) -> str:

@@ -8,7 +8,7 @@ from raftfleet.journal.claims import Holds, Violated
 from raftfleet.judge.analysis.limits import limit_amount
 from raftfleet.judge.verdict import Verdict
 
-from .rows import ResultRow
+from .rows import Place, ResultRow
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -28,7 +28,7 @@ def limit_rows(limits: Iterable[LimitResult]) -> list[ResultRow]:
     outcomes = {name: _outcome(results) for name, results in by_name.items()}
     text = "; ".join(f"{name} {words}" for name, (words, _) in outcomes.items())
     verdict = Verdict.worst(verdict for _, verdict in outcomes.values())
-    return [ResultRow("limits", text, verdict)] if text else []
+    return [ResultRow("limits", text, verdict, place=Place.LIMITS)] if text else []
 
 
 def _outcome(results: Sequence[LimitResult]) -> tuple[str, Verdict]:

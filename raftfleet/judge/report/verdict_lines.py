@@ -10,10 +10,8 @@ from raftfleet.domain.drill_names import listed_name, verdict_suffix
 from raftfleet.domain.failover_causes import SWITCHOVER
 from raftfleet.journal.claims import Violated, unknowns
 from raftfleet.journal.product_terms import is_whole_cluster
-from raftfleet.journal.values import Interval
 from raftfleet.judge.analysis.contribution import LossKind
 from raftfleet.judge.analysis.operations import MAINTENANCE
-from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.judge.checks.finding import count_of
 from raftfleet.judge.verdict import ExitClass, Outcome, Severity, Verdict
 from raftfleet.judge.verdict.request import ERRORS
@@ -25,31 +23,28 @@ from .rows import Place, ResultRow, is_much_longer, with_limit
 from .scope_text import scope_text
 from .text import duration_range, precise_range, seconds
 from .unknown_claims import UNKNOWN, describe_unknowns
-from .verdict_cluster import CLUSTER, cluster_rows
+from .verdict_cluster import cluster_rows
 from .verdict_limits import limit_rows
 from .verdict_load import describe_write_rate
-from .verdict_loss import loss_cell, loss_row
+from .verdict_loss import loss_row
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from raftfleet.judge.verdict import Exit
-
-    from .verdict_summary import DrillSummary, VerdictSummary
+    from raftfleet.judge.verdict.summary import DrillSummary, VerdictSummary
 
 __all__ = [
-    "HANDOVER",
+    "caveat_rows",
+    "expected_text",
     "format_verdict",
     "headline",
+    "hidden_failover",
     "not_run_rows",
-    "outage_owner",
     "result_rows",
-    "table_cells",
-    "wide_table_cells",
+    "untimed_change",
 ]
 
-HANDOVER = "handover"
-"""What tables show for a failover that ended before the old leader exited, and so took no time."""
 _MOST_NODES = 5
 """The number of nodes whose exit latency the verdict lists."""
 _EXITS = {
@@ -126,7 +121,14 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
         *_unknown(whole),
         scope,
     ]
-    return sorted(rows, key=lambda row: not row.urgent or row.about == CLUSTER)
+    return sorted(rows, key=lambda row: not row.urgent or row.place is Place.CLUSTER)
+
+
+def caveat_rows(summary: VerdictSummary) -> list[ResultRow]:
+    """Return the lines that report a problem which neither a table nor the list of limits shows."""
+    shown = {Place.CLUSTER, Place.FAILOVER, Place.RECOVERY, Place.EXITS, Place.LIMITS}
+    problems = (row for row in result_rows(summary) if row.verdict is not Verdict.PASS)
+    return [row for row in problems if not (row.minor or row.place in shown)]
 
 
 def not_run_rows(summary: VerdictSummary) -> list[ResultRow]:
@@ -199,14 +201,14 @@ def _maintenance(whole: DrillSummary) -> Iterator[ResultRow]:
 
 def _failover(summary: VerdictSummary) -> Iterator[ResultRow]:
     whole, slowest = summary.whole, summary.whole.slowest
-    if hidden := _hidden_failover(whole):
+    if hidden := hidden_failover(whole):
         text = f"not known: {hidden}"
         if slowest:
             text += f"; the slowest observed took {seconds(slowest.elected)}"
         yield ResultRow("failover", text, Verdict.INCONCLUSIVE)
         return
     if slowest is None:
-        change = _untimed_change(whole)
+        change = untimed_change(whole)
         yield ResultRow(
             "failover", f"not timed: {change}" if change else f"none: {_why_none(whole)}"
         )
@@ -224,12 +226,12 @@ def _failover(summary: VerdictSummary) -> Iterator[ResultRow]:
         text += f", drill: {next(listed_name(drill.drill) for drill in summary.drills if drill.slowest is slowest)}"
     yield ResultRow("failover", f"{text})")
     is_routine = slowest.predicted is not None and whole.failover_limit is None
-    yield ResultRow("expected", *_expected(whole), routine=is_routine)
+    yield ResultRow("expected", *expected_text(whole), routine=is_routine)
     if sum(failover.dynamic for failover in whole.failovers) > 1:
         yield ResultRow("groups", describe_groups(whole.failovers), minor=True)
 
 
-def _hidden_failover(drill: DrillSummary) -> str:
+def hidden_failover(drill: DrillSummary) -> str:
     """Return why a drill could not determine whether a failover took place, or "" if it could."""
     for failover in drill.not_replaced:
         if failover.unobserved:
@@ -240,7 +242,7 @@ def _hidden_failover(drill: DrillSummary) -> str:
     return unknown[0].reason if unknown else ""
 
 
-def _untimed_change(drill: DrillSummary) -> str:
+def untimed_change(drill: DrillSummary) -> str:
     """Describe a change of the leader that was not measured as a failover, or return ""."""
     return next((c.problem for c in drill.unchanged_leaders if isinstance(c, Violated)), "")
 
@@ -262,7 +264,7 @@ def _why_none(whole: DrillSummary) -> str:
     return f"{failover.victim} came back before another node was elected"
 
 
-def _expected(whole: DrillSummary) -> tuple[str, Verdict]:
+def expected_text(whole: DrillSummary) -> tuple[str, Verdict]:
     """Return (text, verdict) for the result line that rates the duration of the slowest failover.
 
     The duration is compared with the range that the election timeouts predict, and with the user's
@@ -414,75 +416,3 @@ def _latency_by_node(drill: DrillSummary) -> str:
 
 def _longest_exit(drill: DrillSummary) -> str:
     return next(map(precise_range, drill.exit_latencies.values()), "")
-
-
-def _exits_cell(drill: DrillSummary) -> str:
-    if drill.unclean:
-        return f"{len(drill.unclean)} not clean"
-    if took := longest_of(drill.exit_latencies.values()):
-        return precise_range(took if took.imprecise else Interval(took.hi, took.hi))
-    if not drill.exits:
-        return "-"
-    return "killed" if all(exit_.kind is ExitClass.KILLED for exit_ in drill.exits) else "clean"
-
-
-def _outage_cell(drill: DrillSummary) -> str:
-    if outage := drill.longest_outage:
-        return duration_range(outage.bounds)
-    if drill.damaged:
-        return "unknown"
-    if not drill.has_direct_writes and (clients := drill.features.clients):
-        is_measured = (
-            all(client.outage for client in clients) and drill.loss.kind is not LossKind.UNKNOWN
-        )
-        return "no stall" if is_measured else "unknown"
-    if not drill.acknowledged:
-        return "no writes"
-    if drill.is_unknown("progress"):
-        return "unknown"
-    return duration_range(Interval(0.0, drill.shortest_outage)) if drill.shortest_outage else "none"
-
-
-def outage_owner(drill: DrillSummary) -> str:
-    """Return whose outage `table_cells` shows for a drill: "nodes" or "client"."""
-    outage = drill.longest_outage
-    return "client" if (outage and outage.client) or not drill.has_direct_writes else "nodes"
-
-
-def wide_table_cells(drill: DrillSummary) -> dict[str, str]:
-    """Return `table_cells` for a table that has room for whose outage it is, and for any exit latency."""
-    cells = table_cells(drill)
-    if drill.unclean and drill.exit_latencies:
-        cells["exits"] += f", {_longest_exit(drill)}"
-    return cells | {"outage": f"{cells['outage']} ({outage_owner(drill)})"}
-
-
-def table_cells(drill: DrillSummary) -> dict[str, str]:
-    """Return a drill's row in the table that summarizes several drills, as text by column name."""
-    expected = failover = "-"
-    if drill.slowest and drill.slowest.elected:
-        expected = {Verdict.PASS: "yes", Verdict.FAIL: "no"}.get(_expected(drill)[1], "unknown")
-        if drill.slowest.predicted is None and drill.failover_limit is None:
-            expected = "-"
-        took = drill.slowest.elected
-        open_end = drill.slowest.outcome is Outcome.CENSORED
-        failover = f"> {took.lo:.1f} s" if open_end else duration_range(Interval(took.hi, took.hi))
-        if drill.slowest.unobserved:
-            failover = duration_range(took)
-        failover = HANDOVER if drill.only_handovers else failover
-    elif _hidden_failover(drill):
-        failover = "unknown"
-    elif _untimed_change(drill):
-        failover = "not timed"
-    loss = drill.loss
-    cells = {
-        "drill": one_line(listed_name(drill.drill)),
-        "target": drill.target or "-",
-        "verdict": str(drill.verdict),
-        "failover": failover,
-        "expected": expected,
-        "outage": _outage_cell(drill),
-        "lost": loss_cell(loss.kind, loss.count, loss.subject),
-        "exits": _exits_cell(drill),
-    }
-    return cells | dict.fromkeys(("expected", "exits") if drill.damaged else (), "unknown")

@@ -5,11 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from raftfleet.judge.analysis.write_rate import WriteRate
 
-__all__ = ["describe_write_rate", "lowest_write_rate"]
+__all__ = ["describe_write_rate"]
 
 _BOTTLENECKS: Final = {
     "cluster": "the cluster was the limit: ",
@@ -21,18 +19,6 @@ _NEXT_STEPS: Final = {
     "cluster": "; check the nodes, or lower `write_rate`",
     "controller": "; use a less busy controller",
 }
-
-
-def lowest_write_rate(rates: Iterable[WriteRate | None]) -> WriteRate | None:
-    """Return the write rate to report for several drills, or None if none is worth reporting.
-
-    A rate is reported if it fell short, if raftfleet reduced the load, or if it was high enough for the load generator.
-    """
-    return min(
-        (rate for rate in rates if rate and (rate.reason or rate.generated or rate.unavailable)),
-        key=lambda rate: (not rate.bottleneck, rate.achieved / rate.requested),
-        default=None,
-    )
 
 
 def describe_write_rate(rate: WriteRate) -> str:

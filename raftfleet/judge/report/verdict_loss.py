@@ -12,8 +12,7 @@ from .rows import Place, ResultRow
 
 if TYPE_CHECKING:
     from raftfleet.judge.analysis.contribution import DataLoss
-
-    from .verdict_summary import DrillSummary
+    from raftfleet.judge.verdict.summary import DrillSummary
 
 __all__ = ["loss_cell", "loss_row"]
 

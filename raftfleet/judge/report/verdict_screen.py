@@ -16,9 +16,11 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from raftfleet.journal.events import RunError
+from raftfleet.judge.analysis.measurements import NODES
 from raftfleet.judge.checks.logs_clean import LOGS_CLEAN
 from raftfleet.judge.verdict import Severity, Verdict
 from raftfleet.judge.verdict.request import REQUEST
+from raftfleet.judge.verdict.targets import without_role
 from raftfleet.util.redaction import one_line
 from raftfleet.util.suggestions import program, run_argument, runnable
 
@@ -26,13 +28,12 @@ from .feature_report import feature_reports
 from .finding_labels import FINDING_LABELS, check_tag
 from .rows import ResultRow
 from .summary import show_judgement
-from .targets import without_role
+from .table_cells import table_cells
 from .terminal import Terminal
 from .text import aligned, cells, command_lines, shortened, wrapped
 from .unknown_claims import UNKNOWN
 from .verdict_cluster import CLUSTER, cluster_rows
-from .verdict_lines import headline, not_run_rows, outage_owner, result_rows, table_cells
-from .verdict_summary import summarize_verdict
+from .verdict_lines import headline, not_run_rows, result_rows
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -41,8 +42,7 @@ if TYPE_CHECKING:
     from raftfleet.domain.recommendations import Recommendation
     from raftfleet.journal import Journal
     from raftfleet.judge.verdict import Finding, Judgement
-
-    from .verdict_summary import DrillSummary, VerdictSummary
+    from raftfleet.judge.verdict.summary import DrillSummary, VerdictSummary
 
 __all__ = ["show_end", "show_verdict_screen"]
 
@@ -68,6 +68,7 @@ _ALWAYS_SHOWN = (
 _KEPT_WHOLE = ("expected", "outage", "measured")
 _SECONDARY = ("groups", "latency", "state", "topics")
 """The results that a pass leaves to the report if space is short, in this order."""
+_OWNERS = {name: f"the {name}" for name in ("nodes", "client", "topics")}
 _LINES_PER_RESULT = (4, 3, 2, 1)
 """The lengths above which a result is abridged. The first with which all results fit is used."""
 _LONGEST_MESSAGE = 8
@@ -97,7 +98,7 @@ def show_end(
     for drill in () if verbose else judgement.drills:
         for line in (line for report in feature_reports() for line in report.preface(drill)):
             (terminal or Terminal()).line(line)
-    summary = summarize_verdict(judgement, journal)
+    summary = judgement.summary
     is_damaged = any(finding.check != REQUEST for finding in judgement.findings)
     out = terminal or Terminal()
     if is_damaged or any(drill.started for drill in judgement.drills):
@@ -389,18 +390,20 @@ def _again(argv: Sequence[str], details: str, most: int) -> list[ResultRow]:
 
 def _table(drills: Sequence[DrillSummary]) -> list[tuple[str, Verdict]]:
     """Return a table with one line per drill, as (text, verdict) pairs."""
-    rows, owners = [*map(table_cells, drills)], [*map(outage_owner, drills)]
-    marks = {owner: "*" * number for number, owner in enumerate(sorted({*owners}, reverse=True))}
-    for row, owner in zip(rows, owners, strict=True):
-        row["outage"] += marks[owner]
-    legend = ";".join(f"{mark and ' '}{mark} of the {owner}" for owner, mark in marks.items())
+    rows, marks = [*map(table_cells, drills)], {NODES.name: ""}
+    for row, drill in zip(rows, drills, strict=True):
+        if outage := drill.worst_outage:
+            row["outage"] += marks.setdefault(outage.owner.name, "*" * len(marks))
+    owners = "; ".join(
+        f"{mark} of {_OWNERS.get(name, name)}".lstrip() for name, mark in marks.items()
+    )
     rows = _with_fitting_columns(rows)
     cut = [list(row.values()) for row in rows]
     others = max(map(cells, aligned([["", *row[1:]] for row in [list(rows[0]), *cut]])))
     cut = [[shortened(name, max(_MIN_NAME, _WIDTH - others)), *rest] for name, *rest in cut]
     verdicts = [Verdict.PASS, *(drill.verdict for drill in drills)]
     table = zip(aligned([list(rows[0]), *cut]), verdicts, strict=True)
-    return [*table, (f"(outage{legend})", Verdict.PASS)]
+    return [*table, (f"(outage {owners}; other times are upper bounds)", Verdict.PASS)]
 
 
 def _with_fitting_columns(rows: list[dict[str, str]]) -> list[dict[str, str]]:

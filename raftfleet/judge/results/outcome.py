@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from raftfleet.errors import (
     ExitCode,
     worst,
@@ -72,8 +74,12 @@ def finish(
     _record_judgement(recorder, judgement)
     recorder.record(RunEnded(exit_code=code))
     journal = recorder.journal()
-    if judgement is not None and folder is not None:
-        write_results(judgement, journal, folder, runs)
+    if judgement is not None:
+        from raftfleet.judge.verdict.judgement import ending_of  # noqa: PLC0415 - as above
+
+        judgement = replace(judgement, ending=ending_of(journal, judgement.drills))
+        if folder is not None:
+            write_results(judgement, journal, folder, runs)
     return RunResult(exit_code=code, judgement=judgement, journal=journal, folder=folder)
 
 
@@ -81,7 +87,7 @@ def write_results(judgement: Judgement, journal: Journal, folder: Path, runs: Pa
     """Write the summary and the report of a run that has ended, and update the index of ``runs``."""
     from raftfleet.judge.report.summary_json import judgement_json  # noqa: PLC0415 - slow
 
-    write_summary(folder, judgement_json(judgement, journal))
+    write_summary(folder, judgement_json(judgement))
     if judgement.has_verdict:
         write_report(judgement, journal, folder)
         write_index(runs)

@@ -12,7 +12,8 @@ from raftfleet.judge.checks.finding import Check, Finding, Severity
 
 from .causes import cause_first
 from .evidence import EVIDENCE, adds_up
-from .judgement import DrillJudgement, Judgement, Verdict, judge
+from .judgement import DrillJudgement, Judgement, judge
+from .verdicts import Verdict
 
 __all__ = [
     "CHECKS",

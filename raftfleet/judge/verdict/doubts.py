@@ -51,7 +51,13 @@ def excused(window: DrillFacts, finding: Finding, doubts: Iterable[Doubt]) -> Fi
     for doubt in doubts:
         if _kind_and_node_fit(finding, doubt) and _time_fits(window, finding, doubt):
             text = f"{doubt.text}: {finding.message}"
-            return replace(finding, severity=Severity.GAP, message=text, hint=doubt.hint)
+            return replace(
+                finding,
+                severity=Severity.GAP,
+                message=text,
+                hint=doubt.hint,
+                names_fault=finding.names_fault or doubt.kind is Excuse.LEAKING_PARTITION,
+            )
     return finding
 
 

@@ -1,12 +1,11 @@
 """Append the probable cause to findings, as in "..., while the disk of n1 was full".
 
 A fault explains a finding if it was active at the time of the finding, or had just ended, and
-targeted a node that the finding mentions.
+targeted a node that the finding concerns.
 """
 
 from __future__ import annotations
 
-import re
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from msgspec.structs import replace
@@ -23,25 +22,6 @@ __all__ = ["explained_by_faults"]
 
 _JUST_AFTER: Final = 5.0
 """A fault can still explain a finding for this many seconds after it has ended."""
-_MENTIONS: Final = {
-    "blackhole": "silent",
-    "clock-jump": "clock",
-    "cpu-load": "busy",
-    "failing-disk": "disk",
-    "fill-disk": "disk",
-    "hanging-disk": "disk",
-    "kill-process": "killed",
-    "lose-store": "partitioned",
-    "partition": "partitioned",
-    "pause": "paused",
-    "power-off": "power",
-    "reboot": "reboot",
-    "slow-disk": "disk",
-    "slow-link": "slow",
-}
-"""For each kind of fault, a keyword by which to detect that a message already mentions it."""
-_ASIDE: Final = re.compile(r"\b(?:after|during) the [\w -]+ of \S+")
-"""Matches a phrase such as "after the kill of n1", which only says when something happened."""
 _UNITS: Final = (
     (3600, "an hour", "hours"),
     (60, "a minute", "minutes"),
@@ -78,7 +58,7 @@ def explained_by_faults(window: Window, findings: Iterable[Finding]) -> Iterator
     """
     nodes = [node.name for node in window.cluster.nodes] if window.cluster else []
     for finding in findings:
-        explaining = _explaining(finding, window.faults, nodes)
+        explaining = _explaining(finding, window.faults)
         if explaining is None or finding.t is None:
             yield finding
             continue
@@ -96,17 +76,12 @@ def explained_by_faults(window: Window, findings: Iterable[Finding]) -> Iterator
         )
 
 
-def _explaining(
-    finding: Finding, faults: Sequence[FaultSpan], nodes: Sequence[str]
-) -> FaultSpan | None:
+def _explaining(finding: Finding, faults: Sequence[FaultSpan]) -> FaultSpan | None:
     t = finding.t
-    if t is None or finding.cause or finding.severity is Severity.NOTE:
+    if t is None or finding.cause or finding.names_fault or finding.severity is Severity.NOTE:
         return None
-    message = _ASIDE.sub("", finding.message)
-    about = {node for node in nodes if node == finding.node or _names_node(message, node)}
+    about = {*filter(None, [finding.node]), *finding.peers}
     held = [fault for fault in faults if _began(fault) <= t <= fault.hi + _JUST_AFTER]
-    if any(_mentioned(fault.kind, finding.message) for fault in held):
-        return None
     concerned = [fault for fault in held if _concerns(fault, about)]
     return max(concerned, key=lambda fault: (fault.hi >= t, _began(fault)), default=None)
 
@@ -115,20 +90,10 @@ def _began(fault: FaultSpan) -> float:
     return fault.confirmed.lo if fault.confirmed else fault.intended
 
 
-def _names_node(message: str, node: str) -> bool:
-    return re.search(rf"(?<![\w.-]){re.escape(node)}(?![\w-]|\.\w)", message) is not None
-
-
-def _mentioned(kind: str, message: str) -> bool:
-    return kind in message or any(
-        kind.startswith(prefix) and word in message for prefix, word in _MENTIONS.items()
-    )
-
-
 def _concerns(fault: FaultSpan, about: set[str]) -> bool:
-    """Return whether a fault can explain a finding that mentions the nodes in ``about``.
+    """Return whether a fault can explain a finding that concerns the nodes in ``about``.
 
-    The fault must have targeted one of those nodes. If the finding also mentions other nodes, a
+    The fault must have targeted one of those nodes. If the finding also concerns other nodes, a
     network fault must have affected a link to one of them.
     """
     if not about.intersection(fault.targets):

@@ -10,24 +10,18 @@ import math
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.domain.limits import LOST_WRITES
-from raftfleet.journal.claims import Claim, Evidence, Holds, Unknown, Violated, worst
-from raftfleet.journal.values import Interval
-from raftfleet.judge.analysis.limits import Measurement, limit_amount, limit_name, meets
-from raftfleet.judge.analysis.spans import longest_of
-from raftfleet.judge.analysis.unchanged_leaders import unchanged_leaders
-from raftfleet.judge.checks.data_loss_limit import measured_loss
-from raftfleet.judge.checks.exits_graceful import EXITS_GRACEFUL, slowest_exit
-from raftfleet.judge.checks.failover_in_interval import FAILOVER_IN_INTERVAL, slowest_failover
+from raftfleet.journal.claims import Claim, Holds, Unknown, Violated, worst
+from raftfleet.judge.analysis.limits import limit_amount, limit_name, meets
 from raftfleet.judge.checks.finding import Finding, Severity
-from raftfleet.judge.checks.progress import longest_outage, measured_outage
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from raftfleet.judge.analysis.drill import DrillFacts
+    from raftfleet.judge.analysis.measurements import Measurement
 
-__all__ = ["LimitResult", "judge_limits", "limit_findings", "misnamed_limits", "worst_outage"]
+__all__ = ["LimitResult", "judge_limits", "limit_findings", "misnamed_limits"]
 
 _NOT_TESTED: Final = {
     "failover": "no failover was measured",
@@ -61,9 +55,11 @@ class LimitResult(Record, frozen=True):
         return self.decisive is not None and isinstance(self.claim, Unknown)
 
 
-def judge_limits(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[LimitResult]:
+def judge_limits(
+    window: DrillFacts, measurements: Sequence[Measurement], findings: Sequence[Finding]
+) -> Iterator[LimitResult]:
     """Yield the outcome of each limit of the drill and of its features."""
-    measurements = window.derived(_measurements)
+    measurements = [measurement for measurement in measurements if measurement.counts]
     limits = {key: (limit_name(key), window.drill.budget[key]) for key in window.drill.stated}
     limits |= {m.key: (m.key, m.own_limit) for m in measurements if m.own_limit is not None}
     for key, (name, amount) in limits.items():
@@ -99,7 +95,7 @@ def limit_findings(limits: Sequence[LimitResult], findings: Sequence[Finding]) -
             text,
             stated=True,
             hint=measurement.hint or _HINT,
-            client=measurement.client,
+            client=measurement.owner.label,
         )
 
 
@@ -109,47 +105,6 @@ def misnamed_limits(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(
             "evidence", Severity.WARNING, text, hint="rename the variable to apply the limit"
         )
-
-
-def worst_outage(window: DrillFacts) -> Interval | None:
-    """Return the longest outage of any client that counts against `max_outage`, if one was measured."""
-    outages = [each for each in window.derived(_measurements) if each.key == "outage"]
-    longest = longest_of(outage.value for outage in outages)
-    is_partial = any(each.missing if each.value else each.client for each in outages)
-    return Interval(longest.lo, math.inf) if longest and is_partial else longest
-
-
-def _measurements(window: DrillFacts) -> list[Measurement]:
-    measurements = [*measured_outage(window), *measured_loss(window), *_untimed_failover(window)]
-    if failover := slowest_failover(window):
-        count = sum(each.elected is not None for each in window.leadership_changes.failovers)
-        measurements.append(
-            Measurement(
-                "failover", FAILOVER_IN_INTERVAL.name, failover, Evidence(count, "failover")
-            )
-        )
-    if exit_ := slowest_exit(window):
-        count = sum(each.shutdown_time is not None for each in window.exits)
-        measurements.append(
-            Measurement("exit", EXITS_GRACEFUL.name, exit_, Evidence(count, "shutdown"))
-        )
-    for result in window.features.by_class.values():
-        measurements += result.measurements(window)
-    return measurements
-
-
-def _untimed_failover(window: DrillFacts) -> Iterator[Measurement]:
-    """Yield a missing measurement if replacing a running leader can have exceeded `max_failover`."""
-    if "failover" not in window.drill.stated or window.leadership_changes.failovers:
-        return
-    change, outage = window.derived(unchanged_leaders), longest_outage(window)
-    if isinstance(change, Violated) and not meets(outage, window.drill.budget["failover"]):
-        missing = (
-            f"{change.problem}, which was not timed because the old leader kept running. "
-            "`max_outage` limits such a change"
-        )
-        evidence = Evidence(0, "failover")
-        yield Measurement("failover", FAILOVER_IN_INTERVAL.name, None, evidence, missing=missing)
 
 
 def _claim(
@@ -173,7 +128,8 @@ def _claim(
 
 
 def _described(measurement: Measurement) -> str:
-    value, of = measurement.value, f" for {measurement.client}" * bool(measurement.client)
+    value, client = measurement.value, measurement.owner.label
+    of = f" for {client}" * bool(client)
     if value is None:
         return f"nothing was measured{of}"
     if measurement.key == "data_loss" and 0 < value.lo < 0.001:

@@ -1,6 +1,7 @@
-"""The attributes through which released programs read the results of features.
+"""The attributes through which released programs read measurements and the results of features.
 
-raftfleet itself uses ``drill.features``. This is the only module of the core that names features.
+raftfleet itself uses ``drill.measurements`` and ``drill.features``. This is the only module of the
+core that names features.
 """
 
 # ruff: noqa: PLC0415 - a feature is imported only if a program asks for its result
@@ -9,7 +10,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.judge.analysis.contribution import PathOutage
 from raftfleet.judge.analysis.feature_results import FeatureResults
+from raftfleet.judge.analysis.measurements import Measurement, longest
+from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
@@ -21,6 +25,7 @@ if TYPE_CHECKING:
     from raftfleet.features.probes.result import ProbeResult
     from raftfleet.features.upgrades.result import Upgrades
     from raftfleet.features.watches.result import WatchSummary
+    from raftfleet.journal.values import Interval
     from raftfleet.judge.analysis.scope import MessagingScope
 
 __all__ = ["OfOneDrill", "OfSeveralDrills"]
@@ -29,6 +34,25 @@ __all__ = ["OfOneDrill", "OfSeveralDrills"]
 class _WithFeatures(Record, frozen=True, kw_only=True):
     features: FeatureResults = FeatureResults()
     """The results of the optional features, such as messaging."""
+    measurements: tuple[Measurement, ...] = ()
+    """The worst value of each kind that each owner had in each drill."""
+
+    @property
+    def longest(self) -> dict[str, Interval | None]:
+        """The longest duration of each kind of the main workload, and ``worst outage`` of any client."""
+        main = [each for each in self.measurements if each.owner.is_main and each.counts]
+        keys = dict.fromkeys(["failover", "exit", "outage", "latency", *(m.key for m in main)])
+        durations = {key: longest_of(m.value for m in main if m.key == key) for key in keys}
+        for key in ("failover", "outage"):
+            durations[f"total {key}"] = longest_of(m.total for m in main if m.key == key)
+        worst = self.counted_outage
+        return durations | {"worst outage": worst.bounds if worst else None}
+
+    @property
+    def counted_outage(self) -> PathOutage | None:
+        """The longest outage of any client, without the time in which the drill left no quorum."""
+        outage = longest(self.measurements, "outage", counted=True)
+        return PathOutage(outage.bounds, outage.owner.label) if outage else None
 
     @property
     def endpoints(self) -> tuple[EndpointResult, ...]:

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from raftfleet.judge.analysis.measurements import longest
 from raftfleet.judge.analysis.percentiles import CERTAINTY, Percentile, percentile, values_needed
-from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.judge.checks.exits_graceful import EXITS_GRACEFUL
 from raftfleet.judge.checks.failover_in_interval import FAILOVER_IN_INTERVAL
 from raftfleet.judge.checks.finding import Finding, Severity
@@ -52,20 +52,22 @@ class SeriesRun(Record, frozen=True):
     """
 
     judgement: Judgement
-    cluster: ClusterDescribed | None
     left_down: bool = False
     not_passed: Mapping[str, Verdict] = {}
 
-    def longest(self, what: str) -> Interval | None:
-        """Return the duration of this run's longest failover or outage, or None if it had none.
+    @property
+    def cluster(self) -> ClusterDescribed | None:
+        """The description of the cluster in this run."""
+        return self.judgement.described
 
-        ``what`` selects the measurement, such as "failover" or "outage". Outages include those of
-        client endpoints and the application's topics, and the stalls of producers and consumers.
+    def longest(self, what: str, *, counted: bool = True) -> Interval | None:
+        """Return the longest "failover", "outage" or "exit" of the nodes and of all clients, if any.
+
+        Unless ``counted`` is false, the time in which the drill left no quorum is excluded.
         """
-        drills = self.judgement.drills
-        key = "worst outage" if what == "outage" else what
-        clients = (c for drill in drills for c in drill.features.clients if what == "total outage")
-        return longest_of([*(d.longest.get(key) for d in drills), *(c.outage for c in clients)])
+        measurements = (each for drill in self.judgement.drills for each in drill.measurements)
+        worst = longest(measurements, what, counted=counted)
+        return worst.bounds if worst else None
 
     def in_brief(self) -> SeriesRun:
         """Return a smaller copy of this run's results, so that a long series fits in memory.
@@ -107,8 +109,7 @@ class Series(Record, frozen=True):
 
         ``what`` is one of `measures`. Runs without such a measurement are omitted.
         """
-        longest = [run.longest(what) for run in self.runs]
-        return [duration for duration in longest if duration is not None]
+        return [duration for run in self.runs if (duration := run.longest(what))]
 
     def unmeasured(self, what: str) -> str:
         """Return why the durations omit a client to which their limit applies, or ""."""
@@ -142,6 +143,7 @@ class Series(Record, frozen=True):
             judged[-1].cluster if judged else "",
             judged[-1].checksums if judged else {},
             tuple(drill for judgement in judged for drill in judgement.not_run),
+            next((run.cluster for run in reversed(self.runs) if run.cluster), None),
         )
 
     @property

@@ -73,7 +73,9 @@ def _leaks(window: Window) -> list[tuple[FaultSpan, Finding]]:
                     f"the partition of {', '.join(fault.targets)} was incomplete: "
                     f"{follower} kept receiving new entries from {leader}"
                 )
-                finding = Finding(_NAME, Severity.GAP, text, follower, t=lo, hint=_HINT)
+                finding = Finding(
+                    _NAME, Severity.GAP, text, follower, t=lo, hint=_HINT, names_fault=True
+                )
                 leaks.append((fault, finding))
                 break
     return leaks

@@ -67,7 +67,7 @@ class Cluster:
         elif fails:
             self.failures += 1
         states = frozenset({str(len(down))})
-        return SeriesRun(judged(self.severity if fails else None), None), states
+        return SeriesRun(judged(self.severity if fails else None)), states
 
     def tried(self, number: int, tried: Trial, new_states: int) -> None:
         self.lines.append(f"{number} {tried.verdict} {new_states}")
@@ -162,7 +162,7 @@ class Differing(Cluster):
         run, states = super().__call__(file)
         checks = ["logs-clean", "stores-equal"] if self.failures else []
         checks += [LOST] if run.judgement.verdict is Verdict.FAIL else []
-        return SeriesRun(judged(self.severity if checks else None, *checks), None), states
+        return SeriesRun(judged(self.severity if checks else None, *checks)), states
 
 
 def test_shrinking_uses_a_check_that_passes_without_faults(folder: Path) -> None:
@@ -186,7 +186,7 @@ class Remembering(Cluster):
         stopped = [task["raft_stop"]["node"] for task in play["tasks"] if "raft_stop" in task]
         fails = any([*self.stopped, *stopped].count(node) > 1 for node in stopped)
         self.stopped = tuple(stopped)
-        return SeriesRun(judged(self.severity if fails else None), None), frozenset()
+        return SeriesRun(judged(self.severity if fails else None)), frozenset()
 
 
 def test_what_fails_only_after_the_run_before_is_not_kept(folder: Path) -> None:
@@ -244,7 +244,7 @@ class UnluckyOrder(Cluster):
             if leader in left:
                 leader = next(node for node in "EDCBA" if node not in left)
             fails = fails or any(before < back.get(leader, 0) for before in left.values())
-        return SeriesRun(judged(self.severity if fails else None), None), frozenset()
+        return SeriesRun(judged(self.severity if fails else None)), frozenset()
 
 
 @pytest.mark.parametrize("seed", range(3))
@@ -262,7 +262,7 @@ def test_a_sequence_that_fails_a_health_probe_is_saved_and_not_repeated(folder: 
 
     def run(file: Path) -> tuple[SeriesRun, frozenset[str]]:
         runs.append(file)
-        return SeriesRun(judged(Severity.VIOLATION, "probes", LOST), None), frozenset()
+        return SeriesRun(judged(Severity.VIOLATION, "probes", LOST)), frozenset()
 
     made = Exploration(Trials(folder, run, lambda *_: None, lambda: False), lambda _: None)
     found = made.find_failure()

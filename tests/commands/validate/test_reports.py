@@ -66,7 +66,7 @@ def test_the_plan_shows_drills_reasons_and_duration_and_runs_nothing(project: Pr
 
 def test_the_summary_fits_into_80_columns(mixed: Project) -> None:
     assert [line for line in mixed.text.splitlines() if len(line) > 80] == []
-    assert re.search(r"crash +fail +\d\.\d-\d\.\d s +.* 1 +-\n", mixed.text)
+    assert re.search(r"crash +fail +\d\.\d-\d\.\d s +.* 1 +clean\n", mixed.text)
 
 
 def test_a_failed_drill_shows_one_violation_of_every_check() -> None:

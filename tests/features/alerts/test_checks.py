@@ -14,7 +14,6 @@ from raftfleet.judge.metrics import run_metrics
 from raftfleet.judge.report.junit import junit_xml
 from raftfleet.judge.report.summary_json import judgement_json
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, Verdict, judge
 from raftfleet.testing.journal import Story
 from tests.features.alerts.story import with_alert
@@ -42,7 +41,7 @@ def test_an_alert_that_fires_and_resolves_is_in_every_output() -> None:
     assert outcome(told) == (Verdict.PASS, "")
     seconds = judgement.drills[0].longest["time_to_detection"]
     assert (seconds.lo, seconds.hi) == pytest.approx((1.5, 2.6), abs=0.05)
-    rows = result_rows(summarize_verdict(judgement, told))
+    rows = result_rows(judgement.summary)
     (text,) = (row.text for row in rows if row.about == "alerts")
     assert text.startswith("Down fired after 1.")
     assert text.endswith(" s (deadline 4 s) and resolved")

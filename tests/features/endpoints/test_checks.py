@@ -22,7 +22,6 @@ from raftfleet.judge.report.summary_json import judgement_json
 from raftfleet.judge.report.terminal import Terminal
 from raftfleet.judge.report.verdict_lines import result_rows
 from raftfleet.judge.report.verdict_screen import show_verdict_screen
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, judge
 from raftfleet.judge.verdict.series import SeriesRun
 from raftfleet.testing.journal import Story, with_changes
@@ -39,7 +38,7 @@ def started(**limits: float) -> EndpointStory:
 
 
 def rows(journal: Journal) -> dict[str, str]:
-    return {row.about: row.text for row in result_rows(summarize_verdict(judge(journal), journal))}
+    return {row.about: row.text for row in result_rows(judge(journal).summary)}
 
 
 def test_an_outage_within_the_limit_is_measured_and_passes(ask: Ask) -> None:
@@ -115,7 +114,7 @@ def test_an_outage_counts_against_the_limit_and_the_objective(ask: Ask) -> None:
     assert "on new connections for at least 2.0 s (max_outage 1s)" in finding.message
     attempt = attempt_result(journal, Attempt(run="r"))
     assert (attempt.outage, attempt.endpoints) == (pytest.approx((2.01, 2.1)), ("app",))
-    assert SeriesRun(judge(journal), None).longest("outage").lo == pytest.approx(2.01)  # type: ignore[union-attr]
+    assert SeriesRun(judge(journal)).longest("outage").lo == pytest.approx(2.01)  # type: ignore[union-attr]
 
 
 def test_time_without_a_quorum_does_not_count_against_the_limit(ask: Ask) -> None:
@@ -228,7 +227,7 @@ def test_keys_that_could_not_be_deleted_are_reported(ask: Ask) -> None:
 
 def test_many_endpoints_fit_the_screen_and_the_failed_one_is_shown() -> None:
     journal = started(outage=1).wait("pooled").end()
-    summary, screen = summarize_verdict(judge(journal), journal), io.StringIO()
+    summary, screen = judge(journal).summary, io.StringIO()
     (failed,) = summary.whole.endpoints
     others = [replace(failed, name=f"other{number}", recovered=True) for number in range(20)]
     whole = replace(

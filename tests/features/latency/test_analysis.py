@@ -17,7 +17,6 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.reader import parse_journal
 from raftfleet.judge.report.summary_json import judgement_json
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, judge
 from tests.judge.analysis.latency_stories import Workload
 
@@ -38,7 +37,7 @@ def findings(workload: Workload) -> list[Finding]:
 
 def line(workload: Workload) -> str:
     journal = workload.journal()
-    rows = result_rows(summarize_verdict(judge(journal), journal))
+    rows = result_rows(judge(journal).summary)
     return next(row.text for row in rows if row.about == "latency")
 
 

@@ -20,11 +20,11 @@ from raftfleet.judge.report.junit import junit_xml
 from raftfleet.judge.report.page import run_page
 from raftfleet.judge.report.scope_text import scope_text
 from raftfleet.judge.report.summary_json import judgement_json
+from raftfleet.judge.report.table_cells import table_cells
 from raftfleet.judge.report.terminal import Terminal
 from raftfleet.judge.report.text import wrapped
-from raftfleet.judge.report.verdict_lines import headline, result_rows, table_cells
+from raftfleet.judge.report.verdict_lines import headline, result_rows
 from raftfleet.judge.report.verdict_screen import show_verdict_screen
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Verdict, judge
 from raftfleet.judge.verdict.series import SeriesRun
 from raftfleet.testing.journal import Story
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
 
 def rows(journal: Journal) -> dict[str, str]:
-    return {row.about: row.text for row in result_rows(summarize_verdict(judge(journal), journal))}
+    return {row.about: row.text for row in result_rows(judge(journal).summary)}
 
 
 def stalled_and_lossy(*, key_value: bool = False) -> Journal:
@@ -50,7 +50,7 @@ def journal() -> Journal:
 
 
 def test_without_key_value_writes_the_verdict_describes_the_messages(journal: Journal) -> None:
-    summary, lines = summarize_verdict(judge(journal), journal), rows(journal)
+    summary, lines = judge(journal).summary, rows(journal)
     assert headline(summary).startswith("verdict: PASS, 10 messages lost as configured  ")
     assert lines["outage"] == (
         "producers stalled 1.9-2.1 s, consumers 1.9-2.1 s; your limit of 5 s is met"
@@ -129,10 +129,10 @@ def test_objectives_and_series_count_the_messages(key_value: bool) -> None:
     attempt = attempt_result(journal, Attempt(run="run"))
     assert (attempt.outage, attempt.data_loss, attempt.lost_writes) == (
         (1.91, 2.1),
-        (0.91, 0.91),
+        (0.91, None if key_value else 0.91),  # the key-value writes were not read back
         10,
     )
-    longest = SeriesRun(judge(journal), None).in_brief().longest("outage")
+    longest = SeriesRun(judge(journal)).in_brief().longest("outage")
     assert longest
     assert longest.lo == pytest.approx(1.91)
 
@@ -143,7 +143,7 @@ def test_the_reports_stay_small_with_a_hundred_partitions() -> None:
     bus.run(0.1).record(ev.MessagingAwaited, since=0.0, timeout=9.0, problem="<i>" + "stuck " * 50)
     journal = bus.begin_drain().end_drain("exhausted")
     judgement, screen = judge(journal), io.StringIO()
-    show_verdict_screen(Terminal(screen), summarize_verdict(judgement, journal), None)
+    show_verdict_screen(Terminal(screen), judgement.summary, None)
     lines = screen.getvalue().splitlines()
     assert len(lines) <= 23
     assert max(map(len, lines)) <= 80
@@ -188,7 +188,7 @@ def test_a_client_that_the_user_left_out_is_not_a_finding() -> None:
     story.record(ev.MessagingOmitted(workloads=("other",)))
     journal = MessagingStory(story).works().end()
     assert rows(journal)["measured"] == "with bus producers and consumers; not with other"
-    assert not summarize_verdict(judge(journal), journal).whole.look_at
+    assert not judge(journal).summary.whole.look_at
 
 
 def test_messages_that_only_some_subscriptions_received_are_not_called_undelivered() -> None:

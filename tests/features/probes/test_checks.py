@@ -13,7 +13,6 @@ from raftfleet.judge.metrics import run_metrics
 from raftfleet.judge.report.junit import junit_xml
 from raftfleet.judge.report.summary_json import judgement_json
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, Verdict, judge
 from raftfleet.testing.journal import Story
 from raftfleet.util.reasons import Cause, Reason
@@ -47,7 +46,7 @@ def journal(attempts: str, *, fault: bool = True, aborted: str = "", limit: floa
 
 
 def row(told: Journal) -> str:
-    rows = result_rows(summarize_verdict(judge(told), told))
+    rows = result_rows(judge(told).summary)
     return next(row.text for row in rows if row.about == "probes")
 
 

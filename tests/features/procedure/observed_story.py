@@ -8,7 +8,6 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.values import Incarnation
 from raftfleet.judge.report.summary_json import judgement_json
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, judge
 from raftfleet.testing.journal import POLL, Story
 
@@ -67,7 +66,7 @@ class Outcome:
         self.judgement = judge(self.journal)
         (self.drill,) = self.judgement.drills
         self.verdict = self.drill.verdict
-        summary = summarize_verdict(self.judgement, self.journal)
+        summary = self.judgement.summary
         self.rows = {row.about: row.text for row in result_rows(summary)}
         self.json: Any = judgement_json(self.judgement)["drills"][0]
 

@@ -11,7 +11,6 @@ from raftfleet.features.recovery.result import Recovery
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Incarnation, Interval, NodeReturn
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, judge
 from raftfleet.testing.journal import Story
 
@@ -40,7 +39,7 @@ def judged(story: Story) -> tuple[list[tuple[Severity, str]], dict[str, str], di
     (drill,) = judgement.drills
     return (
         [(f.severity, f.message) for f in drill.findings if f.check == "returns-unassisted"],
-        {row.about: row.text for row in result_rows(summarize_verdict(judgement, journal))},
+        {row.about: row.text for row in result_rows(judgement.summary)},
         {sample.metric: sample.value for sample in METRICS.samples(drill, ("c", "d"))},
     )
 

@@ -19,8 +19,8 @@ from raftfleet.journal.events import ClusterGeneration
 from raftfleet.journal.history_events import StateRecorded
 from raftfleet.journal.progress import Progress
 from raftfleet.journal.user_data import DataObject, DataState
-from raftfleet.judge.report.verdict_lines import result_rows, table_cells
-from raftfleet.judge.report.verdict_summary import summarize_verdict
+from raftfleet.judge.report.table_cells import table_cells
+from raftfleet.judge.report.verdict_lines import result_rows
 from raftfleet.judge.verdict import Severity, Verdict, judge
 from raftfleet.testing.journal import Story
 from tests.audit.replicas import entry, readings_of
@@ -88,7 +88,7 @@ class Drill:
         self.gate.conclude(verify=not aborted)
         journal = self.story.let(1).end(aborted=aborted).journal()
         self.judgement = judge(journal)
-        self.summary = summarize_verdict(self.judgement, journal)
+        self.summary = self.judgement.summary
         self.rows = {row.about: row.text for row in result_rows(self.summary)}
         self.violated = {f.check for f in self.judgement.drills[0].of(Severity.VIOLATION)}
         return self.judgement.verdict

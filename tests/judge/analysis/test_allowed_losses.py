@@ -12,8 +12,8 @@ from raftfleet.drills.declaration import Declaration, with_limits
 from raftfleet.drills.time_limits import named_limit
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Chooser, MayLose, MissingKeys, Role, Votes
-from raftfleet.judge.report.verdict_lines import headline, result_rows, table_cells
-from raftfleet.judge.report.verdict_summary import summarize_verdict
+from raftfleet.judge.report.table_cells import table_cells
+from raftfleet.judge.report.verdict_lines import headline, result_rows
 from raftfleet.judge.verdict import Severity, Verdict, judge
 from raftfleet.testing.journal import Story, with_changes
 
@@ -60,7 +60,7 @@ def test_an_allowed_loss_is_a_warning_with_its_count(ask: Ask) -> None:
     assert finding.severity is Severity.WARNING
     for value in ("2 of 3", "0.3 s before n1", "replicas follow later"):
         assert value in finding.message
-    glance = summarize_verdict(judge(journal), journal)
+    glance = judge(journal).summary
     assert (glance.whole.lost_as_configured, set(glance.whole.lost.values())) == (2, {0})
     (words,) = [row for row in result_rows(glance) if row.about == "lost"]
     assert words.verdict is Verdict.PASS
@@ -188,7 +188,7 @@ def test_writes_count_as_lost_though_their_keys_were_written_again(ask: Ask) -> 
         assert finding.severity is Severity.WARNING
         count = 32 if again else 28
         assert re.match(rf"12 of {count} .*every node.* oldest from 3\.", finding.message)
-        assert headline(summarize_verdict(judge(journal), journal)).startswith(
+        assert headline(judge(journal).summary).startswith(
             "verdict: PASS, 12 writes lost as configured  told on told"
         )
 
@@ -209,7 +209,7 @@ def test_a_replica_that_was_far_behind_may_not_take_over(
     assert re.match(r"68 of 88 .*every node", finding.message)
     assert re.search(r"the oldest from 17\.\d s .+; n2 was 17\.\d s behind", finding.message)
     assert finding.message.endswith(limit)
-    glance = summarize_verdict(judge(journal), journal)
+    glance = judge(journal).summary
     assert (glance.whole.lost_as_configured, set(glance.whole.lost.values())) == (0, {68})
 
 

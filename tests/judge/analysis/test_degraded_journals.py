@@ -22,7 +22,6 @@ from raftfleet.journal.reader import parse_journal
 from raftfleet.journal.values import Interval
 from raftfleet.judge.report.summary_json import judgement_json
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Outcome, Severity, Verdict, judge
 from raftfleet.testing.lost_link import Cut, with_cut
 from raftfleet.testing.stalled_controller import with_stall
@@ -55,7 +54,7 @@ def recorded(run: str) -> tuple[bytes, Journal, DrillJudgement]:
 @cache
 def failing_lines(run: str) -> set[str]:
     journal = recorded(run)[1]
-    answers = result_rows(summarize_verdict(judge(journal), journal))
+    answers = result_rows(judge(journal).summary)
     return {answer.about for answer in answers if answer.verdict is Verdict.FAIL}
 
 
@@ -135,7 +134,7 @@ def test_ranges_contain_the_true_values_and_a_pass_never_becomes_a_fail(
     judgement = judge(journal)
     (drill,) = judgement.drills
     json.dumps(judgement_json(judgement), allow_nan=False)
-    summary = summarize_verdict(judgement, journal)
+    summary = judgement.summary
     lines = {answer.about: answer for answer in result_rows(summary)}
 
     assert [finding.message for finding in drill.of(Severity.VIOLATION)] == []

@@ -19,7 +19,6 @@ from raftfleet.judge.report.page.failover_rows import failover_rows
 from raftfleet.judge.report.page.run_page import run_page
 from raftfleet.judge.report.summary_json import judgement_json
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, Verdict, judge
 from raftfleet.testing.journal import with_changes
 
@@ -39,34 +38,34 @@ def judged(name: str) -> tuple[Judgement, Journal]:
     return judge(journal), journal
 
 
-def lines(judgement: Judgement, journal: Journal) -> dict[str, str]:
-    answers = result_rows(summarize_verdict(judgement, journal))
+def lines(judgement: Judgement) -> dict[str, str]:
+    answers = result_rows(judgement.summary)
     return {answer.about: answer.text for answer in answers}
 
 
 def test_an_outage_of_which_only_a_fragment_was_observed_is_a_range() -> None:
     """No write was acknowledged for 13.8 s, but writes were seen to fail for only 2.8 s."""
-    judgement, journal = judged(KAFKA)
-    answers = summarize_verdict(judgement, journal).whole
+    judgement, _ = judged(KAFKA)
+    answers = judgement.summary.whole
     assert answers.outage is not None
     assert answers.outage.seconds == pytest.approx(13.8, abs=0.05)
     assert answers.outage_bounds is not None
     assert answers.outage_bounds.lo == pytest.approx(2.8, abs=0.05)
     assert 13.8 in answers.outage_bounds
-    text = lines(judgement, journal)["outage"]
+    text = lines(judgement)["outage"]
     assert text.startswith("2.8-")
     assert "13.8 s" in text
-    assert "2.8-" in markdown(summarize_verdict(judgement, journal))
+    assert "2.8-" in markdown(judgement.summary)
 
 
 def test_an_election_while_the_link_was_down_is_a_wide_range() -> None:
     """n1 was elected 1.09 s after the kill, and systemd restarted n2 unobserved."""
-    judgement, journal = judged(LINK_DOWN)
+    judgement, _ = judged(LINK_DOWN)
     (failover,) = judgement.failovers
     assert (failover.new_leader, failover.unobserved) == ("n1", True)
     assert failover.elected is not None
     assert 1.09 in failover.elected
-    shown = lines(judgement, journal)
+    shown = lines(judgement)
     assert "not known whether within range" in shown["expected"]
     assert shown["outage"].startswith("0.8-26.6 s")
     (drill,) = judgement.drills
@@ -82,7 +81,7 @@ def test_the_report_shows_the_phases_of_an_unobserved_election_as_ranges() -> No
 def test_a_limit_is_not_kept_while_the_controller_is_stalled() -> None:
     judgement, journal = judged(STALLED)
     assert judgement.verdict is Verdict.INCONCLUSIVE
-    text = lines(judgement, journal)["outage"]
+    text = lines(judgement)["outage"]
     assert text.startswith("not known, < 5.3 s")
     assert "your limit of 1 s could not be checked" in text
     assert "unknown whether the outage exceeded the limit" in junit_xml(journal)
@@ -127,7 +126,7 @@ def test_a_demotion_in_failsafe_mode_fails_and_breaks_the_limit(recorded: bool) 
     demotion, _ = judgement.drills[0].of(Severity.VIOLATION)
     assert (demotion.check, demotion.node) == ("progress", "10.77.37.12")
     assert ("inferred" not in demotion.message) is recorded
-    text = lines(judgement, journal)["outage"]
+    text = lines(judgement)["outage"]
     assert text.startswith("81.9 s without an acknowledged write")
     assert "your limit of 30 s is EXCEEDED" in text
 
@@ -136,7 +135,7 @@ def test_without_failsafe_mode_the_line_shows_the_outage_and_the_part_that_count
     journal = with_failsafe(judged(FAILSAFE)[1], enabled=False)
     judgement = judge(journal)
     assert judgement.drills[0].of(Severity.VIOLATION) == ()
-    text = lines(judgement, journal)["outage"]
+    text = lines(judgement)["outage"]
     assert text.startswith("81.9 s without an acknowledged write")
     assert "your limit of 30 s is met (only " in text
 

@@ -19,7 +19,6 @@ from raftfleet.judge.report import Terminal
 from raftfleet.judge.report.junit import junit_xml
 from raftfleet.judge.report.verdict_lines import result_rows
 from raftfleet.judge.report.verdict_screen import show_verdict_screen
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, Verdict, judge
 from raftfleet.judge.verdict.certain import certain_violations
 from raftfleet.shipped import shipped
@@ -59,7 +58,7 @@ def as_build_check(name, accepted=("snapshot-empty",)):
 
 
 def screen(journal, capsys):
-    show_verdict_screen(Terminal(), summarize_verdict(judge(journal), journal), None)
+    show_verdict_screen(Terminal(), judge(journal).summary, None)
     return capsys.readouterr().out
 
 
@@ -100,7 +99,7 @@ def test_the_verdict_and_junit_begin_with_the_cause(path, cause, capsys) -> None
 @pytest.mark.parametrize(("defect", "cause"), CAUSES.items())
 def test_a_crowded_verdict_keeps_the_cause_and_fits_the_screen(defect, cause, capsys) -> None:
     journal = stored(RECORDED / defect)
-    summary = summarize_verdict(judge(journal), journal)
+    summary = judge(journal).summary
     for depth in range(1, 50, 8):
         show_verdict_screen(Terminal(), summary, Path("/workspace" * depth))
         text = capsys.readouterr().out
@@ -115,7 +114,7 @@ def test_a_crowded_verdict_keeps_the_cause_and_fits_the_screen(defect, cause, ca
 def test_results_without_a_problem_give_way_to_the_cause(capsys) -> None:
     rules = load_log_rules("kafka")
     journal = changed(stored(PUBLISHED / "kafka_16814"), ev.ClusterDescribed, log_rules=rules)
-    summary = replace(summarize_verdict(judge(journal), journal), final=None)
+    summary = replace(judge(journal).summary, final=None)
     show_verdict_screen(Terminal(), summary, Path("runs/1"))
     text = capsys.readouterr().out
     assert "Error starting LogManager" in " ".join(text.split())
@@ -280,5 +279,5 @@ def test_drills_a_to_f_report_that_they_transferred_no_snapshot(installs) -> Non
             )
         story.let(1).record(ev.DrillEnded(drill=path.stem))
     journal = changed(story.journal(), ev.ClusterDescribed, markers={"snapshot_received": "done"})
-    rows = result_rows(summarize_verdict(judge(journal), journal))
+    rows = result_rows(judge(journal).summary)
     assert any(row.about == "unknown" and "snapshots (none" in row.text for row in rows) != installs

@@ -13,8 +13,8 @@ from raftfleet.commands.validate.wording import figures
 from raftfleet.domain.limits import PercentileLimit
 from raftfleet.judge.report.run_list import run_rows
 from raftfleet.judge.report.summary_json import judgement_json
-from raftfleet.judge.report.verdict_lines import result_rows, table_cells
-from raftfleet.judge.report.verdict_summary import summarize_verdict
+from raftfleet.judge.report.table_cells import table_cells
+from raftfleet.judge.report.verdict_lines import result_rows
 from raftfleet.judge.verdict import ExitClass, Severity, judge
 from raftfleet.judge.verdict.series import Series, SeriesRun
 from raftfleet.testing.journal import Story, journal_bytes
@@ -41,7 +41,7 @@ def problems(journal: Journal) -> list[tuple[str, Severity]]:
 
 
 def exit_row(journal: Journal) -> ResultRow:
-    rows = result_rows(summarize_verdict(judge(journal), journal))
+    rows = result_rows(judge(journal).summary)
     return next(row for row in rows if row.about == "exits")
 
 
@@ -81,13 +81,13 @@ def test_a_kill_neither_meets_nor_exceeds_the_limit() -> None:
 
 def test_the_table_does_not_call_a_kill_a_clean_exit() -> None:
     journal = limited(0.01).stop("n3", "KILL", status=-9, lines=[]).end().journal()
-    assert table_cells(summarize_verdict(judge(journal), journal).whole)["exits"] == "killed"
+    assert table_cells(judge(journal).summary.whole)["exits"] == "killed"
 
 
 def test_the_slowest_node_is_shown_without_a_limit(tmp_path: Path) -> None:
     journal = rolling(Story().running().drill("exits-graceful"))
     assert not exit_row(journal).is_unremarkable
-    assert table_cells(summarize_verdict(judge(journal), journal).whole)["exits"] == "1.50 s"
+    assert table_cells(judge(journal).summary.whole)["exits"] == "1.50 s"
     attempt = attempt_result(journal, Attempt(run="run"))
     assert (list(attempt.exits), figures(attempt)[3]) == (["n3", "n2"], "1.49-1.51 s")
     folder = tmp_path / "20260101T000000Z-d-rolling-0000"
@@ -99,7 +99,7 @@ def test_the_slowest_node_is_shown_without_a_limit(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(("limit", "checks"), [(1, ["exits-graceful"]), (2, [])])
 def test_a_percentile_of_repeated_runs_can_be_limited(limit: int, checks: list[str]) -> None:
-    run = SeriesRun(judge(rolling(limited(9))), None).in_brief()
+    run = SeriesRun(judge(rolling(limited(9)))).in_brief()
     series = Series("series", 8, (PercentileLimit("exit", 50, limit, "an option"),), (run,) * 8)
     assert "exit" in series.measures
     assert [finding.check for finding in series.findings] == checks

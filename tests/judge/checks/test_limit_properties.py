@@ -22,7 +22,6 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.claims import Holds, Unknown, Violated
 from raftfleet.journal.values import Interval, NodeReturn, Role
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, Verdict, judge
 from raftfleet.testing.journal import Story, with_changes
 from tests.features.alerts.story import with_alert
@@ -318,7 +317,7 @@ def test_time_without_a_quorum_does_not_count(scenario: Any) -> None:
 
 
 def rows(journal: Journal) -> dict[str, str]:
-    return {row.about: row.text for row in result_rows(summarize_verdict(judge(journal), journal))}
+    return {row.about: row.text for row in result_rows(judge(journal).summary)}
 
 
 def test_a_limit_that_did_not_apply_is_not_tested_and_the_drill_passes() -> None:

@@ -11,7 +11,6 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.load_events import LoadRead, LoadSampled, LoadStarted, LoadThrottled
 from raftfleet.journal.values import MayLose
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, judge
 from raftfleet.testing.journal import Story, with_changes
 
@@ -48,7 +47,7 @@ def rows(story: Story, cpu: float = 0.0) -> dict[str, str]:
     )
     judgement = judge(journal)
     assert not judgement.drills[0].of(Severity.VIOLATION)
-    return {row.about: row.text for row in result_rows(summarize_verdict(judgement, journal))}
+    return {row.about: row.text for row in result_rows(judgement.summary)}
 
 
 def test_an_outage_is_not_a_shortfall() -> None:

@@ -11,7 +11,6 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.values import MayLose
 from raftfleet.judge.report.page.timeline import timeline
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, Verdict, judge
 from raftfleet.testing.journal import Story, with_changes
 from raftfleet.util.reasons import Cause
@@ -36,7 +35,7 @@ def checks(journal: Journal, severity: Severity = Severity.VIOLATION) -> list[st
 
 
 def rows(journal: Journal) -> dict[str, str]:
-    return {row.about: row.text for row in result_rows(summarize_verdict(judge(journal), journal))}
+    return {row.about: row.text for row in result_rows(judge(journal).summary)}
 
 
 def test_a_switchover_is_an_intended_leader_change_that_is_timed_from_its_request() -> None:

@@ -10,7 +10,6 @@ from msgspec.structs import replace
 from raftfleet.journal import events as ev
 from raftfleet.journal.claims import unknowns
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, judge
 from raftfleet.testing.journal import TIMING, Story, with_changes
 
@@ -72,7 +71,7 @@ def test_forwarded_reads_are_not_reported_as_reads_of_replicas() -> None:
     notes = " ".join(finding.message for finding in drill.of(Severity.NOTE))
     assert "verified only in the leader's data" in notes
     assert "stores-equal" in notes.partition("do not apply to")[2]
-    rows = {row.about: row.text for row in result_rows(summarize_verdict(judgement, journal))}
+    rows = {row.about: row.text for row in result_rows(judgement.summary)}
     assert "unknown" not in rows, "no drill on this product could compare them"
     assert "replicas" in [claim.subject for claim in unknowns(drill.claims)]
 
@@ -93,14 +92,14 @@ def test_a_stale_forwarded_read_is_a_violation_but_no_loss(ask: Ask) -> None:
     journal = of_product(story.read(), forwards_reads=True)
     (finding,) = (f for f in ask("writes-survive", journal) if f.severity is Severity.VIOLATION)
     assert finding.message.startswith("reads through n3 do not return acknowledged writes")
-    assert summarize_verdict(judge(journal), journal).whole.lost == {"n1": 0, "n2": 0, "n3": 0}
+    assert judge(journal).summary.whole.lost == {"n1": 0, "n2": 0, "n3": 0}
 
 
 def test_a_write_that_only_one_node_returns_is_lost() -> None:
     story = Story().running().drill("writes-survive").writes(1)
     del story.stored["n2"]["key-n1"], story.stored["n3"]["key-n1"]
     journal = of_product(story.read(), forwards_reads=True)
-    assert summarize_verdict(judge(journal), journal).whole.lost["n2"] > 0
+    assert judge(journal).summary.whole.lost["n2"] > 0
 
 
 def test_a_failed_step_after_a_start_is_not_blamed_on_the_product(ask: Ask) -> None:

@@ -12,7 +12,6 @@ from raftfleet.journal.values import Role
 from raftfleet.judge.checks.missing_evidence import HINT_CONTROLLER
 from raftfleet.judge.report.comparison import by_drill, differences, executions_in
 from raftfleet.judge.report.series import spread
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, Verdict, judge
 from raftfleet.judge.verdict.series import Series, SeriesRun
 from raftfleet.testing.journal import Story, with_changes
@@ -21,7 +20,7 @@ from raftfleet.testing.stalled_controller import with_stall
 
 if TYPE_CHECKING:
     from raftfleet.journal import Journal
-    from raftfleet.judge.report.verdict_summary import DrillSummary
+    from raftfleet.judge.verdict.summary import DrillSummary
 
 
 def limited(what: str, seconds: float, **declared: Any) -> Story:
@@ -30,7 +29,7 @@ def limited(what: str, seconds: float, **declared: Any) -> Story:
 
 
 def answers(journal: Journal) -> DrillSummary:
-    return summarize_verdict(judge(journal), journal).whole
+    return judge(journal).summary.whole
 
 
 def failed_over(cluster: Story) -> tuple[Journal, float]:
@@ -84,7 +83,7 @@ def test_after_a_planned_loss_of_quorum_the_recovery_counts_against_a_limit(
     assert limit.counted is not None
     assert limit.total is not None
     assert limit.total.lo - limit.counted.lo > 9
-    series = Series("series", 1, (), (SeriesRun(judge(journal), None),))
+    series = Series("series", 1, (), (SeriesRun(judge(journal)),))
     assert [row.name for row in spread(series, "outage")][-2:] == ["worst", "total"]
 
 

@@ -19,7 +19,6 @@ from raftfleet.judge.report.page.run_page import run_page
 from raftfleet.judge.report.summary_json import judgement_json
 from raftfleet.judge.report.summary_types import summary_schema
 from raftfleet.judge.report.verdict_screen import show_end
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import judge
 from raftfleet.testing.journal import Story, journal_bytes, with_changes
 from tests.judge.checks.test_power_failures import blackout
@@ -145,7 +144,7 @@ def test_every_report_has_the_change_the_evidence_and_the_trade_off(
     journal = configured(failover, setting(SLOW))
     judgement = judge(journal)
     page = run_page(judgement, journal)
-    texts = [page, markdown(summarize_verdict(judgement, journal))]
+    texts = [page, markdown(judgement.summary)]
     for verbose in (0, 1):
         show_end(judgement, journal, None, verbose=verbose)
         texts.append(capsys.readouterr().out)

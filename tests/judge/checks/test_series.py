@@ -11,11 +11,11 @@ from msgspec.structs import replace
 
 from raftfleet.domain.limits import PercentileLimit
 from raftfleet.journal import read_journal
-from raftfleet.journal.events import ClusterDescribed
 from raftfleet.journal.values import Interval, Role
 from raftfleet.judge.verdict import Finding, Severity, Verdict, judge
 from raftfleet.judge.verdict.series import Series, SeriesRun
 from raftfleet.testing.journal import Story
+from tests.judge.measurements import with_failover
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -28,12 +28,12 @@ RUN = Path(__file__).parents[2] / "compatibility/run"
 @pytest.fixture(scope="module")
 def run() -> SeriesRun:
     journal = read_journal(RUN)
-    return SeriesRun(judge(journal), journal.of(ClusterDescribed)[-1])
+    return SeriesRun(judge(journal))
 
 
 def taking(run: SeriesRun, seconds: float) -> SeriesRun:
     (drill,) = run.judgement.drills
-    changed = replace(drill, longest={"failover": Interval(seconds, seconds + 0.02)})
+    changed = with_failover(drill, Interval(seconds, seconds + 0.02))
     return replace(run, judgement=replace(run.judgement, drills=(changed,)))
 
 
@@ -64,7 +64,7 @@ def test_a_limit_of_a_percentile(
 
 def test_without_a_failover_no_limit_of_one_is_kept(run: SeriesRun) -> None:
     (drill,) = run.judgement.drills
-    none = replace(run, judgement=replace(run.judgement, drills=(replace(drill, longest={}),)))
+    none = replace(run, judgement=replace(run.judgement, drills=(replace(drill, measurements=()),)))
     judged = series([none] * 50, (95, 2.0)).judgement()
     assert judged.verdict is Verdict.INCONCLUSIVE
     assert "no run measured any" in judged.findings[0].message
@@ -89,7 +89,10 @@ def test_runs_of_a_cluster_that_was_changed_meanwhile_are_not_one_distribution(
     run: SeriesRun,
 ) -> None:
     assert run.cluster is not None
-    runs = [replace(run, cluster=replace(run.cluster, build=build)) for build in ("3.4", "", "3.6")]
+    runs = [
+        SeriesRun(replace(run.judgement, described=replace(run.cluster, build=build)))
+        for build in ("3.4", "", "3.6")
+    ]
     assert series(runs[:2]).judgement().verdict is Verdict.PASS
     judged = series(runs).judgement()
     assert judged.verdict is Verdict.INCONCLUSIVE

@@ -11,7 +11,6 @@ from msgspec.structs import replace
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import MissingKeys
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, judge
 from raftfleet.testing.journal import Story, with_changes
 from tests.judge.checks.test_product_traits import of_product
@@ -361,7 +360,7 @@ def test_an_incomplete_read_that_shows_no_loss_is_missing_evidence(ask: Ask, nam
 
 
 def verdict_lines(journal: Journal) -> dict[str, str]:
-    summary = summarize_verdict(judge(journal), journal)
+    summary = judge(journal).summary
     return {answer.about: answer.text for answer in result_rows(summary)}
 
 

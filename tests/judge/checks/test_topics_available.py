@@ -13,7 +13,6 @@ from raftfleet.features.topics.events import DataLeaderSelected, TopicsListed, T
 from raftfleet.features.topics.result import Topics
 from raftfleet.features.topics.tasks import data_leader
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, judge
 
 from .broker_story import ELECTION, BrokerStory, crash
@@ -32,7 +31,7 @@ def findings(drill: DrillJudgement) -> list[Finding]:
 
 def row(story: BrokerStory, label: str = "topics") -> str:
     journal = story.journal()
-    rows = result_rows(summarize_verdict(judge(journal), journal))
+    rows = result_rows(judge(journal).summary)
     return next((row.text for row in rows if row.about == label), "")
 
 

@@ -8,7 +8,6 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.claims import Holds, Unknown
 from raftfleet.journal.values import Role
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Outcome, judge
 from raftfleet.testing.journal import Story, with_changes
 
@@ -19,7 +18,7 @@ def degraded() -> Story:
 
 def failover_line(story: Story) -> str:
     journal = story.let(1).end().journal()
-    rows = result_rows(summarize_verdict(judge(journal), journal))
+    rows = result_rows(judge(journal).summary)
     return next(row.text for row in rows if row.about == "failover")
 
 

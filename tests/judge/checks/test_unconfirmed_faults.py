@@ -8,10 +8,9 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ISOLATING
 from raftfleet.journal.values import Interval, Role
 from raftfleet.judge.report.page.node_states import NodeStates
-from raftfleet.judge.report.targets import describe_targets
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, Verdict, judge
+from raftfleet.judge.verdict.targets import describe_targets
 from raftfleet.testing.journal import Story
 
 
@@ -35,7 +34,7 @@ def test_a_refused_fault_is_not_described_as_if_it_had_happened(kind: str) -> No
     assert drill.failovers == ()
     assert [phase.name for phase in drill.latency[0].faults[0].phases] == ["whole"]
     assert describe_targets(drill, journal) == ""
-    rows = result_rows(summarize_verdict(judgement, journal))
+    rows = result_rows(judgement.summary)
     lines = " ".join(row.text for row in rows if row.about != "cluster")  # its undo is unconfirmed
     assert "quorum" not in lines
     assert kind not in lines

@@ -15,7 +15,6 @@ from raftfleet.journal import Journal, Recorder, read_journal
 from raftfleet.journal import events as ev
 from raftfleet.journal.codec import encode
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import judge
 from raftfleet.util.clock import SystemClock
 from tests.stored_runs.results import load
@@ -82,7 +81,7 @@ def test_every_report_of_a_shutdown_says_that_the_cluster_is_down(project) -> No
 def test_a_demo_suggests_no_command_for_hosts_that_it_removes(options, suggests_up) -> None:
     first, *others = SHUTDOWN.events
     journal = Journal((replace(first, argv=("raftfleet", "demo", *options)), *others))
-    cluster = result_rows(summarize_verdict(judge(journal), journal))[0].text
+    cluster = result_rows(judge(journal).summary)[0].text
     assert "DOWN as planned" in cluster
     assert ("raftfleet up" in cluster) is suggests_up
 

@@ -203,8 +203,8 @@ def test_a_drill_that_passed_says_what_it_lost() -> None:
     assert system_out.text == "PASS, 1 write lost as configured"
     assert parsed(good().end().journal()).find(".//testcase/system-out") is None
     assert lost.findtext("testsuite/system-out").splitlines() == [
-        "failover: 4.0 s",
-        "outage: < 0.3 s (nodes)",
+        "failover: 3.9-4.1 s",
+        "outage: < 0.3 s",
         "lost: 1 as configured",
         "exits: clean",
         "cluster: raft is healthy (3 nodes up, leader n2); no fault is active",

@@ -14,7 +14,6 @@ from raftfleet.judge.report.page.failover_rows import failover_rows
 from raftfleet.judge.report.page.timeline import timeline
 from raftfleet.judge.report.terminal import Terminal
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, judge
 from tests.judge.checks.broker_story import CHECKS, BrokerStory, crash
 
@@ -36,7 +35,7 @@ def run() -> Run:
 
 
 def test_the_verdict_counts_the_failovers_and_names_the_failed_ones(run: Run) -> None:
-    (row,) = (row for row in result_rows(summarize_verdict(*run[:2])) if row.about == "groups")
+    (row,) = (row for row in result_rows(run[0].summary) if row.about == "groups")
     assert row.text.startswith("7 of 10 failed over: median ")
     assert row.text.endswith("; no new leader: queue-11, queue-21, queue-31")
 

@@ -9,11 +9,10 @@ from msgspec.structs import replace
 from raftfleet.journal import read_journal
 from raftfleet.judge.report.markdown import markdown
 from raftfleet.judge.report.verdict_lines import result_rows
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Finding, Severity, judge
 
 JOURNAL = read_journal(Path(__file__).parents[2] / "compatibility/run")
-GLANCE = summarize_verdict(judge(JOURNAL), JOURNAL)
+GLANCE = judge(JOURNAL).summary
 
 
 def test_it_has_the_answers_of_the_terminal() -> None:

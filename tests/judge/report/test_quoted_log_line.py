@@ -14,7 +14,6 @@ from raftfleet.commands.validate.wording import remarks
 from raftfleet.judge.report.markdown import markdown
 from raftfleet.judge.report.terminal import Terminal
 from raftfleet.judge.report.verdict_screen import show_verdict_screen
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Severity, Verdict, judge
 from raftfleet.testing.journal import Story
 
@@ -99,7 +98,7 @@ def test_an_inconclusive_drill_quotes_only_a_line_that_names_a_root_cause() -> N
 
 def test_the_line_follows_the_failure_in_the_verdict_and_in_validate() -> None:
     journal = failed_with(AUDIT, "ERROR")
-    summary, screen = summarize_verdict(judge(journal), journal), io.StringIO()
+    summary, screen = judge(journal).summary, io.StringIO()
     show_verdict_screen(Terminal(screen, colour=False), summary, None)
     assert AUDIT in " ".join(screen.getvalue().partition("\nlog ")[2].split())
     assert len(screen.getvalue().splitlines()) <= 24

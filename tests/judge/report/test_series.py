@@ -18,6 +18,7 @@ from raftfleet.judge.report.series_results import series_rows
 from raftfleet.judge.report.terminal import Terminal
 from raftfleet.judge.verdict import Finding, Severity, Verdict, judge
 from raftfleet.judge.verdict.series import Series, SeriesRun
+from tests.judge.measurements import with_failover
 
 RUN = Path(__file__).parents[2] / "compatibility/run"
 LIMIT = PercentileLimit("failover", 50, 2.0, "--max-failover p50 2s")
@@ -31,10 +32,10 @@ def series() -> Series:
     (drill,) = judged.drills
     runs = []
     for number in range(50):
-        took = {"failover": Interval(1 + number / 100, 1 + number / 100), "outage": None}
+        took = Interval(1 + number / 100, 1 + number / 100)
         failed = {"verdict": Verdict.FAIL, "findings": (LOST,)} if number in {7, 9} else {}
-        changed = replace(drill, longest=took, **failed)
-        runs.append(SeriesRun(replace(judged, run=f"run-{number}", drills=(changed,)), None))
+        changed = replace(with_failover(drill, took), **failed)
+        runs.append(SeriesRun(replace(judged, run=f"run-{number}", drills=(changed,))))
     return Series("series", 50, (LIMIT,), tuple(runs))
 
 
@@ -46,7 +47,10 @@ def shown(series: Series) -> str:
 
 def test_the_result_is_a_verdict_the_percentiles_and_the_worst_run(series: Series) -> None:
     lines = shown(series).splitlines()
-    assert lines[1] == "verdict: FAIL  a-remove, 50 of 50 runs: 48 passed, 2 failed (stop-node)"
+    assert (
+        lines[1]
+        == "verdict: FAIL  a-remove on robustmq, 50 of 50 runs: 48 passed, 2 failed (stop-node)"
+    )
     assert lines[2].split()[:4] == ["failover", "p50", "1.24", "s"]
     assert lines[2].endswith("your limit of 2 s is met")
     assert " ".join(lines[4].split()) == "p99 ? needs at least 230 runs"

@@ -40,7 +40,7 @@ def with_rate(ok: int) -> Journal:
 
 
 def series_of(*judgements: Judgement) -> Series:
-    runs = (SeriesRun(replace(each, run=f"run-{n}"), None) for n, each in enumerate(judgements))
+    runs = (SeriesRun(replace(each, run=f"run-{n}")) for n, each in enumerate(judgements))
     return Series("series", len(judgements), (), tuple(runs))
 
 

@@ -17,7 +17,6 @@ from raftfleet.judge.report.page.run_page import run_page
 from raftfleet.judge.report.run_list import run_rows, run_table
 from raftfleet.judge.report.summary_json import judgement_json
 from raftfleet.judge.report.verdict_screen import show_end
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import judge
 
 STORED = Path(__file__).parents[2] / "compatibility/run"
@@ -48,7 +47,7 @@ def test_every_output_marks_simulated_nodes(
         (long_summary, "simulated robustmq"),
         (screen, "simulated robustmq"),
         (screen, "ran a simulator"),
-        (markdown(summarize_verdict(judgement, journal)), "simulated robustmq"),
+        (markdown(judgement.summary), "simulated robustmq"),
         (run_page(judgement, journal), "simulated robustmq"),
         (junit_xml(journal), f'name="simulated" value="{",".join(nodes)}"'),
         (run_table(run_rows(tmp_path))[1], "simulated"),

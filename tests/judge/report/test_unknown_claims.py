@@ -16,9 +16,9 @@ from raftfleet.judge.report import junit_xml
 from raftfleet.judge.report.markdown import markdown
 from raftfleet.judge.report.page.run_page import run_page
 from raftfleet.judge.report.summary_json import judgement_json
-from raftfleet.judge.report.unknown_claims import describe_unknowns, unknowns_of_drills
-from raftfleet.judge.report.verdict_lines import result_rows, table_cells
-from raftfleet.judge.report.verdict_summary import summarize_verdict
+from raftfleet.judge.report.table_cells import table_cells
+from raftfleet.judge.report.unknown_claims import describe_unknowns
+from raftfleet.judge.report.verdict_lines import result_rows
 from raftfleet.judge.verdict import Verdict, judge
 from raftfleet.testing.journal import Story
 from tests.features.procedure.test_restore import restored
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 
 def lines(journal: Journal) -> dict[str, str]:
-    return {row.about: row.text for row in result_rows(summarize_verdict(judge(journal), journal))}
+    return {row.about: row.text for row in result_rows(judge(journal).summary)}
 
 
 def samples(journal: Journal, metric: str) -> Any:
@@ -49,10 +49,12 @@ def test_claims_are_grouped_by_their_kind_and_reason() -> None:
 
 
 def test_a_claim_of_only_some_drills_names_them() -> None:
-    (drill,) = judge(healthy("core")).drills
+    judgement = judge(healthy("core"))
+    (drill,) = judgement.drills
     first = replace(drill, drill="stop", claims=(Unknown("a", "off"), Unknown("b", "off")))
     second = replace(drill, claims=(Unknown("a", "off"), Unknown("c", "off", minor=True)))
-    text = describe_unknowns(unknowns_of_drills([first, second]))
+    both = replace(judgement, drills=(first, second))
+    text = describe_unknowns(both.summary.whole.unknown)
     assert text == "not tested: a (off), b (in stop, off)"
 
 
@@ -67,7 +69,7 @@ def test_every_report_names_an_unknown_claim_and_the_drill_still_passes() -> Non
     journal = story.end().journal()
     judgement, text = judge(journal), "not compared: hashes (too large)"
     assert judgement.verdict is Verdict.PASS
-    assert text in markdown(summarize_verdict(judgement, journal))
+    assert text in markdown(judgement.summary)
     assert text in run_page(judgement, journal)
     assert ET.fromstring(junit_xml(journal)).findall(".//testcase[@name='hashes']/skipped")
     claims = judgement_json(judgement)["drills"][0]["claims"]
@@ -83,7 +85,7 @@ def test_no_loss_is_reported_only_for_verified_writes() -> None:
     assert lines(Story().running().drill().let(1).end().journal())["lost"].startswith("not tested")
     journal = good().let(1).write("late", "1", via="n2").end().journal()
     assert lines(journal)["lost"].startswith("not known")
-    whole = summarize_verdict(judge(journal), journal).whole
+    whole = judge(journal).summary.whole
     assert table_cells(whole)["lost"] == "unknown"
     assert whole.is_unknown("writes-survive")
 

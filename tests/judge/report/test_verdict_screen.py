@@ -18,7 +18,6 @@ from raftfleet.judge.report import show_end
 from raftfleet.judge.report.text import cells, duration_range
 from raftfleet.judge.report.verdict_lines import result_rows
 from raftfleet.judge.report.verdict_screen import show_verdict_screen
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Finding, Severity, judge
 from raftfleet.testing.journal import Story, with_changes
 from raftfleet.util.reasons import Cause, Reason
@@ -121,7 +120,7 @@ def test_the_verdict_of_a_drill_that_passed(show: Show) -> None:
 
 def test_results_that_show_no_problem_are_left_to_the_report(show: Show) -> None:
     journal = failover(Story().running().drill("leader-moves")).journal()
-    rows = {row.about: row.text for row in result_rows(summarize_verdict(judge(journal), journal))}
+    rows = {row.about: row.text for row in result_rows(judge(journal).summary)}
     assert rows["exits"] == "n1 exited cleanly in 199-201 ms"
     screen = show(journal)
     labels = [line.split()[0] for line in screen.splitlines()[2:] if line[0] != " "]
@@ -238,7 +237,7 @@ def test_long_names_seven_nodes_and_many_groups_fit(show: Show, drills: int) -> 
             failover(story, seconds=12, stop={"lines": (), "status": 7})
         else:
             story.let(1).end()
-    extra = [word for n in range(9) for word in ("-e", f"variable_{n}={'value' * 5}")]
+    extra = [word for n in range(9) for word in ("--reason", f"variable_{n}={'value' * 5}")]
     folder = Path("runs") / ("20261220T045747Z-" + "drill-" * 10 + "2378")
     for argv in ((), ("raftfleet", "drill", *extra), ("raftfleet", "drill", "x" * 150)):
         # A single drill has six results that name a node, and each name exceeds a line.
@@ -277,7 +276,7 @@ def test_a_warning_its_command_and_a_setting_are_never_cut_off(
     paper: io.StringIO, terminal: Terminal, repeats: int
 ) -> None:
     journal = failover(Story().running().drill("leader-moves", **STATED)).journal()
-    summary = summarize_verdict(judge(journal), journal)
+    summary = judge(journal).summary
     message, hint = "it is slower, " * repeats + "again", "check this, " * repeats + "then accept"
     warning = Finding("no-regression", Severity.WARNING, message, hint=hint)
     texts = dict.fromkeys(Recommendation.__struct_fields__, "on")

@@ -5,17 +5,17 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 from unittest.mock import ANY
 
-from raftfleet.judge.report.verdict_summary import Limit, summarize_verdict
 from raftfleet.judge.verdict import Verdict, judge
+from raftfleet.judge.verdict.summary import Limit
 from raftfleet.testing.journal import Story
 
 if TYPE_CHECKING:
-    from raftfleet.judge.report.verdict_summary import VerdictSummary
+    from raftfleet.judge.verdict.summary import VerdictSummary
 
 
 def seen(story: Story) -> VerdictSummary:
     journal = story.journal()
-    return summarize_verdict(judge(journal), journal)
+    return judge(journal).summary
 
 
 def test_a_drill_that_stops_a_leader() -> None:

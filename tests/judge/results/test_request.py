@@ -37,7 +37,6 @@ from raftfleet.judge.report.page import series_page
 from raftfleet.judge.report.run_list import run_rows
 from raftfleet.judge.report.series import headline
 from raftfleet.judge.report.summary_json import judgement_json, series_json
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.results.exports import Exports
 from raftfleet.judge.results.outcome import write_results
 from raftfleet.judge.verdict import Verdict, judge
@@ -151,7 +150,7 @@ def test_the_outputs_of_a_run_agree(
     show_end(judgement, journal, run, Terminal(screen, colour=False))
     texts = [
         screen.getvalue(),
-        markdown(summarize_verdict(judgement, journal)),
+        markdown(judgement.summary),
         (run / "report.html").read_text(),
     ]
     verdicts = {

@@ -7,7 +7,6 @@ import pytest
 from raftfleet.journal.history_events import StateRecorded
 from raftfleet.judge.report import Terminal, show_cluster_state
 from raftfleet.judge.report.verdict_screen import show_verdict_screen
-from raftfleet.judge.report.verdict_summary import summarize_verdict
 from raftfleet.judge.verdict import Verdict, judge
 from raftfleet.testing.journal import Story
 from tests.audit.helpers import check_rule, rules_of
@@ -44,7 +43,7 @@ def test_a_drill_reports_a_lost_slot(before, after, verdict, text, capsys) -> No
     story.let(1).record(StateRecorded(**state(is_lost=after)))
     journal = story.end().journal()
     judgement = judge(journal)
-    show_verdict_screen(Terminal(), summarize_verdict(judgement, journal), None)
+    show_verdict_screen(Terminal(), judgement.summary, None)
     screen = " ".join(capsys.readouterr().out.split())
     assert judgement.verdict is verdict, screen
     assert text in screen

@@ -19,7 +19,7 @@ from raftfleet.features.contention.analysis import (
     first_unexplained,
 )
 from raftfleet.journal import events as ev
-from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
+from raftfleet.judge.checks.finding import Check, Examines, Finding, ReportUpstream, Severity
 from raftfleet.judge.checks.traits import Excuse, Stage, Trait, Traits
 
 if TYPE_CHECKING:
@@ -146,7 +146,9 @@ def _shown(value: str | None) -> str:
 READS_AND_WRITES_IN_ORDER = Check(
     _NAME,
     _judge,
-    hint="locks and counters on this system are unsafe: report it to its maintainers with the `client.key` events of journal.jsonl",
+    hint=ReportUpstream(
+        "locks and counters on this system are unsafe: report it to its maintainers with the `client.key` events of journal.jsonl"
+    ),
     gap_hint="run the drill again. The `client.key` events of journal.jsonl show which requests timed out or failed",
     examines=Examines(
         "operation",

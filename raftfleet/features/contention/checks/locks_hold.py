@@ -12,7 +12,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
-from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
+from raftfleet.judge.checks.finding import Check, Examines, Finding, ReportUpstream, Severity
 from raftfleet.judge.checks.traits import Excuse, Stage, Traits
 from raftfleet.util.record import Record
 
@@ -117,7 +117,9 @@ def _concurrent_holders(holdings: Iterable[_Holding]) -> Iterator[Finding]:
 LOCKS_HOLD = Check(
     _NAME,
     _judge,
-    hint="the lock does not guarantee mutual exclusion: report it to the system's maintainers with the `client.lock` events of journal.jsonl",
+    hint=ReportUpstream(
+        "the lock does not guarantee mutual exclusion: report it to the system's maintainers with the `client.lock` events of journal.jsonl"
+    ),
     examines=Examines(
         "granted lock",
         lambda window: sum(

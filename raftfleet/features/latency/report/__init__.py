@@ -23,8 +23,8 @@ from .summary_json import LatencyKeys, latency_json
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from raftfleet.judge.report.verdict_summary import DrillSummary
     from raftfleet.judge.verdict import DrillJudgement, Judgement
+    from raftfleet.judge.verdict.summary import DrillSummary
 
 __all__ = [
     "NOT_PASSED",

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.features.messaging.result import Messaging
-from raftfleet.judge.checks.finding import Check, Severity, count_of
+from raftfleet.judge.checks.finding import Check, ReportUpstream, Severity, count_of
 from raftfleet.judge.checks.traits import Excuse, Stage, Traits
 
 from .findings import DELIVERED_MESSAGES, messaging_finding
@@ -24,7 +24,9 @@ if TYPE_CHECKING:
 
 __all__ = ["MESSAGE_OFFSETS", "MESSAGE_ORDER", "NO_DUPLICATE_MESSAGES", "NO_PHANTOM_MESSAGES"]
 
-_HINT_REPORT: Final = "keep the run directory, and report the defect to the product's maintainers"
+_HINT_REPORT: Final = ReportUpstream(
+    "keep the run directory, and report the defect to the product's maintainers"
+)
 
 
 def _finding(
@@ -94,7 +96,9 @@ def _offsets(window: DrillFacts) -> Iterator[Finding]:
 NO_PHANTOM_MESSAGES = Check(
     "no-phantom-messages",
     _phantoms,
-    hint=f"check that no other client uses the drill's topics. If none does, {_HINT_REPORT}",
+    hint=ReportUpstream(
+        f"check that no other client uses the drill's topics. If none does, {_HINT_REPORT}"
+    ),
     examines=DELIVERED_MESSAGES,
     traits=Traits(Stage.DATA, Excuse.HOLE),
 )

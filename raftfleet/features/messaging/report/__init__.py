@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 
     from raftfleet.journal import Journal
     from raftfleet.judge.report.marks import Lane
-    from raftfleet.judge.report.verdict_summary import DrillSummary
     from raftfleet.judge.verdict import DrillJudgement, Judgement
+    from raftfleet.judge.verdict.summary import DrillSummary
 
 __all__ = ["MessagingReport", "Seconds", "json_interval", "json_number"]
 

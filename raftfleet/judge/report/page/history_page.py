@@ -13,13 +13,13 @@ from raftfleet.domain.drill_names import listed_name
 from raftfleet.journal.claims import unknowns
 from raftfleet.journal.run_folder import REPORT, write_file
 from raftfleet.judge.checks.finding import count_of
-from raftfleet.judge.history import MEASURES, Status
+from raftfleet.judge.history import Status
 from raftfleet.judge.history.regression_claims import (
     is_unmeasured,
     regression_claims,
     regressions_text,
 )
-from raftfleet.judge.history.samples import factor_text, median_text
+from raftfleet.judge.history.samples import factor_text, measure_order, median_text
 from raftfleet.util.record import Record
 
 from .render import render
@@ -92,7 +92,7 @@ class _Plot(Record, frozen=True):
     @property
     def order(self) -> tuple[bool, bool, int]:
         """The sort key. Problems come first."""
-        return not self.series.regressions, not self.exceeded, MEASURES.index(self.series.measure)
+        return not self.series.regressions, not self.exceeded, measure_order(self.series.measure)[0]
 
     @property
     def median_text(self) -> str:

@@ -12,8 +12,8 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.claims import Holds, Violated
 from raftfleet.judge.report.feature_report import feature_reports
 from raftfleet.judge.report.many_failovers import describe_dynamic
-from raftfleet.judge.report.verdict_lines import headline, result_rows, wide_table_cells
-from raftfleet.judge.report.verdict_summary import summarize_verdict
+from raftfleet.judge.report.table_cells import wide_table_cells
+from raftfleet.judge.report.verdict_lines import headline, result_rows
 from raftfleet.judge.verdict import Severity, cause_first
 
 from .exceeded_limits import exceeded_limits
@@ -50,7 +50,7 @@ _IF_DRAWN: Final = (("write skipped", "writes not sent"),)
 
 def run_page(judgement: Judgement, journal: Journal) -> str:
     """Return the HTML report of a run, given its check results (``judgement``) and its journal."""
-    summary = summarize_verdict(judgement, journal)
+    summary = judgement.summary
     drawn = timeline(judgement, journal)
     kinds = {mark.kind for lane in drawn.lanes for mark in lane.marks}
     rows = failover_rows(judgement)

@@ -14,6 +14,7 @@ from raftfleet.journal.values import Interval
 from raftfleet.judge.report.page import series_page
 from raftfleet.judge.verdict import Finding, Severity, judge
 from raftfleet.judge.verdict.series import Series, SeriesRun
+from tests.judge.measurements import with_failover
 
 if TYPE_CHECKING:
     from .conftest import Open
@@ -30,9 +31,8 @@ def test_every_run_has_a_mark_and_a_link_and_limits_are_drawn(open_page: Open) -
             replace(
                 judged,
                 run=f"run {number}",
-                drills=(replace(drill, longest={"failover": took}, findings=(strange,)),),
-            ),
-            None,
+                drills=(replace(with_failover(drill, took), findings=(strange,)),),
+            )
         )
         for number, took in enumerate(
             [*(Interval(1 + n / 9, 1.1 + n / 9) for n in range(9)), Interval(2.5, math.inf)]

@@ -9,7 +9,8 @@ from raftfleet.util.redaction import one_line
 
 if TYPE_CHECKING:
     from raftfleet.journal import Journal
-    from raftfleet.judge.verdict import DrillJudgement
+
+    from .result import DrillJudgement
 
 __all__ = ["describe_targets", "without_role"]
 
