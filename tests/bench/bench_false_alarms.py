@@ -4,7 +4,7 @@
 
 Each product runs on the hardened hosts of its contract. The application's one-off jobs start at
 seeded random times during each drill, and only the deletions that cannot be attributed are declared.
-A read-only client, a health check and a monitoring agent connect to every node from their own hosts.
+A read-only client, a health check and a monitoring agent run on hosts of their own.
 No drill is repeated. A cluster is replaced after a drill that failed or was refused.
 """
 

@@ -2,7 +2,8 @@
 
     python -m tests.bench.passive_clients PRODUCT KIND ADDRESS...
 
-Each kind connects to every node, whatever its role, and prints a line for each attempt.
+The reader uses only the first node, and the other kinds use every node, whatever its role. They print
+a line for each attempt.
 """
 
 # ruff: noqa: T201
@@ -174,7 +175,7 @@ def passive_clients(cluster: ProductCluster, hosts: Sequence[SandboxHost]) -> It
     with ExitStack() as stack:
         for kind, host, log in zip(KINDS, hosts, logs, strict=True):
             command = [sys.executable, "-m", __spec__.name, cluster.SYSTEM, kind]
-            addresses = cluster.hosts.addresses.values()
+            addresses = [*cluster.hosts.addresses.values()][: 1 if kind == "reader" else None]
             stack.enter_context(process_on(host, [*command, *addresses], log, cluster.fleet))
         eventually(lambda: all(successes()), 60)
         earlier = successes()

@@ -259,6 +259,9 @@ writes:
       else 'synchronous_commit is ' ~ (patroni_synchronous_commit or 'off') ~ ', so a commit does not wait for a replica'
       if patroni_synchronous_commit in ['local', 'off', false] else ''
     seconds: "{{ patroni_ttl }}"   # a leader that cannot renew its lock has demoted itself by then
+    remedy: >-
+      'enable `synchronous_mode`, after checking that no failover candidate has the tag `nosync`'
+      if patroni_mode == 'asynchronous' else 'set `synchronous_commit` to `on`'
   may_forget:
     why: "'synchronous_commit is off, so a commit does not wait for the disk' if patroni_synchronous_commit in ['off', false] else ''"
     seconds: 3 * patroni_wal_writer_delay / 1000

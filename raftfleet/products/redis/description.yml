@@ -227,6 +227,11 @@ writes:
       'Redis acknowledges a write before its replicas have it' if redis_min_replicas
       else 'min-replicas-to-write is 0, so a leader acknowledges writes that no replica has'
     seconds: redis_max_lag + 2 if redis_min_replicas else none
+    remedy: "'let clients confirm their writes with `WAIT`, because no setting of the server prevents it'"
+    stale_remedy: >-
+      'let clients confirm their writes with `WAIT`. `min-replicas-max-lag` only limits the loss' if redis_min_replicas
+      else 'set `min-replicas-to-write 1` on every server (only with three or more servers)'
+    restarts_as_leader: not redis_min_replicas    # without replicas, a restarted master otherwise refuses writes
   may_forget:
     why: >-
       '' if redis_appendfsync == 'always'

@@ -246,3 +246,12 @@ def test_a_refused_config_command_is_no_shutdown_timeout_of_zero() -> None:
     assert "redis_shutdown_timeout" not in redis.own_settings(
         saying(node("n1"), refusal), timeout=1
     )
+
+
+def test_only_a_master_that_needs_no_replica_accepts_writes_after_its_restart() -> None:
+    alone, guarded = (
+        system_named("redis").may_lose(node("n1", redis_min_replicas=count)) for count in (0, 1)
+    )
+    assert (alone.restarts_as_leader, guarded.restarts_as_leader) == (True, False)
+    assert "min-replicas-to-write 1" in alone.stale_remedy
+    assert "WAIT" in guarded.stale_remedy
