@@ -17,7 +17,15 @@ if TYPE_CHECKING:
     from .allowed_losses import AllowedLosses
     from .takeovers import Takeover
 
-__all__ = ["LossCause", "LossOrigin", "explanation", "loss_origins", "merged", "remedy"]
+__all__ = [
+    "LossCause",
+    "LossOrigin",
+    "direct_path",
+    "explanation",
+    "loss_origins",
+    "merged",
+    "remedy",
+]
 
 _IN_FLIGHT = 1.0
 """Seconds of tolerance between a change of the old leader's state and its last response."""
@@ -39,6 +47,11 @@ _EXPLANATIONS = {
     LossCause.UNREPLICATED: "{nodes} failed before it had replicated {writes}",
     LossCause.STALE_LEADER: "{nodes} acknowledged {writes} when it could no longer replicate",
     LossCause.RESTARTED_LEADER: "{nodes} restarted as leader and acknowledged {writes}",
+}
+_DESTINATIONS = {
+    LossCause.UNREPLICATED: "{} just before it failed",
+    LossCause.STALE_LEADER: "{} when it could no longer replicate",
+    LossCause.RESTARTED_LEADER: "{} after it had restarted as leader",
 }
 
 
@@ -87,6 +100,15 @@ def explanation(origins: Sequence[LossOrigin], total: int) -> str:
         )
         for origin in origins
     )
+
+
+def direct_path(origins: Sequence[LossOrigin], total: int) -> str:
+    """Return a clause about where most of ``total`` lost direct writes were sent, or ""."""
+    if not origins:
+        return ""
+    most = origins[0]
+    destination = _DESTINATIONS[most.cause].format(" or ".join(most.nodes))
+    return f", {f'{most.count} of them ' * (most.count < total)}sent directly to {destination}"
 
 
 def remedy(origins: Sequence[LossOrigin], losses: AllowedLosses) -> str:

@@ -35,8 +35,7 @@ def loss_row(drill: DrillSummary) -> ResultRow:
     shown += sorted(worse, key=lambda loss: loss.rank)[:1]  # each client also has its own line
     worst, *rest = sorted([*shown, main], key=lambda loss: loss.rank)
     text = _loss_phrase(main)
-    if more := sum(loss.count for loss in others if loss not in shown):
-        text += f"; {more} more through other clients"
+    text += _other_paths(drill, [loss for loss in others if loss not in shown])
     if place := drill.features.contribution.verified_on:
         text = f"on {place}: {text}"
     if worst is not main:
@@ -50,6 +49,24 @@ def loss_row(drill: DrillSummary) -> ResultRow:
     problem = Verdict.FAIL if worst.kind is LossKind.LOST else Verdict.INCONCLUSIVE
     verdict = Verdict.PASS if is_fine else problem
     return ResultRow("lost", text, verdict, minor=True, brief=text, place=Place.LOSS)
+
+
+def _other_paths(drill: DrillSummary, others: list[DataLoss]) -> str:
+    """Return the clauses about the clients that also lost writes, and about those that lost none."""
+    standard = drill.features.contribution.standard_outage
+
+    def through(losses: list[DataLoss]) -> str:
+        if losses[1:]:
+            return f"{len(losses)} other clients"
+        subject = losses[0].subject
+        return "the standard client" if standard and subject == standard.client else subject
+
+    text = ""
+    if lossy := [loss for loss in others if loss.count]:
+        text += f"; {sum(loss.count for loss in lossy)} more through {through(lossy)}"
+    if drill.losses[0].count and (intact := [o for o in others if o.kind is LossKind.NONE]):
+        text += f"; none through {through(intact)}"
+    return text
 
 
 def _loss_phrase(loss: DataLoss) -> str:

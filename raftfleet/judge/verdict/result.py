@@ -16,6 +16,7 @@ from raftfleet.journal.claims import Holds, Unknown, Violated, unknowns
 from raftfleet.journal.history_events import REGRESSION_CHECK
 from raftfleet.judge.analysis.failovers import Outcome
 from raftfleet.judge.analysis.feature_results import FeatureResults
+from raftfleet.judge.analysis.loss_origins import merged
 from raftfleet.judge.analysis.outages import longest_bounds
 from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.judge.analysis.write_rate import WriteRate
@@ -304,6 +305,7 @@ def _summarize(drills: Sequence[DrillJudgement], features: FeatureResults) -> Dr
         + sum(drill.write_rate.generated for drill in drills if drill.write_rate),
         lost=dict(lost),
         lost_as_configured=sum(checked.lost_as_configured for checked in stores),
+        loss_origins=merged(o for s in stores for loss in s.allowed for o in loss.origins),
         oldest_lost=max((loss.oldest for s in stores for loss in s.failovers), default=0.0),
         unread=tuple(dict.fromkeys(node for checked in stores for node in checked.not_read)),
         exits=exits,

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from raftfleet.journal.claims import Unknown, unknowns
 from raftfleet.judge.analysis.contribution import DataLoss, LossKind, PathOutage
 from raftfleet.judge.analysis.exits import ExitClass
+from raftfleet.judge.analysis.loss_origins import LossOrigin, direct_path
 from raftfleet.judge.analysis.measurements import Longest, Owner, longest
 from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.util.record import Record
@@ -91,6 +92,8 @@ class DrillSummary(OfSeveralDrills, frozen=True):
     """The number of acknowledged writes missing from each node read, except ``lost_as_configured``."""
     lost_as_configured: int
     """The number of writes lost on all nodes in a way that the cluster's configuration allows."""
+    loss_origins: tuple[LossOrigin, ...]
+    """Which former leaders acknowledged the writes that failovers lost as configured."""
     oldest_lost: float
     """How many seconds before the loss of the leader the oldest lost write was acknowledged."""
     unread: tuple[str, ...]
@@ -249,7 +252,8 @@ def _direct_loss(drill: DrillSummary) -> DataLoss:
         count = max(drill.lost.values()) + allowed
         return DataLoss(LossKind.LOST, f"{missing} {of}{more}{age}", count, is_partial=is_partial)
     if allowed:
-        text = f"{'at least ' * (is_partial or drill.lost_in_power_failure)}{allowed} {of}{age}"
+        text = f"{'at least ' * (is_partial or drill.lost_in_power_failure)}{allowed} {of}"
+        text += direct_path(drill.loss_origins, allowed) + age
         return DataLoss(LossKind.ALLOWED, text, allowed, is_partial=is_partial)
     if not drill.acknowledged:
         return DataLoss(LossKind.UNTESTED, "no write was acknowledged")

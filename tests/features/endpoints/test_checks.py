@@ -181,7 +181,10 @@ def test_asynchronous_replication_allows_only_the_loss_of_recent_writes(
         drill.wait().end(missing=missing),
         lambda e: replace(e, may_lose=may_lose) if isinstance(e, ClusterDescribed) else e,
     )
-    assert ask("endpoints", journal)[0].severity is severity
+    finding = ask("endpoints", journal)[0]
+    assert finding.severity is severity
+    if severity is Severity.WARNING:
+        assert finding.message.endswith(". n1 failed before it had replicated them")
 
 
 def test_a_bug_in_the_client_is_no_verdict_against_the_cluster(ask: Ask) -> None:

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from msgspec.structs import replace
-
 from raftfleet.journal.values import Interval, MayLose, Role
 from raftfleet.judge.analysis.allowed_losses import AllowedLosses
-from raftfleet.judge.analysis.loss_origins import LossCause, LossOrigin, explanation, loss_origins
+from raftfleet.judge.analysis.loss_origins import LossCause, LossOrigin, loss_origins
 from raftfleet.judge.analysis.takeovers import Takeover
-from raftfleet.judge.verdict import Finding, judge
+from raftfleet.judge.verdict import judge
 from raftfleet.testing.journal import Story
 
 from .test_allowed_losses import configured, failover
@@ -16,11 +14,11 @@ from .test_allowed_losses import configured, failover
 MAY_LOSE = MayLose("replicas follow later", remedy="use WAIT", stale_remedy="require a replica")
 
 
-def warning(story: Story, may_lose: MayLose = MAY_LOSE) -> Finding:
+def reported(story: Story, may_lose: MayLose = MAY_LOSE) -> tuple[str, str]:
+    """Return the text of the line `lost`, and the advice of the warning."""
     (drill,) = judge(configured(story, may_lose)).drills
-    finding = next(f for f in drill.findings if f.check == "writes-survive")
-    (loss,) = drill.stores.allowed
-    return replace(finding, message=explanation(loss.origins, loss.count))
+    warning = next(finding for finding in drill.findings if finding.check == "writes-survive")
+    return drill.summary.loss.evidence, warning.hint
 
 
 def write_and_rejoin(story: Story, *earlier: str) -> Story:
@@ -43,35 +41,32 @@ def restarted_as_leader(*unreplicated: str) -> Story:
 
 
 def test_writes_that_were_not_replicated_in_time() -> None:
-    finding = warning(failover("a", "b"))
-    assert finding.message.endswith(". n1 failed before it had replicated them")
-    assert finding.hint.endswith("use WAIT")
+    text, advice = reported(failover("a", "b"))
+    assert "2 of 3 acknowledged writes, sent directly to n1 just before it failed" in text
+    assert advice.endswith("use WAIT")
 
 
 def test_writes_that_the_restarted_leader_acknowledged() -> None:
-    finding = warning(restarted_as_leader())
-    assert finding.message.endswith(". n1 restarted as leader and acknowledged them")
-    assert finding.hint.endswith("require a replica")
+    text, advice = reported(restarted_as_leader())
+    assert text.endswith("writes, sent directly to n1 after it had restarted as leader")
+    assert advice.endswith("require a replica")
 
 
 def test_writes_that_a_partitioned_leader_acknowledged() -> None:
     story = Story().running().drill("writes-survive").writer("n1").write("kept", "1")
-    story.fault("partition", "n1").let(4)
-    finding = warning(write_and_rejoin(story))
-    assert finding.message.endswith(". n1 acknowledged them when it could no longer replicate")
-    assert finding.hint.endswith("require a replica")
+    text, advice = reported(write_and_rejoin(story.fault("partition", "n1").let(4)))
+    assert text.endswith("writes, sent directly to n1 when it could no longer replicate")
+    assert advice.endswith("require a replica")
 
 
-def test_each_cause_has_its_count() -> None:
-    assert warning(restarted_as_leader("a")).message.endswith(
-        ". n1 restarted as leader and acknowledged 2 of them"
-        ". n1 failed before it had replicated 1 of them"
-    )
+def test_the_most_frequent_of_several_causes_is_reported_with_its_count() -> None:
+    text, _ = reported(restarted_as_leader("a"))
+    assert "3 of 4 acknowledged writes, 2 of them sent directly to n1 after it had" in text
 
 
 def test_a_product_without_a_remedy_gets_general_advice() -> None:
-    hint = warning(restarted_as_leader(), MayLose("replicas follow later")).hint
-    assert hint.endswith("configure the system to wait for its replicas")
+    _, advice = reported(restarted_as_leader(), MayLose("replicas follow later"))
+    assert advice.endswith("configure the system to wait for its replicas")
 
 
 def test_a_rolling_restart_attributes_each_write_to_its_own_failover() -> None:
