@@ -23,8 +23,8 @@ PACKAGE = Path(raftfleet.__file__).parent
 
 SHARED = (
     ("secret_syntax", "dates", "disk_cache", "threads", "util"),
-    ("record", "portability", "reasons", "redaction", "suggestions"),
-    ("errors", "clock", "encodings", "lazy_mapping", "features", "products"),
+    ("record", "portability", "reasons", "redaction"),
+    ("errors", "suggestions", "clock", "encodings", "lazy_mapping", "features", "products"),
     ("debug_log", "messages", "unavailable"),
     ("inventory", "journal", "shipped", "entry_points"),
     ("domain",),

@@ -228,12 +228,12 @@ def run(argv: list[str], transports: Mapping[str, Transport] | None = None) -> i
     """
     name = next((word for word in argv if word != DEBUG), "")
     if not (name in _WITH_EVENTS and wants_lines(argv)):
-        return _run(argv, Caller(transports=transports or {}))
+        return _run(argv, Caller(None, transports or {}, (*argv,)))
     from raftfleet.judge.report import JsonLines
 
     lines = JsonLines(sys.stdout)
     with redirect_stdout(sys.stderr):
-        code = _run(argv, Caller(lines, transports or {}))
+        code = _run(argv, Caller(lines, transports or {}, (*argv,)))
     lines.finish(code)
     return code
 

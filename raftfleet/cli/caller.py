@@ -21,13 +21,15 @@ __all__ = ["Caller"]
 class Caller(Record, frozen=True):
     """The context that `raftfleet.cli.run` passes to a command.
 
-    It holds the writer for `--output jsonl`, and existing host connections to reuse.
+    It holds the command line, the writer for `--output jsonl`, and host connections to reuse.
     """
 
     lines: JsonLines | None = None
     """The JSON Lines writer for events, if `--output jsonl` was given."""
     transports: Mapping[str, Transport] = field(default_factory=dict)
     """Existing transports by host name. Other hosts are connected normally."""
+    argv: tuple[str, ...] = ()
+    """The command line without the program's name. Suggested commands repeat its options."""
 
     @classmethod
     def current(cls) -> Caller:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import dataclasses
 import math
 import random
-import shlex
 import sys
 from typing import TYPE_CHECKING
 
@@ -15,13 +14,13 @@ from msgspec.structs import replace
 from raftfleet.errors import ExitCode, JournalError, TaskError, UsageError, nearest_hint
 from raftfleet.judge.report.finding_labels import check_name
 from raftfleet.util.clock import SystemClock
-from raftfleet.util.suggestions import program
+from raftfleet.util.suggestions import CONNECTION, PASSWORDS, given_options, program, shell_words
 
+from .caller import Caller
 from .json_option import json_option, print_json
 from .messaging_options import messaging_options
 from .options import shared_options
 from .output import output_options
-from .password_options import password_arguments
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
@@ -142,7 +141,6 @@ def command(
     that still fails is saved as a playbook, which you can run with `raftfleet drill`.
     """
     from raftfleet.commands.series import Request, continue_series, series_options
-    from raftfleet.util.redaction import without_secrets
 
     if shared.limit:
         raise UsageError(
@@ -166,13 +164,11 @@ def command(
             "--seed cannot be used with --continue, which uses the seed of the exploration that it resumes",
             hint="leave out --seed",
         )
-    given = [("-i", str(inventory)) for inventory in shared.inventories]
-    given += [("--cluster", shared.cluster)] if shared.cluster else []
-    given += [("-e", variables) for variables in shared.extra_vars]
-    drill_args = shlex.join(
-        [*without_secrets([word for pair in given for word in pair]), *password_arguments()]
-    )
-    return _explore(options, folder, output, seconds, drill_args)
+    given = [word for path in shared.inventories for word in ("-i", str(path))]
+    given += ["--cluster", shared.cluster] if shared.cluster else []
+    given += [word for variables in shared.extra_vars for word in ("-e", variables)]
+    given += given_options(Caller.current().argv, (*CONNECTION, *PASSWORDS))
+    return _explore(options, folder, output, seconds, " ".join(shell_words(given)))
 
 
 def _kinds_as_stored(kinds: tuple[str, ...]) -> str:
@@ -194,7 +190,6 @@ def _begin(options: RunOptions, request: Request, kinds: tuple[str, ...], seed: 
     from raftfleet.drills.preflight.disk_space import check_free_space
     from raftfleet.session import Session
     from raftfleet.util.messages import warn
-    from raftfleet.util.redaction import without_secrets
 
     check_free_space(options.runs)
     beyond_quorum = bool(request.words["--allow-quorum-loss"])
@@ -203,13 +198,13 @@ def _begin(options: RunOptions, request: Request, kinds: tuple[str, ...], seed: 
         settings = describe_settings(session.control())
     for reason in skipped:
         warn(reason)
-    words = ["raftfleet", *without_secrets(sys.argv[1:])]
+    words = ["raftfleet", *sys.argv[1:]]
     if seed is None:
         seed = random.randrange(10**6)  # noqa: S311 - no secret
         words += ["--seed", str(seed)]
     folder = begin_series(options.runs, request, SystemClock())
     forbids = tuple(filter(None, request.words["--forbid"].split(",")))
-    plan = Plan(seed, limits, beyond_quorum, shlex.join(words), settings, forbids)
+    plan = Plan(seed, limits, beyond_quorum, " ".join(shell_words(words)), settings, forbids)
     begin_exploration(folder, plan)
     return folder
 

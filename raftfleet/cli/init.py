@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -11,8 +10,8 @@ import click
 from raftfleet.errors import ExitCode, UsageError
 from raftfleet.util.redaction import escape_controls, is_secret_name
 
+from .caller import Caller
 from .options import shared_options
-from .password_options import password_arguments
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -112,10 +111,23 @@ def command(
                 f"{path} names a key file on this machine. Before you share the inventory or use it "
                 "in CI, remove `ansible_ssh_private_key_file`, which overrides --key-file"
             )
-        _show_next_steps(attached, path, secrets, first)
+        _show_next_steps(attached, path, secrets, first, _options_to_repeat(shared))
     for reason in attached.left_out:
         click.echo(f"error: {reason}", err=True)
     return ExitCode.TASK_FAILED if attached.left_out else ExitCode.PASSED
+
+
+def _options_to_repeat(shared: SharedOptions) -> list[str]:
+    """Return the options whose effect the inventory does not hold: files, secrets and passwords."""
+    from raftfleet.util.redaction import without_secrets
+    from raftfleet.util.suggestions import PASSWORDS, given_options
+
+    given = zip(shared.extra_vars, without_secrets(shared.extra_vars), strict=True)
+    unwritten = [text for text, masked in given if text.startswith("@") or masked != text]
+    return [
+        *(word for text in unwritten for word in ("-e", text)),
+        *given_options(Caller.current().argv, PASSWORDS),
+    ]
 
 
 def _add(options: RunOptions, hosts: Sequence[str], *, conflicts: bool) -> int:
@@ -196,14 +208,15 @@ def _show_next_steps(
     path: Path,
     secrets: Sequence[str],
     first: str,
+    options: Sequence[str],
 ) -> None:
     """Print what the user has to do after `raftfleet init`.
 
     That is to supply the secrets that were not written, add missing sudoers rules, and run the
-    raftfleet command ``first`` with `--plan`.
+    raftfleet command ``first`` with `--plan` and ``options``.
     """
     from raftfleet.cluster.inspection.sudoers import sudoers_text
-    from raftfleet.util.suggestions import program
+    from raftfleet.util.suggestions import program, shell_words
 
     if secrets:
         click.echo(
@@ -218,7 +231,7 @@ def _show_next_steps(
         privilege.hint for privilege in attached.missing if privilege.use == "read"
     ):
         click.echo(f"the nodes' logs cannot be read yet: {hint}")
-    words = " ".join([attached.options, *map(shlex.quote, password_arguments())])
+    words = " ".join(filter(None, [attached.options, *shell_words(options)]))
     click.echo(f"next: {program()} {first} --plan {words}".rstrip())
 
 

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from raftfleet.project.ansible_cfg import AnsibleSettings
     from raftfleet.project.passwords import Passwords
 
-__all__ = ["given_passwords", "password_arguments", "password_options"]
+__all__ = ["given_passwords", "password_options"]
 
 _Command = TypeVar("_Command", bound="Callable[..., Any]")
 
@@ -63,17 +63,6 @@ def password_options(command: _Command) -> _Command:
 
 def _store(context: click.Context, parameter: click.Parameter, value: Any) -> None:
     context.meta.setdefault(_VALUES, {})[parameter.name] = value
-
-
-def password_arguments() -> list[str]:
-    """Return the running command's password options, to repeat them in a suggested command."""
-    values = click.get_current_context().meta.get(_VALUES, {})
-    words: list[str] = []
-    for names, _, _ in _OPTIONS:
-        option, *_, name = names.split()
-        for value in values[name] if isinstance(values.get(name), tuple) else [values.get(name)]:
-            words += [option] if value is True else [option, value] if value else []
-    return words
 
 
 def given_passwords(ansible: AnsibleSettings) -> Passwords:
