@@ -22,9 +22,11 @@ if TYPE_CHECKING:
 PACKAGE = Path(raftfleet.__file__).parent
 
 SHARED = (
-    ("secret_syntax", "dates", "disk_cache", "threads", "util"),
+    ("secret_syntax", "dates", "disk_cache", "util"),
     ("record", "portability", "reasons", "redaction"),
     ("errors", "suggestions", "clock", "encodings", "lazy_mapping", "features", "products"),
+    ("background", "waiting"),
+    ("threads",),
     ("debug_log", "messages", "unavailable"),
     ("inventory", "journal", "shipped", "entry_points"),
     ("domain",),

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from .caller import Caller
 from .options import export_options, shared_options
 
 if TYPE_CHECKING:
@@ -31,6 +32,8 @@ def command(shared: SharedOptions, exports: ExportOptions) -> int:
     """
     from raftfleet.commands.heal import heal
     from raftfleet.session import Session
+    from raftfleet.util.suggestions import runnable
 
     with Session(shared.for_session("heal", retry=False, exports=exports)) as session:
-        return heal(session, click.echo)
+        argv = Caller.current().argv
+        return heal(session, lambda line: click.echo(runnable(line, argv)))

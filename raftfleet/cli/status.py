@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from .caller import Caller
 from .json_option import json_option, print_json, wants_json
 from .options import shared_options
 
@@ -30,20 +31,25 @@ def command(shared: SharedOptions, groups: str) -> int:
     The exit code is 0 if all nodes are up and agree, 2 if not, and 4 if a host is unreachable.
     """
     from raftfleet.commands.status import look_at_cluster
+    from raftfleet.journal.diagnosis import as_error
     from raftfleet.judge.report import show_cluster_state
     from raftfleet.judge.report.status_json import status_json
     from raftfleet.session import Session
+    from raftfleet.util.redaction import escape_controls
+    from raftfleet.util.suggestions import runnable
 
     with Session(shared.for_session("status", keep=False, read_only=True)) as session:
         status = look_at_cluster(session)
+        argv = Caller.current().argv
+        errors = [runnable(str(as_error([diagnosis])), argv) for diagnosis in status.diagnoses]
+        notes = [runnable(note, argv) for note in status.notes]
         if wants_json():
-            nodes = status_json(session.recorder.cluster_state, groups)
-            texts = {"errors": [*map(str, status.errors)], "notes": status.notes}
-            print_json({**nodes, **texts, "exit_code": status.exit_code})
+            nodes = status_json(session.recorder.cluster_state, groups, status.diagnoses)
+            print_json({**nodes, "errors": errors, "notes": notes, "exit_code": status.exit_code})
         elif status.cluster_state is not None:
-            show_cluster_state(status.cluster_state, groups=groups)
-        for error in status.errors:
-            click.echo(f"error: {error}", err=True)
-        for note in status.notes:
+            show_cluster_state(status.cluster_state, groups=groups, unread=status.unread)
+        for error in errors:
+            click.echo(escape_controls(f"error: {error}"), err=True)
+        for note in notes:
             click.echo(note)
         return status.exit_code

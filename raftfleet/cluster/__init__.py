@@ -12,16 +12,17 @@ from .api.tls_detection import uses_tls
 from .cluster import Cluster
 from .concurrently import on_each
 from .control import Control
-from .inspection.access_check import check_access, refusals
+from .inspection.access_check import check_access, denials, host_failures, refusals
+from .inspection.diagnosis import status_hint
 from .inspection.discovery import UNREAD_CONFIG, find_setup
 from .inspection.node_settings import missing_timing_hint, start_timeout, wait_timeout
 from .inspection.privileges import MissingPrivilege, missing_privileges
 from .inspection.running import RunningNode, listening_services, running_nodes
 from .inspection.status_check import (
     describe_no_status,
+    diagnose_statuses,
     is_setup_missing,
     status_errors,
-    status_hint,
     without_status,
 )
 from .inspection.unsupervised import unsupervised_commands
@@ -66,10 +67,13 @@ __all__ = [
     "check_access",
     "check_api_settings",
     "check_fault_allowed",
+    "denials",
     "describe_no_status",
+    "diagnose_statuses",
     "external_supervisor",
     "failover",
     "find_setup",
+    "host_failures",
     "identity_of",
     "in_words",
     "is_externally_managed",

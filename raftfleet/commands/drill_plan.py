@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from raftfleet.cluster import host_failures, refusals, without_status
 from raftfleet.domain.drill_names import listed_name
 from raftfleet.drills.plan.dry_run import dry_run, inspect_cluster, query_settings
 from raftfleet.drills.preflight.disk_space import check_free_space
 from raftfleet.drills.preflight.privileges import by_reason
 from raftfleet.errors import ExitCode, JournalError, TaskError, worst
+from raftfleet.journal.diagnosis import as_error
 from raftfleet.project.audit_settings import is_audit_enabled
+from raftfleet.util.reasons import Cause
 
 from .applicability import refusal_of
 from .audit import audit, audit_inventory
@@ -64,11 +67,8 @@ def make_plan(
             say(f"warning: {warning}")
     codes += session.features.describe(say, rehearse=rehearse)
     codes += _report_privileges(session, playbooks, say)
-    for refusal in (
-        session.preflight.refusals() if rehearse or session.fleet.externally_managed else ()
-    ):
-        say(f"blocker: {refusal}")
-        codes.append(refusal.exit_code)
+    if rehearse or session.fleet.externally_managed:
+        codes += _report_access(session, say)
     unavailable = session.preflight.unsupported_faults(playbooks)
     for why in [*by_reason(unavailable), *session.preflight.check_watchdogs(playbooks)]:
         say(f"warning: {why}")
@@ -77,6 +77,30 @@ def make_plan(
     plans = list(dry_run(session, steps, view, unavailable, seen, supervised=True))
     codes += _report_refusals(session, steps, playbooks, say, rehearse=rehearse)
     return Plan(plans, audited, worst([*codes, *(plan.exit_code for plan in plans)]))
+
+
+def _report_access(session: Session, say: Callable[[str], None]) -> Iterator[ExitCode]:
+    """Print why nodes cannot be read, and yield an exit code for each cause that prevents a drill.
+
+    An unreachable host is only a warning, so that a plan can be reviewed without a network.
+    """
+    control = session.control()
+    failures = host_failures(control)
+    for diagnosis in failures:
+        if diagnosis.cause == Cause.HOST_UNREACHABLE:
+            say(f"warning: {as_error([diagnosis])}")
+        else:
+            say(f"blocker: {as_error([diagnosis])}")
+            yield ExitCode.UNREACHABLE
+    unread = {node for diagnosis in failures for node in diagnosis.messages}
+    accesses = {name: at for name, at in control.accesses().items() if name not in unread}
+    errors = refusals(control.system, accesses, writes=True)
+    for error in errors:
+        say(f"blocker: {error}")
+        yield error.exit_code
+    if not (failures or errors) and (silent := without_status(control.cluster)):
+        say(f"{'blocker' if silent.final else 'warning'}: {silent.reason}")
+        yield ExitCode.INCONCLUSIVE if silent.final else ExitCode.PASSED
 
 
 def _audit(session: Session, steps: Sequence[Step], say: Callable[[str], None]) -> Audit:

@@ -60,7 +60,7 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
         code for feature in session.features for code in feature.remove_residue(control, report)
     ]
     codes += client_codes
-    stuck = list(advice_for_stuck_nodes(control, before, session.options))
+    stuck = list(advice_for_stuck_nodes(control, before))
     for line in stuck:
         report(line)
     if not (dead or left or unready or failed or residual_keys or client_codes or stuck):

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 
 from raftfleet.cluster import (
     LockStatus,
-    describe_no_status,
+    denials,
+    diagnose_statuses,
     is_setup_missing,
-    refusals,
     status_errors,
 )
 from raftfleet.cluster.inspection.hidden_processes import HIDDEN_NODE
@@ -21,7 +21,8 @@ from raftfleet.cluster.membership.unlisted import compare_membership
 from raftfleet.errors import ExitCode, worst
 from raftfleet.journal import ProcessState, failover_obstacles
 from raftfleet.journal.agreement import stalled_replicas
-from raftfleet.journal.takeover import describe_arbitrators
+from raftfleet.journal.diagnosis import diagnoses_of
+from raftfleet.journal.takeover import describe_arbitrators, no_failover
 from raftfleet.journal.values import MemberState
 from raftfleet.util.record import Record
 
@@ -29,9 +30,8 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
     from raftfleet.cluster import Control
-    from raftfleet.errors import RaftfleetError
     from raftfleet.journal import ClusterState
-    from raftfleet.project.options import RunOptions
+    from raftfleet.journal.diagnosis import Diagnosis
     from raftfleet.session.session import Session
 
 __all__ = ["ClusterStatus", "advice_for_stuck_nodes", "look_at_cluster"]
@@ -40,15 +40,20 @@ __all__ = ["ClusterStatus", "advice_for_stuck_nodes", "look_at_cluster"]
 class ClusterStatus(Record, frozen=True):
     """The result of querying a cluster for `raftfleet status`.
 
-    ``cluster_state`` is None if no node responded. ``errors`` explains why nodes could not be
-    queried. ``notes`` holds further lines for the user, for example about another run that is in
-    progress or a replica that is stuck.
+    ``cluster_state`` is None if no node could be read. ``diagnoses`` explains why nodes could not be
+    read. ``notes`` holds further lines for the user, for example about another run that is in
+    progress or a replica that is stuck. `runnable` has to complete the commands in them.
     """
 
     cluster_state: ClusterState | None
-    errors: tuple[RaftfleetError, ...]
+    diagnoses: tuple[Diagnosis, ...]
     notes: tuple[str, ...]
     exit_code: ExitCode
+
+    @property
+    def unread(self) -> list[str]:
+        """The nodes that could not be read."""
+        return sorted({node for diagnosis in self.diagnoses for node in diagnosis.messages})
 
 
 def look_at_cluster(session: Session) -> ClusterStatus:
@@ -59,41 +64,52 @@ def look_at_cluster(session: Session) -> ClusterStatus:
     before = session.recorder.cluster_state
     unlisted = compare_membership(control.cluster, session.fleet.command_to_add_hosts)
     trouble = control.waits.disagreement()
-    refused = refusals(control.system, control.accesses(), writes=False) if trouble else []
-    names = control.cluster.names
+    diagnoses = (*diagnoses_of(silent), *(_diagnose_nodes(control, silent) if trouble else ()))
+    names, down = control.cluster.names, before.nodes_in_state(ProcessState.DOWN)
     notes = [f"warning: {unlisted}"] if unlisted else []
     if hidden := [name for name in names if control.cluster.process(name).hidden]:
         notes.append(f"{', '.join(hidden)}: {HIDDEN_NODE}")
-    if len(before.nodes_in_state(ProcessState.DOWN)) == len(names):
-        notes.append(f"no node is up: start them with {_command('up', session.options)}")
+    if len(down) == len(names):
+        notes.append("no node is up: start them with `raftfleet up`")
     else:
-        notes += failover_obstacles(session.recorder.cluster_state)
+        notes += _failover_notes(control, is_complete=not diagnoses, agrees=not trouble)
         notes += _arbitrators(control)
-        notes += _why_unknown(control, silent) if trouble and not refused else ()
     notes += [
-        *_advice_for_unready_nodes(control, session.options),
+        *_advice_for_unready_nodes(control),
         *_lock_and_residue(control),
-        *advice_for_stuck_nodes(control, before, session.options),
+        *advice_for_stuck_nodes(control, before),
     ]
-    answered = len(silent) < len(names) and len(before.nodes_in_state(ProcessState.DOWN)) < len(
-        names
-    )
-    errors = (*silent.values(), *refused)
     code = ExitCode.PASSED if trouble is None else ExitCode.TASK_FAILED
     if silent:
         code = worst(error.exit_code for error in silent.values())
-    cluster_state = session.recorder.cluster_state if answered else None
-    return ClusterStatus(cluster_state, errors, tuple(notes), code)
+    is_seen = len(silent) < len(names) and len(down) < len(names)
+    cluster_state = session.recorder.cluster_state if is_seen else None
+    return ClusterStatus(cluster_state, diagnoses, tuple(notes), code)
 
 
-def _why_unknown(control: Control, unreachable: Collection[str]) -> Iterator[str]:
-    """Yield the reason why running nodes have no status or no role, if there is a known reason."""
-    cluster, setup = control.cluster, control.system.setup
+def _diagnose_nodes(control: Control, unreachable: Collection[str]) -> tuple[Diagnosis, ...]:
+    """Return why nodes on reachable hosts deny access, or return no status."""
+    accesses = {name: at for name, at in control.accesses().items() if name not in unreachable}
+    denied = denials(control.system, accesses, writes=False)
+    explained = {*unreachable, *(node for diagnosis in denied for node in diagnosis.messages)}
     unknown = control.recorder.cluster_state.nodes_in_state(ProcessState.UNKNOWN)
-    if errors := status_errors(cluster, [name for name in unknown if name not in unreachable]):
-        yield describe_no_status(cluster, errors)
-    elif setup and is_setup_missing(cluster):
-        yield f"there is no leader, because {setup.name} does not exist: each drill creates it"
+    errors = status_errors(control.cluster, [name for name in unknown if name not in explained])
+    return (*denied, *diagnose_statuses(control.cluster, errors))
+
+
+def _failover_notes(control: Control, *, is_complete: bool, agrees: bool) -> Iterator[str]:
+    """Yield why the cluster has no leader, or could not elect another.
+
+    A node that could not be read can be the leader or its successor. Unless the observation
+    ``is_complete``, only the nodes' own reports are repeated.
+    """
+    state, setup = control.recorder.cluster_state, control.system.setup
+    if is_complete:
+        yield from failover_obstacles(state)
+        if setup and not agrees and is_setup_missing(control.cluster):
+            yield f"there is no leader, because {setup.name} does not exist: each drill creates it"
+    elif why := no_failover(state):
+        yield f"the nodes that could be read would not fail over: {why}"
 
 
 def _arbitrators(control: Control) -> Iterator[str]:
@@ -105,32 +121,22 @@ def _arbitrators(control: Control) -> Iterator[str]:
             yield describe_arbitrators(count)
 
 
-def advice_for_stuck_nodes(
-    control: Control, before: ClusterState, options: RunOptions
-) -> Iterator[str]:
+def advice_for_stuck_nodes(control: Control, before: ClusterState) -> Iterator[str]:
     """Yield a restart suggestion for each lagging replica that has stopped applying entries.
 
     ``before`` is an earlier cluster state, which is compared with the current state.
     """
     for name in stalled_replicas(before, control.recorder.cluster_state, control.cluster.names):
-        restart = " && ".join(
-            _command(action, options, "--limit", name) for action in ("down", "up")
-        )
+        limit = f"--limit {shlex.quote(name)}"
+        restart = f"`raftfleet down {limit} && raftfleet up {limit}`"
         yield f"{name} lags and has stopped applying entries; a restart may help: {restart}"
 
 
-def _advice_for_unready_nodes(control: Control, options: RunOptions) -> Iterator[str]:
+def _advice_for_unready_nodes(control: Control) -> Iterator[str]:
     step = control.system.after_start
     names = control.recorder.cluster_state.not_ready()
     if step and any(step.is_needed(control.node(name)) for name in names):
-        yield f"to run the step `{step.name}` on {', '.join(names)}: {_command('heal', options)}"
-
-
-def _command(name: str, options: RunOptions, *more: str) -> str:
-    """Return a raftfleet command line that uses this run's inventories and cluster."""
-    inventories = [word for path in options.inventories for word in ("-i", str(path))]
-    cluster = ["--cluster", options.cluster] if options.cluster else []
-    return shlex.join(["raftfleet", name, *inventories, *cluster, *more])
+        yield f"to run the step `{step.name}` on {', '.join(names)}: `raftfleet heal`"
 
 
 def _lock_and_residue(control: Control) -> Iterator[str]:
@@ -148,10 +154,10 @@ def _lock_and_residue(control: Control) -> Iterator[str]:
         yield f"not checked for faults that are still active: {', '.join(unchecked)}"
     for residue in residues:
         down = control.recorder.cluster_state.node(residue.node).process is ProcessState.DOWN
-        now = "raftfleet heal starts it" if down else "it is up again"
+        now = "`raftfleet heal` starts it" if down else "it is up again"
         if residue.fault:
-            now = "raftfleet heal undoes it"
+            now = "`raftfleet heal` undoes it"
         if residue.removed:
             back = control.members.state(residue.node) is MemberState.VOTER
-            now = "it is a voter again" if back else "raftfleet heal adds it again"
+            now = "it is a voter again" if back else "`raftfleet heal` adds it again"
         yield f"{residue.describe()} ({now})"

@@ -26,6 +26,7 @@ from raftfleet.transport.password_login import (
     PasswordLoginError,
     log_in_with_password,
 )
+from raftfleet.util.reasons import Cause, Reason
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
@@ -261,7 +262,10 @@ class Keyring:
                 or "check the user (`-u` or `ansible_user`), and the password from `-k`, `--connection-password-file` or `ansible_password`"
             )
             raise AuthenticationError(
-                f"{self._host} ({self._options}): the SSH login failed: {error}",
+                Reason(
+                    f"{self._host} ({self._options}): the SSH login failed: {error}",
+                    Cause.SSH_LOGIN_FAILED,
+                ),
                 hint=f"{hint}, or log in with a key (`ansible_ssh_private_key_file`)",
             ) from None
 
@@ -320,12 +324,9 @@ class Keyring:
             )
         elif not tried:
             hint = "set ansible_ssh_private_key_file, or load a key into the SSH agent with ssh-add"
-        return AuthenticationError(
-            f"{self._host} ({self._options}) rejected the SSH login{attempts}"
-            + (f"; {reason}" if reason else "")
-            + notes,
-            hint=hint,
-        )
+        problem = f"{self._host} ({self._options}) rejected the SSH login{attempts}"
+        message = problem + (f"; {reason}" if reason else "") + notes
+        return AuthenticationError(Reason(message, Cause.SSH_LOGIN_FAILED), hint=hint)
 
 
 def _copy(key: paramiko.PKey, agent: _Agent | None) -> paramiko.PKey:

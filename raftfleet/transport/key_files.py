@@ -15,6 +15,7 @@ from paramiko.pkey import PublicBlob, UnknownKeyType
 from raftfleet.errors import AuthenticationError, UsageError
 from raftfleet.transport.text_files import decode
 from raftfleet.util.encodings import marked_encoding
+from raftfleet.util.reasons import Cause, Reason
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
@@ -77,7 +78,10 @@ class KeyFile(Record, frozen=True):
         except Exception as error:  # noqa: BLE001 - paramiko raises many exception types
             reason, hint = self._explain(error, agent=agent)
         if self.required:
-            raise AuthenticationError(f"{host}: the key file {self.path} {reason}", hint=hint)
+            raise AuthenticationError(
+                Reason(f"{host}: the key file {self.path} {reason}", Cause.SSH_LOGIN_FAILED),
+                hint=hint,
+            )
         if self.path.exists():
             notes.append(f"{self.path} {reason}")
         return None

@@ -24,7 +24,7 @@ def test_status_of_a_stopped_cluster_names_the_command_that_starts_it(
     fleet_project: Make,
 ) -> None:
     ran = fleet_project({"hosts.yml": HOSTS}).run("status").check(2)
-    assert re.fullmatch(r"no node is up: .*raftfleet up -i hosts\.yml\n", ran.out)
+    assert re.fullmatch(r"no node is up: .*raftfleet up -i hosts\.yml`\n", ran.out)
 
 
 def test_a_stuck_node_is_named_with_the_commands_that_restart_it(
@@ -32,6 +32,6 @@ def test_a_stuck_node_is_named_with_the_commands_that_restart_it(
 ) -> None:
     monkeypatch.setattr(status, "stalled_replicas", lambda *_: ("n1",))
     project = fleet_project({"hosts.yml": HOSTS})
-    restart = "raftfleet down -i hosts.yml --limit n1 && raftfleet up -i hosts.yml --limit n1"
+    restart = "raftfleet down --limit n1 -i hosts.yml && raftfleet up --limit n1 -i hosts.yml"
     for command in ("status", "heal"):
         assert restart in project.run(command).out

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 ANSWERS = {"INFO": "$9\r\nrole:slave", "GET": "$-1", "SET": "$-1", "SENTINEL": "*0"}
 
 
-def refused(system: str, variables: dict[str, Any], answers: dict[str, str | Exception]) -> str:
-    """Return what two nodes refuse that answer to questions with these words."""
+def two_nodes(system: str, variables: dict[str, Any], answers: dict[str, str | Exception]) -> Any:
+    """Return an adapter, and two nodes that give these responses to queries with these words."""
 
     def answer(question: Query) -> str:
         response = next((a for word, a in answers.items() if word in repr(question)), "")
@@ -29,8 +29,11 @@ def refused(system: str, variables: dict[str, Any], answers: dict[str, str | Exc
     adapter = system_named(system)
     accesses = {name: saying(node(name, **variables), answer) for name in ("n1", "n2")}
     adapter.check([at.node for at in accesses.values()])
-    ways = {name: (at, cast("Any", None)) for name, at in accesses.items()}
-    return "\n".join(map(str, refusals(adapter, ways, writes=True)))
+    return adapter, {name: (at, None) for name, at in accesses.items()}
+
+
+def refused(system: str, variables: dict[str, Any], answers: dict[str, str | Exception]) -> str:
+    return "\n".join(map(str, refusals(*two_nodes(system, variables, answers), writes=True)))
 
 
 @pytest.mark.parametrize(
@@ -51,7 +54,8 @@ def test_redis_access_errors_name_the_required_setting(
     others = {asked: ANSWERS[asked] for asked in ANSWERS if asked != word}
     refusal = refused("redis", variables, {word: answer, **others})
     message, _, helps = refusal.partition("\nhint: ")
-    assert message == f"n1, n2: access denied: {answer}"
+    assert message.startswith("n1, n2: access denied")
+    assert message.endswith(f": {answer}")
     assert hint in helps
 
 
@@ -77,7 +81,7 @@ def test_denied_access_is_recognised_in_an_error(
     system: str, word: str, error: str, hint: str
 ) -> None:
     refusal = refused(system, {}, {word: AccessError(error)})
-    assert refusal.startswith("n1, n2: access denied: ")
+    assert refusal.startswith("n1, n2: access denied, because ")
     assert hint in refusal
 
 

@@ -11,6 +11,7 @@ import pytest
 from raftfleet.cluster import make_nodes
 from raftfleet.cluster.inspection import status_check
 from raftfleet.systems import AccessError, UnsentError, system_named
+from raftfleet.util.reasons import Cause, causes_of
 
 if TYPE_CHECKING:
     from raftfleet.cluster.inspection.status_check import NoStatus
@@ -38,13 +39,14 @@ def check(monkeypatch: pytest.MonkeyPatch, *errors: AccessError, **host: Any) ->
         asked_at=NOW - host.get("slowness", 0.1),
     )
     monkeypatch.setattr(system, "status", status)
+    monkeypatch.setattr(system, "version", lambda *_, **__: host.get("version", "3.5.0"))
     monkeypatch.setattr(status_check, "look", lambda *_: ports)
     monkeypatch.setattr(status_check, "_PATIENCE", 0)
     cluster = SimpleNamespace(
         system=system,
         names=("n1",),
         nodes=(node,),
-        access=lambda _: None,
+        access=lambda _: SimpleNamespace(node=node),
         process=lambda _: SimpleNamespace(shell=SimpleNamespace(node=node)),
         find_residue=lambda: (host.get("residue", []), {}),
         recorder=SimpleNamespace(cluster_state=SimpleNamespace(faults={})),
@@ -74,7 +76,9 @@ def test_a_starting_node_is_waited_for(
     silent = check(monkeypatch, error, **host)
     assert silent
     assert silent.final is final
-    assert f"n1 ({error})" in silent.reason
+    assert silent.reason.startswith("n1: cannot read the status")
+    assert f"({error})" in silent.reason
+    assert causes_of(silent.reason) == (Cause.PORT_CLOSED if error is REFUSED else Cause.NO_STATUS,)
     assert "client 12379" in silent.reason
     assert "`etcd_client_port`" in silent.reason
 
@@ -95,3 +99,15 @@ def test_an_immediate_error_is_distinguished_from_a_timeout(
     silent = check(monkeypatch, REFUSED)
     assert silent
     assert silent.responded is responded
+
+
+def test_a_release_without_the_status_query_is_not_waited_for(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    silent = check(monkeypatch, AccessError("the query failed: undef"), age=2, version="3.3.25")
+    assert silent
+    assert silent.final
+    assert causes_of(silent.reason) == (Cause.UNSUPPORTED_RELEASE,)
+    assert "version 3.3.25 is too old" in silent.reason
+    assert "undef" not in silent.reason
+    assert "port" not in silent.reason.replace("supports", "")

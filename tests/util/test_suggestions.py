@@ -77,6 +77,7 @@ def test_every_spelling_of_a_login_option_is_repeated(given: str, repeated: str)
 def test_all_shared_options_that_select_a_cluster_or_log_in_are_known() -> None:
     options = {name for parameter in status.command.params for name in parameter.opts}
     others = {"-l", "--limit", "-f", "--forks", "-v", "--verbose", "--runs", "--json", "--groups"}
+    others.add("--debug")
     assert options - others == {*SELECTION, *CONNECTION, *PASSWORDS, *VARIABLES}
 
 

@@ -7,23 +7,27 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.concurrently import on_each
-from raftfleet.cluster.hosts.host_shell import plain
 from raftfleet.cluster.process.ports import look
+from raftfleet.journal.diagnosis import merged
 from raftfleet.systems.protocol import AccessError, UnsentError
+from raftfleet.util.reasons import Cause, Reason, joined
 from raftfleet.util.record import Record
+from raftfleet.util.threads import parallel_map
+
+from .diagnosis import diagnose
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
     from raftfleet.cluster.cluster import Cluster
-    from raftfleet.systems.protocol import Node, System
+    from raftfleet.journal.diagnosis import Diagnosis
 
 __all__ = [
     "NoStatus",
     "describe_no_status",
+    "diagnose_statuses",
     "is_setup_missing",
     "status_errors",
-    "status_hint",
     "without_status",
 ]
 
@@ -36,7 +40,6 @@ _OPENS_PORTS: Final = 5.0
 """The seconds that a starting process may take from its first open port to its last."""
 _BUSY_HOST: Final = 1.0
 """A host that needs more seconds for a short script may be too busy to return a status in time."""
-_SHOWN: Final = 300
 
 
 class NoStatus(Record, frozen=True):
@@ -67,9 +70,9 @@ def without_status(cluster: Cluster) -> NoStatus | None:
         errors = status_errors(cluster, errors)
     hopeless: list[bool] = []
     on_each(errors, lambda name: hopeless.append(_is_hopeless(cluster, name, errors[name])))
-    return (
-        NoStatus(describe_no_status(cluster, errors), any(hopeless), responded) if errors else None
-    )
+    reason = describe_no_status(cluster, errors)
+    is_final = any(hopeless) or Cause.UNSUPPORTED_RELEASE in reason.causes
+    return NoStatus(reason, is_final, responded) if errors else None
 
 
 def status_errors(
@@ -91,37 +94,18 @@ def status_errors(
     return {name: errors[name] for name in names if name in errors}
 
 
-def describe_no_status(cluster: Cluster, errors: Mapping[str, AccessError]) -> str:
+def diagnose_statuses(cluster: Cluster, errors: Mapping[str, AccessError]) -> tuple[Diagnosis, ...]:
+    """Return why the status requests to running nodes have failed, once for each cause."""
+    return merged(
+        parallel_map(
+            lambda name: diagnose(cluster.system, cluster.access(name), errors[name]), errors
+        )
+    )
+
+
+def describe_no_status(cluster: Cluster, errors: Mapping[str, AccessError]) -> Reason:
     """Describe failed status requests in one line: the nodes, their errors and the next action."""
-    names: dict[str, list[str]] = {}
-    for name, error in errors.items():
-        names.setdefault(" ".join(plain(str(error)).split())[:_SHOWN], []).append(name)
-    failures = "; ".join(
-        f"cannot read the status of {', '.join(nodes)} ({text})" for text, nodes in names.items()
-    )
-    node = next((node for node in cluster.nodes if node.name in errors), None)
-    return f"{failures}. {status_hint(cluster.system, node)}" if node else ""
-
-
-def status_hint(system: System, node: Node) -> str:
-    """Return a sentence that names the address, ports and variables used to reach a node's API."""
-    ports = [port for port in system.ports(node) if not port.beside]
-    if not ports:
-        return system.access_hint
-    numbers = {str(port.number) for port in ports}
-    variables = system.port_variables or [
-        name
-        for name, value in node.variables.items()
-        if name.endswith("_port") and str(value) in numbers
-    ]
-    through_ssh = node.variables.get("api_via") == "ssh"
-    address = node.variables.get("api_address") or (
-        "127.0.0.1" if through_ssh else node.identity.address
-    )
-    listed = ", ".join(f"{port.name} {port.number}" for port in ports)
-    names = ", ".join(f"`{name}`" for name in (*variables, "api_address", "api_via"))
-    check = f"raftfleet expects {node.name} at {address} (ports: {listed}). If that is wrong, check {names} and `api_scheme`"
-    return f"{check}. {system.access_hint}" if system.access_hint else check
+    return joined((diagnosis.text for diagnosis in diagnose_statuses(cluster, errors)), ". ")
 
 
 def _running(cluster: Cluster, names: Collection[str]) -> list[str]:

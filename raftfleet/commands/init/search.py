@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, TypeVar
 from raftfleet.cluster import EXTERNAL_SUPERVISORS, listening_services, running_nodes
 from raftfleet.cluster.inspection.hidden_processes import HIDEPID_HINT, HiddenProcessError
 from raftfleet.errors import TaskError, UnreachableError, UsageError
+from raftfleet.journal.diagnosis import as_error, diagnosis_of, merged
 from raftfleet.systems import system_names
 from raftfleet.util.messages import warn
 from raftfleet.util.record import Record
@@ -99,10 +100,9 @@ def search(session: Session, hosts: Sequence[Host]) -> Search:
     return Search(running, systems, transports, silent)
 
 
-def unreachable(silent: Sequence[RaftfleetError]) -> UnreachableError:
-    """Combine the connection errors of several hosts into one error."""
-    hint = next((error.hint for error in silent if error.hint), None)
-    return UnreachableError("\n".join(error.message for error in silent), hint=hint)
+def unreachable(silent: Sequence[RaftfleetError]) -> RaftfleetError:
+    """Combine the connection errors of several hosts, each of which begins with its host's name."""
+    return as_error(merged(diagnosis_of(e.message.split()[0].rstrip(":"), e) for e in silent))
 
 
 def _nothing_found(

@@ -8,21 +8,21 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.cluster import (
     UNREAD_CONFIG,
     check_access,
-    describe_no_status,
+    diagnose_statuses,
+    host_failures,
     is_setup_missing,
     on_each,
     status_hint,
 )
 from raftfleet.cluster.hosts.host_shell import plain
 from raftfleet.errors import AuthenticationError, RaftfleetError, TaskError, UnreachableError
+from raftfleet.journal.diagnosis import as_error
 from raftfleet.journal.values import Role
 from raftfleet.session.session import Session
 from raftfleet.systems.drivers import MissingLibraryError
 from raftfleet.systems.protocol import UNUSED_KEY, AccessError
-from raftfleet.transport import Command
 
 from .prerequisites import missing_for_validation
-from .search import unreachable
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -53,7 +53,8 @@ def verify(options: RunOptions, *, writes: bool) -> str:
     with Session(options) as session:
         control = session.control()
         try:
-            _log_in(control)
+            if failures := host_failures(control):
+                raise as_error(failures)
             check_access(control, writes=writes)
             until = time.monotonic() + _PATIENCE
             while error := _obstacle(control, writes=writes):
@@ -129,18 +130,6 @@ def _missing_logs(control: Control) -> Iterator[str]:
         )
 
 
-def _log_in(control: Control) -> None:
-    def log_in(name: str) -> None:
-        if not control.transport(name).run(Command("true"), timeout=_TIMEOUT).ok:
-            raise UnreachableError(
-                f"{name}: the SSH login works, but the host did not run a command (`true`)",
-                hint="check that the login user has a shell, and that `ssh HOST true` succeeds",
-            )
-
-    if failed := on_each(control.cluster.names, log_in):
-        raise unreachable([*failed.values()])
-
-
 def _obstacle(control: Control, *, writes: bool) -> RaftfleetError | None:
     """Query every node, and return the error that would keep a drill from starting, if any."""
     cluster, system = control.cluster, control.system
@@ -156,7 +145,7 @@ def _obstacle(control: Control, *, writes: bool) -> RaftfleetError | None:
     for error in on_each(cluster.names, query).values():
         raise error
     if errors:
-        return UnreachableError(describe_no_status(cluster, dict(sorted(errors.items()))))
+        return as_error(diagnose_statuses(cluster, dict(sorted(errors.items()))))
     if not writes or is_setup_missing(cluster):  # a drill creates the object that has the leader
         return None
     views = {name: [*statuses[name].values()] for name in cluster.names}

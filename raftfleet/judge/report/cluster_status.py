@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import sys
 from collections import Counter
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import ProcessState, disagreement
 from raftfleet.journal.agreement import format_voters, group_disagreements
+from raftfleet.util.suggestions import runnable
 
 from .terminal import Terminal
 from .text import aligned
@@ -18,7 +20,7 @@ if TYPE_CHECKING:
     from raftfleet.journal import ClusterState
     from raftfleet.journal.values import GroupStatus
 
-__all__ = ["show_cluster_state"]
+__all__ = ["show_cluster_state", "unknown_agreement"]
 
 _HEAD = ("node", "process", "group", "role", "leader", "term", "applied", "log", "voters")
 _FEW = 3
@@ -26,12 +28,17 @@ _COLOURS = {ProcessState.ALIVE: "green", ProcessState.DOWN: "red", ProcessState.
 
 
 def show_cluster_state(
-    cluster_state: ClusterState, terminal: Terminal | None = None, *, groups: str = ""
+    cluster_state: ClusterState,
+    terminal: Terminal | None = None,
+    *,
+    groups: str = "",
+    unread: Collection[str] = (),
 ) -> None:
     """Print a table of each node's Raft status, and whether all nodes report the same state.
 
     If there are many dynamic Raft groups, such as queues, only a few with a problem are listed and
     the rest are summarised. The glob pattern ``groups`` overrides which ones are listed.
+    ``unread`` has the nodes that could not be read.
     """
     out = terminal or Terminal()
     listed = _listed(cluster_state, groups)
@@ -56,14 +63,25 @@ def show_cluster_state(
                 out.line(
                     f"{name} cannot become leader of {group}: {observation.status.cannot_lead}"
                 )
+    _show_agreement(out, cluster_state, unread)
+
+
+def _show_agreement(out: Terminal, cluster_state: ClusterState, unread: Collection[str]) -> None:
     trouble = disagreement(cluster_state, nodes=cluster_state.nodes)
-    if trouble is None and (delayed := cluster_state.delayed_replicas()):
+    if unread:
+        out.line(unknown_agreement(unread), "yellow")
+    elif trouble is None and (delayed := cluster_state.delayed_replicas()):
         out.line(f"all agree, but delayed replicas were not compared: {', '.join(delayed)}")
-        out.line("`raftfleet audit` checks whether they can catch up")
+        out.line(runnable("`raftfleet audit` checks whether they can catch up", sys.argv))
     elif trouble is None:
         out.line("all agree", "green")
     else:
         out.line(f"not in agreement: {trouble}", "yellow")
+
+
+def unknown_agreement(unread: Collection[str]) -> str:
+    """Return the sentence that replaces any conclusion about a cluster with unread nodes."""
+    return f"the cluster's health is unknown, because {', '.join(unread)} could not be read"
 
 
 def _listed(cluster_state: ClusterState, pattern: str) -> list[str]:

@@ -9,14 +9,22 @@ from msgspec.structs import asdict
 
 from raftfleet.journal.agreement import disagreement
 
+from .cluster_status import unknown_agreement
+
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from raftfleet.journal import ClusterState
+    from raftfleet.journal.diagnosis import Diagnosis
 
 __all__ = ["status_json"]
 
 
-def status_json(state: ClusterState, pattern: str) -> dict[str, Any]:
+def status_json(
+    state: ClusterState, pattern: str, diagnoses: Sequence[Diagnosis] = ()
+) -> dict[str, Any]:
     """Return the leaders and each node's status. A ``pattern`` selects the dynamic Raft groups."""
+    unread = sorted({node for diagnosis in diagnoses for node in diagnosis.messages})
 
     def is_selected(group: str) -> bool:
         return pattern in {"", group} or group not in state.dynamic or fnmatchcase(group, pattern)
@@ -35,5 +43,8 @@ def status_json(state: ClusterState, pattern: str) -> dict[str, Any]:
             for name, node in sorted(state.nodes.items())
         },
         "unlisted_members": state.unlisted.names,
-        "disagreement": disagreement(state, nodes=state.nodes),
+        "disagreement": unknown_agreement(unread)
+        if unread
+        else disagreement(state, nodes=state.nodes),
+        "diagnoses": [*map(asdict, diagnoses)],
     }

@@ -15,6 +15,7 @@ import msgspec
 from raftfleet.errors import AuthenticationError, CertificateError, UsageError
 from raftfleet.systems.protocol import AccessError
 from raftfleet.systems.releases import too_old
+from raftfleet.util.reasons import Cause, Reason
 
 from .login import USER, post
 
@@ -58,7 +59,10 @@ def call(at: Access, path: str, body: Mapping[str, object], kind: type[T], *, ti
     if response.status == _NOT_FOUND and response.body.startswith(b"404 page"):
         _require_supported_release(at, timeout)
         raise UsageError(
-            f"{at.node.name}: etcd's JSON gateway is turned off, but raftfleet needs it",
+            Reason(
+                f"{at.node.name}: etcd's JSON gateway is turned off, but raftfleet needs it",
+                Cause.UNSUPPORTED_RELEASE,
+            ),
             hint="set enable-grpc-gateway: true in etcd's configuration file (etcd 3.4 turns the gateway off by default when it reads such a file)",
         )
     try:
@@ -74,7 +78,10 @@ def call(at: Access, path: str, body: Mapping[str, object], kind: type[T], *, ti
         ) from None
     if message == _NO_USER and not at.node.variables.get(USER):
         raise AuthenticationError(
-            f"{at.node.name}: etcd requires authentication, but {USER} is not set",
+            Reason(
+                f"{at.node.name}: etcd requires authentication, but {USER} is not set",
+                Cause.LOGIN_MISSING,
+            ),
             hint=f"set {USER} and etcd_password in the inventory, or give them with -e @FILE",
         )
     if message == _NOT_ALLOWED:
@@ -92,7 +99,7 @@ def _require_supported_release(at: Access, timeout: float) -> None:
     match = _SERVER_VERSION.search(response.body.decode("utf-8", "replace"))
     if match and (problem := too_old("etcd", match[1])):
         raise UsageError(
-            f"{at.node.name}: {problem}",
+            Reason(f"{at.node.name}: {problem}", Cause.UNSUPPORTED_RELEASE),
             hint="upgrade etcd by one minor release at a time. Debian 11 and Ubuntu 22.04 package only etcd 3.3",
         )
 

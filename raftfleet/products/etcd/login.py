@@ -18,6 +18,7 @@ import msgspec
 
 from raftfleet.errors import AuthenticationError
 from raftfleet.systems.protocol import AccessError
+from raftfleet.util.reasons import Cause, Reason
 
 from .variables import PREFIX
 
@@ -149,7 +150,10 @@ def _post(at: Access, path: str, body: bytes, token: str, until: float) -> Answe
     )
     if response.status != _OK and _NAMED_CERTIFICATE in response.body:
         raise AuthenticationError(
-            f"{at.node.name}: with authentication enabled, etcd's gateway rejects client certificates that have a CommonName",
+            Reason(
+                f"{at.node.name}: with authentication enabled, etcd's gateway rejects client certificates that have a CommonName",
+                Cause.REFUSED_BY_POLICY,
+            ),
             hint="set api_cert_file to a certificate without a CommonName; etcd_user selects the user",
         )
     return response
@@ -168,9 +172,20 @@ def _log_in(at: Access, until: float) -> str | None:
         return ""
     if _LEARNER in response.body:
         return None
+    if _WRONG_PASSWORD in response.body and not password:
+        raise AuthenticationError(
+            Reason(
+                f"{at.node.name}: etcd requires a password for {user!r}, but {PREFIX}password is not set",
+                Cause.LOGIN_MISSING,
+            ),
+            hint=f"set {PREFIX}password in the inventory, or give it with -e @FILE",
+        )
     if _WRONG_PASSWORD in response.body:
         raise AuthenticationError(
-            f"{at.node.name}: etcd rejected the user name or password of {user!r}",
+            Reason(
+                f"{at.node.name}: etcd rejected the user name or password of {user!r}",
+                Cause.LOGIN_REJECTED,
+            ),
             hint=f"{PREFIX}user and {PREFIX}password must match a user created with `etcdctl user add`",
         )
     try:

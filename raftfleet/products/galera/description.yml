@@ -72,9 +72,13 @@ ways:
     denied:                         # by error number, because `lc_messages` translates the texts
       ERROR 1176: raftfleet.raftfleet is a view or another application's table. Rename or drop it
       ERROR (1044 .*'raftfleet'(?!@)|114[23]): the MariaDB user {{ galera_user }} needs all privileges on the database raftfleet
-      ERROR (104[45]|1227|1698): >-
-        {{ 'galera_sql_user or galera_password is wrong' if galera_password else 'MariaDB must allow the system user ' ~ galera_user
-        ~ ' to log in through the local socket; set galera_user to use another user, or set galera_password' }}
+      ERROR (1045|1698):
+        cause: login
+        hint: &login >-
+          {{ 'galera_sql_user or galera_password is wrong' if galera_password else 'MariaDB must allow the system user ' ~ galera_user
+          ~ ' to log in through the local socket; set galera_user to use another user, or set galera_password' }}
+      ERROR (1044|1227): *login
+      ERROR (1820|1862|4151): {cause: policy, hint: "the account is locked, or its password has expired: correct that with ALTER USER"}
   files: {program: [sh], runs: [mariadb, my_print_defaults], mark: "echo {{ mark }}", user: "{{ galera_user }}"}
 
 # An arbitrator has an empty address.

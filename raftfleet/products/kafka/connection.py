@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.errors import AuthenticationError
 from raftfleet.systems.frames import FramedAccess
 from raftfleet.systems.protocol import AccessError
+from raftfleet.util.reasons import Cause, Reason
 
 from .encoding import pack, string
 from .requests import call
@@ -78,14 +79,20 @@ class Connection:
             mechanism = next((each for each in MECHANISMS if each in enabled), enabled[0])
             self._check_supported(mechanism)
             raise AuthenticationError(
-                f"{self._listener} requires a SASL login ({', '.join(enabled)})",
+                Reason(
+                    f"{self._listener} requires a SASL login ({', '.join(enabled)})",
+                    Cause.LOGIN_MISSING,
+                ),
                 hint=f"set `kafka_user`, `kafka_password` and `kafka_{self._port}_sasl: {mechanism}` in the inventory",
             )
 
     def _check_supported(self, mechanism: str) -> None:
         if mechanism not in MECHANISMS:
             raise AuthenticationError(
-                f"{self._listener} requires the SASL mechanism {mechanism}, which raftfleet does not support",
+                Reason(
+                    f"{self._listener} requires the SASL mechanism {mechanism}, which raftfleet does not support",
+                    Cause.UNSUPPORTED_RELEASE,
+                ),
                 hint=f"enable one of {', '.join(MECHANISMS)} on the listener, or add a listener with "
                 f"TLS client certificates and set `kafka_{self._port}_port` to its port",
             )
@@ -97,14 +104,19 @@ class Connection:
         self._check_supported(mechanism)
         if not self._user:
             raise AuthenticationError(
-                f"{self._listener} requires a SASL login ({mechanism})",
+                Reason(
+                    f"{self._listener} requires a SASL login ({mechanism})", Cause.LOGIN_MISSING
+                ),
                 hint="set `kafka_user` and `kafka_password` in the inventory",
             )
         reader = call(exchange, _HANDSHAKE, string(mechanism))
         if reader.unpack("h")[0]:
             enabled = ", ".join(reader.array(reader.string)) or "none"
             raise AuthenticationError(
-                f"{self._listener} does not accept the SASL mechanism {mechanism} (enabled: {enabled})",
+                Reason(
+                    f"{self._listener} does not accept the SASL mechanism {mechanism} (enabled: {enabled})",
+                    Cause.REFUSED_BY_POLICY,
+                ),
                 hint=f"set `{variable}` to an enabled mechanism, or to '' for a listener without SASL",
             )
         step = partial(self._step, exchange)
@@ -123,16 +135,27 @@ class Connection:
         try:
             step(f"\0{self._user}\0{self._password}".encode())
         except AuthenticationError as error:
-            self._rejection, self._retry_at = error.message, time.monotonic() + _RETRY_AFTER
+            self._rejection, self._retry_at = error.as_reason(), time.monotonic() + _RETRY_AFTER
             raise
         self._was_accepted = True
 
     def _step(self, exchange: Exchange, message: bytes) -> bytes:
         reader = call(exchange, _AUTHENTICATE, pack("i", len(message)) + message)
         (error,), reason = reader.unpack("h"), reader.string()
+        if error and not self._password:
+            raise AuthenticationError(
+                Reason(
+                    f"{self._listener} requires a password for {self._user}: {reason}",
+                    Cause.LOGIN_MISSING,
+                ),
+                hint="set `kafka_password` in the inventory",
+            )
         if error:
             raise AuthenticationError(
-                f"{self._listener} rejected the login of {self._user}: {reason}",
+                Reason(
+                    f"{self._listener} rejected the login of {self._user}: {reason}",
+                    Cause.LOGIN_REJECTED,
+                ),
                 hint=_CHECK_LOGIN,
             )
         return reader.blob()

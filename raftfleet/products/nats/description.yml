@@ -82,8 +82,14 @@ ways:
     until: '\bMSG .*\r\n.*\r\n$|\bHMSG .*\r\n(.+\r\n)+\r\n.*\r\n$'
     quotes: url
     denied:
-      Authorization Violation: "{{ 'nats_user or nats_password is wrong' if nats_user else 'set nats_user and nats_password, or nats_token' }}"
-      Secure Connection: "set api_scheme: {client: https}, and api_ca_file for the CA that signed its certificate"
+      Authorization Violation:
+        cause: login
+        missing: not (nats_token or nats_user and nats_password)
+        hint: >-
+          {{ 'nats_user or nats_password is wrong' if nats_user and nats_password else 'nats_token is wrong' if nats_token
+          else 'set nats_password' if nats_user else 'set nats_user and nats_password, or nats_token' }}
+      Secure Connection: {cause: tls, hint: "set api_scheme: {client: https}, and api_ca_file for the CA that signed its certificate"}
+      (?i)-ERR \\?'maximum (account active )?connections exceeded: {cause: policy, hint: "close unused connections, or raise `max_connections`"}
       Permissions Violation: "the user needs permission to publish to raftfleet.> and $JS.API.>, and to subscribe to _INBOX.>"
 
 unreachable: The status is read from the monitoring port, which is off unless the server's configuration sets `http_port`

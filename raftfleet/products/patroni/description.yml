@@ -115,11 +115,16 @@ ways:
     denied:
       belongs to another role: >-
         its code would run as the role {{ patroni_user }}. Rename or drop the table, or set patroni_database to another database
+      'psql: .*(no pg_hba.conf entry|pg_hba.conf rejects)':
+        cause: policy
+        hint: &socket_login >-
+          PostgreSQL must allow the system user {{ patroni_user }} to log in to the database {{ patroni_database }} through the local socket;
+          set patroni_user to use another user
       # psql prints no SQLSTATE for a failed connection. In translations too, a refused login quotes a role or a database, whereas the
       # messages of a server that is starting, stopping or full quote nothing.
-      'psql: (error: )?(connection to server .* failed: )?(?!error: )[^\s:]+: [^:]*["«»„“”]|authentication failed|no pg_hba.conf entry|role .* does not exist': >-
-        PostgreSQL must allow the system user {{ patroni_user }} to log in to the database {{ patroni_database }} through the local socket;
-        set patroni_user to use another user
+      'psql: (error: )?(connection to server .* failed: )?(?!error: )[^\s:]+: [^:]*["«»„“”]|authentication failed|no pg_hba.conf entry|role .* does not exist':
+        cause: login
+        hint: *socket_login
       'permission denied|:  42501: ': the role {{ patroni_user }} needs permission to create a table in the database {{ patroni_database }}
 
   shell: {program: [sh], runs: ["{{ patroni_psql }}"], user: "{{ patroni_user }}", mark: "echo {{ mark }}"}

@@ -122,11 +122,17 @@ ways:
       - -eval
       - {file: scripts/client.erl}
     denied:
-      cannot read the cookie: set `rabbitmq_erlang_cookie_file` and `rabbitmq_system_user`, or set `rabbitmq_erlang_cookie`
-      rejected the connection: >-
-        check `{{ 'rabbitmq_erlang_cookie' if rabbitmq_erlang_cookie else 'rabbitmq_erlang_cookie_file' }}`, and that `rabbitmq_node_name` is
-        the node's full name. If the nodes connect to each other with TLS, set `rabbitmq_erl_args`
-      metadata store is Mnesia: raftfleet supports only Khepri. `rabbitmqctl enable_feature_flag khepri_db` migrates a cluster irreversibly
+      cannot read the cookie:
+        missing: "true"
+        hint: set `rabbitmq_erlang_cookie_file` and `rabbitmq_system_user`, or set `rabbitmq_erlang_cookie`
+      rejected the connection:
+        cause: login
+        hint: >-
+          check `{{ 'rabbitmq_erlang_cookie' if rabbitmq_erlang_cookie else 'rabbitmq_erlang_cookie_file' }}`, and that `rabbitmq_node_name` is
+          the node's full name. If the nodes connect to each other with TLS, set `rabbitmq_erl_args`
+      metadata store is Mnesia:
+        cause: unsupported
+        hint: raftfleet supports only Khepri. `rabbitmqctl enable_feature_flag khepri_db` migrates a cluster irreversibly
 
 unreachable: >-
   The status is read through the Erlang distribution, so check `rabbitmq_node_name`, and that `rabbitmq_erl` is the path

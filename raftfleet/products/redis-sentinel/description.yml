@@ -46,10 +46,19 @@ ways:
       {% if redis_sentinel_user or redis_sentinel_password %}AUTH
       {{ redis_sentinel_user }} {{ redis_sentinel_password | to_json(ensure_ascii=false) }}{% endif %}
     denied:
-      ^-NOAUTH|^-WRONGPASS: >-
-        {{ 'redis_sentinel_user or redis_sentinel_password is wrong, or the user is disabled' if redis_sentinel_user
-        else 'set redis_sentinel_user if the Sentinels have an ACL user; otherwise check redis_sentinel_password' if redis_sentinel_password
-        else 'set redis_sentinel_password, and redis_sentinel_user for an ACL user' }}
+      ^-NOAUTH|^-WRONGPASS:
+        cause: login
+        missing: not (redis_sentinel_user or redis_sentinel_password)
+        hint: >-
+          {{ 'redis_sentinel_user or redis_sentinel_password is wrong, or the user is disabled' if redis_sentinel_user
+          else 'set redis_sentinel_user if the Sentinels have an ACL user; otherwise check redis_sentinel_password' if redis_sentinel_password
+          else 'set redis_sentinel_password, and redis_sentinel_user for an ACL user' }}
+      ^-DENIED:
+        cause: policy
+        hint: "in protected mode, a Sentinel also refuses its peers on other hosts. To read it through its loopback address, set `api_via: ssh`"
+        peers: >-
+          lift the Sentinel's protected mode. Give all Sentinels the same `requirepass`, and configure it in their clients first. Or, if a
+          firewall admits only trusted hosts, set `protected-mode no`. Edit the file of one stopped Sentinel at a time, and start it again
       ^-NOPERM: "the Sentinels' user needs +sentinel +info +ping: ACL SETUSER"
 
 version: {ask: {sentinel: "INFO server\r\nPING"}, value: fields.valkey_version | default(fields.redis_version)}

@@ -76,9 +76,21 @@ ways:
     quotes: backslash
     login: "{% if redis_user or redis_password %}AUTH {{ redis_user }} {{ redis_password | to_json(ensure_ascii=false) }}{% endif %}"
     denied:                         # responses that deny access, each with a hint
-      ^-NOAUTH|^-WRONGPASS: "{{ 'redis_password (or redis_user) is wrong' if redis_password else 'set redis_password, and redis_user for an ACL user' }}"
-      ^-(MOVED|CLUSTERDOWN): this server is part of a Redis Cluster, which raftfleet does not support
-      ^-DENIED: "Redis is in protected mode: set `api_via: ssh`"
+      ^-NOAUTH|^-WRONGPASS:
+        cause: login
+        missing: not redis_password
+        hint: "{{ 'redis_password (or redis_user) is wrong' if redis_password else 'set redis_password, and redis_user for an ACL user' }}"
+      ^-(MOVED|CLUSTERDOWN): {cause: unsupported, hint: "this server is part of a Redis Cluster, which raftfleet does not support"}
+      ^-DENIED:
+        cause: policy
+        hint: >-
+          in protected mode, Redis also refuses its Sentinels and replicas on other hosts. To read it through its loopback address, set
+          `api_via: ssh`
+        peers: >-
+          lift the server's protected mode. If a firewall admits only trusted hosts, run `CONFIG SET protected-mode no` and
+          `CONFIG REWRITE` on its own host. Otherwise give the default user a password, after you have configured that password in
+          all clients, as `masterauth` on all servers, and as `auth-pass` on all Sentinels
+      ^-ERR max number of clients: {cause: policy, hint: "close unused connections, or raise `maxclients`"}
       ^-NOPERM: "the user needs +info +config|get +get +set +del and ~raftfleet-*: ACL SETUSER"
   redis_long:                       # for responses that can arrive in parts; each query must end with PING
     <<: *server
@@ -95,10 +107,19 @@ ways:
       {% if redis_sentinel_user or redis_sentinel_password %}AUTH
       {{ redis_sentinel_user }} {{ redis_sentinel_password | to_json(ensure_ascii=false) }}{% endif %}
     denied:
-      ^-NOAUTH|^-WRONGPASS: >-
-        {{ 'redis_sentinel_user or redis_sentinel_password is wrong, or the user is disabled' if redis_sentinel_user
-        else 'set redis_sentinel_user if the Sentinels have an ACL user; otherwise check redis_sentinel_password' if redis_sentinel_password
-        else 'set redis_sentinel_password, and redis_sentinel_user for an ACL user' }}
+      ^-NOAUTH|^-WRONGPASS:
+        cause: login
+        missing: not (redis_sentinel_user or redis_sentinel_password)
+        hint: >-
+          {{ 'redis_sentinel_user or redis_sentinel_password is wrong, or the user is disabled' if redis_sentinel_user
+          else 'set redis_sentinel_user if the Sentinels have an ACL user; otherwise check redis_sentinel_password' if redis_sentinel_password
+          else 'set redis_sentinel_password, and redis_sentinel_user for an ACL user' }}
+      ^-DENIED:
+        cause: policy
+        hint: "in protected mode, a Sentinel also refuses its peers on other hosts. To read it through its loopback address, set `api_via: ssh`"
+        peers: >-
+          lift the Sentinel's protected mode. Give all Sentinels the same `requirepass`, and configure it in their clients first. Or, if a
+          firewall admits only trusted hosts, set `protected-mode no`. Edit the file of one stopped Sentinel at a time, and start it again
       ^-NOPERM: "the Sentinels' user needs +sentinel +info +ping: ACL SETUSER"
       ^-ERR No such master: "set `redis_sentinel_name` to a name from `redis-cli -p {{ redis_sentinel_port }} info sentinel`"
 
@@ -150,7 +171,7 @@ status:
     quorum: {sentinel: "SENTINEL CKQUORUM {{ redis_sentinel_name }}"}
   values:
     chosen: >-
-      sentinel.answer is undefined or sentinel.answer is match('-(NOAUTH|WRONGPASS|NOPERM)')
+      sentinel.answer is undefined or sentinel.answer is match('-(NOAUTH|WRONGPASS|NOPERM|DENIED)')
       or node_id in node_ids([sentinel.answer.split()[2:5:2] | join(':')])
   leader: fields.role == 'master' and chosen
   term: sentinel.answer.partition('config-epoch')[2].split()[1]

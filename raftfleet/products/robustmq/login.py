@@ -14,6 +14,7 @@ import msgspec
 
 from raftfleet.errors import AuthenticationError
 from raftfleet.systems.protocol import AccessError
+from raftfleet.util.reasons import Cause, Reason
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -93,7 +94,10 @@ class Login:
         name = self._at.node.name
         if response.status == _UNAUTHORISED:
             raise AuthenticationError(
-                f"{name}: the admin API rejected the user name or password of {self._user!r}",
+                Reason(
+                    f"{name}: the admin API rejected the user name or password of {self._user!r}",
+                    Cause.LOGIN_REJECTED,
+                ),
                 hint="set `admin.username` and `admin.password` under `robustmq_config` in the "
                 "inventory to the credentials that the node was started with",
             )

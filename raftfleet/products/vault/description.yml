@@ -73,9 +73,13 @@ ways:
     http: api
     error: (?=.*rate limit quota exceeded)    # status 429, which a healthy node also returns
     denied:
-      permission denied: >-
-        {{ 'check that `vault_token` is valid' if vault_token else 'set `vault_token` to a token' }} that can write to
-        {{ vault_test_path }}/ and read sys/storage/raft/configuration
+      invalid token:
+        cause: login
+        missing: not vault_token
+        hint: &token >-
+          {{ 'check that `vault_token` is a valid token' if vault_token else 'set `vault_token` to a token' }} that can write to
+          {{ vault_test_path }}/ and read sys/storage/raft/configuration
+      permission denied: {missing: not vault_token, hint: *token}
 
 member_list:
   ask: {api: {path: /v1/sys/storage/raft/configuration, headers: {X-Vault-Token: "{{ vault_token }}"}}}

@@ -65,7 +65,7 @@ discovery:
 ways:
   words:
     tcp: client
-    denied: {not in the whitelist: "set 4lw.commands.whitelist=srvr,hash in zoo.cfg"}
+    denied: {not in the whitelist: {cause: policy, hint: "set 4lw.commands.whitelist=srvr,hash in zoo.cfg"}}
   optional_words: {tcp: client}
   files:
     program: [sh]
@@ -87,7 +87,9 @@ ways:
     quotes: url
     denied:
       exec. .*not found: correct `zookeeper_client`, or remove it to use raftfleet's own client
-      rc = -(102|115): set `zookeeper_user` and `zookeeper_password` to a user who can create nodes below /
+      rc = -(102|115):
+        missing: not zookeeper_user
+        hint: set `zookeeper_user` and `zookeeper_password` to a user who can create nodes below /
   tree:                             # only raftfleet's own client has the command `tree`
     <<: *client
     program: [python3, -I, -S, -c, {file: scripts/client.py}, "{{ zookeeper_client_address }}:{{ zookeeper_client_port }}"]

@@ -7,15 +7,16 @@ import re
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
-from raftfleet.errors import AuthenticationError
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.marked import MarkedStr
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.playbook.templating.values import is_text_template
 from raftfleet.systems.protocol import AccessError
 from raftfleet.systems.queries import MARK, HttpQuery, ProgramQuery, TcpQuery
+from raftfleet.util.reasons import Cause
 from raftfleet.util.redaction import mask_concealed
 
+from .denials import DeniedError, excerpt
 from .quotes import QUOTES
 from .responses import ResponseVariables
 from .settings import hosts_in, ports_of, settings_of
@@ -45,7 +46,6 @@ _FLOAT: Final = re.compile(r"-?\d+(\.\d+([eE][-+]?\d+)?|[eE][-+]\d+)")
 _RETURN: Final = "carriage_return"
 _DENIED: Final = (401, 403)
 _HEADERS: Final = "add the node's authentication headers to the query's `headers`"
-_MAX_SHOWN: Final = 200
 _ONLY_VALUE: Final = ("{{ value }}", "{{value}}")
 
 
@@ -90,8 +90,8 @@ class Expressions:
         answer = next((layer["answer"] for layer in self._layers if "answer" in layer), None)
         if answer is None or "'NoneType'" not in error.message:
             return error
-        excerpt = " ".join(mask_concealed(str(answer)).split())[:_MAX_SHOWN]
-        return TemplatingError(f"an expected value is missing from {excerpt!r}", error.mark)
+        shown = excerpt(mask_concealed(str(answer)))
+        return TemplatingError(f"an expected value is missing from {shown!r}", error.mark)
 
     def evaluation_error(self, expression: str) -> str:
         """Return the error message from evaluating an expression, or "" if it succeeds."""
@@ -254,28 +254,34 @@ class NodeClient:
         try:
             response = self.at.ask(self.query(ask, values), timeout=timeout)
         except AccessError as error:
-            if denial := self._match_denial(ask, str(error)):
+            if denial := self.denial_in(ask, str(error)):
                 raise denial from None
             raise
         if denial := self.denial(ask, response):
             raise denial
 
-    def denial(self, ask: QueryTemplate, response: Response) -> AuthenticationError | None:
+    def denial(self, ask: QueryTemplate, response: Response) -> DeniedError | None:
         """Return an error that names the variables to set, if a response denies access."""
         if ask.way.kind == "http" and response.status in _DENIED:
             text = f"HTTP status {response.status}: {response.text}"
-            return self._match_denial(ask, text) or self._denied(text, _HEADERS)
-        return self._match_denial(ask, response.error or response.text)
+            return self.denial_in(ask, text) or DeniedError(
+                self.at.node.name, Cause.ACCESS_DENIED, excerpt(text), hint=_HEADERS
+            )
+        return self.denial_in(ask, response.error or response.text)
 
-    def _match_denial(self, ask: QueryTemplate, text: str) -> AuthenticationError | None:
-        for pattern, hint in ask.way.denied.items():
-            if re.search(pattern, text):
-                return self._denied(text, self._render(hint))
+    def denial_in(self, ask: QueryTemplate, text: str) -> DeniedError | None:
+        """Return the error for the first pattern of `denied` that a response or an error matches."""
+        for pattern, denial in ask.way.denied.items():
+            if match := re.search(pattern, text):
+                is_missing = Expressions((self._variables,)).value(denial.missing)
+                return DeniedError(
+                    self.at.node.name,
+                    Cause.LOGIN_MISSING if is_missing else denial.cause,
+                    excerpt(text, match.start()),
+                    hint=self._render(denial.hint),
+                    peer_fix=self._render(denial.peers),
+                )
         return None
-
-    def _denied(self, text: str, hint: str) -> AuthenticationError:
-        excerpt = " ".join(text.split())[:_MAX_SHOWN]
-        return AuthenticationError(f"{self.at.node.name}: access denied: {excerpt}", hint=hint)
 
     def send(
         self, ask: QueryTemplate, values: Values | None = None, *, timeout: float

@@ -15,10 +15,10 @@ from .prometheus import prometheus
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from raftfleet.errors import AuthenticationError
     from raftfleet.systems.queries import Query, Response
 
     from .client import Expressions, NodeClient
+    from .denials import DeniedError
     from .description import Description
     from .latest_leader import LatestLeader
     from .members import Members
@@ -59,7 +59,7 @@ class StatusView:
             )
 
     @property
-    def denials(self) -> list[AuthenticationError | None]:
+    def denials(self) -> list[DeniedError | None]:
         """For each of the latest responses, an error if it denies access, and otherwise None."""
         return [*map(self._client.denial, self._asks, self.responses)]
 

@@ -30,7 +30,8 @@ def verify(monkeypatch: pytest.MonkeyPatch, *statuses: object, **host: Any) -> s
         return {"redis": response}
 
     responses = dict(zip(("n1", "n2"), statuses, strict=True))
-    monkeypatch.setattr(system, "status", lambda name, **_: respond(responses[name]))
+    monkeypatch.setattr(system, "status", lambda at, **_: respond(responses[at.node.name]))
+    monkeypatch.setattr(system, "version", lambda *_, **__: "7.0.0")
     monkeypatch.setattr(system.writes, "read", lambda *_, **__: respond(host.get("read")))
     if "messaging" in host:
         monkeypatch.setattr(system, "writes", None)
@@ -42,7 +43,7 @@ def verify(monkeypatch: pytest.MonkeyPatch, *statuses: object, **host: Any) -> s
         system=system,
         nodes=nodes,
         names=tuple(responses),
-        access=str,
+        access={node.name: SimpleNamespace(node=node) for node in nodes}.get,
         settings=SimpleNamespace(as_running=lambda _: nodes[0], compare_running=tuple),
         process=lambda _: SimpleNamespace(shell=SimpleNamespace(ask=lambda *_, **__: logs)),
     )
@@ -83,8 +84,12 @@ def test_a_missing_log_file_is_a_warning(monkeypatch: pytest.MonkeyPatch) -> Non
 @pytest.mark.parametrize(
     ("statuses", "host", "message"),
     [
-        ((LEADER, FOLLOWER), {"login": 1}, "n1: the SSH login works, but"),
-        ((LEADER, AccessError("reset")), {}, r"status of n2 \(reset\).*`redis_port`"),
+        ((LEADER, FOLLOWER), {"login": 1}, "n1, n2: the SSH login works, but"),
+        (
+            (LEADER, AccessError("reset")),
+            {},
+            r"(?s)n2: cannot read the status \(reset\).*`redis_port`",
+        ),
         ((LEADER, GroupStatus()), {}, "n2 shows no role"),
         ((FOLLOWER, FOLLOWER), {}, "no node of n1, n2 is leader"),
         ((GroupStatus(role=Role.LEADER, no_failover="paused"), FOLLOWER), {}, "fail over: paused"),

@@ -18,9 +18,10 @@ from raftfleet.systems.described.keys import (
 )
 from raftfleet.systems.described.quotes import QUOTES
 from raftfleet.systems.described.scripts import read_command_line, read_script
-from raftfleet.systems.described.section import check_pattern
+from raftfleet.systems.described.section import Section, check_pattern
+from raftfleet.util.reasons import Cause
 
-__all__ = ["ConnectionMethod"]
+__all__ = ["ConnectionMethod", "Denial"]
 
 _FLAGS: Final = re.compile(r"\A\(\?([imsx]+)\)(.*)\Z", re.DOTALL)
 _OF_PROGRAMS: Final = (
@@ -38,6 +39,13 @@ _UNSUPPORTED: Final = {
     "http": ("until", "login", "login_until", "greeting", "hosts", *_OF_PROGRAMS),
     "tcp": ("error", *_OF_PROGRAMS),
 }
+_CAUSES: Final = {
+    "permission": Cause.ACCESS_DENIED,
+    "login": Cause.LOGIN_REJECTED,
+    "policy": Cause.REFUSED_BY_POLICY,
+    "tls": Cause.TLS_MISMATCH,
+    "unsupported": Cause.UNSUPPORTED_RELEASE,
+}
 
 
 def _port(keys: Keys, name: str) -> str:
@@ -47,6 +55,30 @@ def _port(keys: Keys, name: str) -> str:
 def _scoped_pattern(keys: Keys, name: str) -> str:
     """Convert a pattern's global flags to scoped flags, so that it can be part of another pattern."""
     return _FLAGS.sub(r"(?\1:\2)", keys.section.pattern(name))
+
+
+class Denial(Keys, heading="`ways.NAME.denied.PATTERN`"):
+    """The meaning of a response that denies access."""
+
+    @parsed_key()
+    def cause(self) -> Cause:
+        """Why access is denied: `permission` (the default), `login`, `policy`, `tls`, or `unsupported` for a release or mode."""
+        return _CAUSES[self.section.word("cause", _CAUSES, "permission")]
+
+    missing = key(expression)
+    """A condition on the variables. If it is true, no login was sent, and that is reported as the cause."""
+    hint = key(template)
+    """What the user has to change so that raftfleet gets access."""
+    peers = key(template)
+    """With `tcp`, if the node gives this response to all other hosts, and so to its peers: the fix for the audit's finding `peers-refused`."""
+
+
+def _denial(keys: Keys, pattern: str) -> Denial:
+    section = keys.section
+    if isinstance(section.given[pattern], dict):
+        return Denial.under(section, pattern, keys.context)
+    hint = {"hint": section.text(pattern)}
+    return Denial(Section(hint, section.name_of(pattern), hint, section.at(pattern)), keys.context)
 
 
 class ConnectionMethod(Keys, heading="`ways.NAME`"):
@@ -146,12 +178,12 @@ class ConnectionMethod(Keys, heading="`ways.NAME`"):
         return login
 
     @parsed_key()
-    def denied(self) -> dict[str, str]:
-        """Patterns for responses that deny access, each with a hint: `{^-NOAUTH: set kv_password}`. HTTP 401 and 403 are always recognised."""
+    def denied(self) -> dict[str, Denial]:
+        """Patterns for responses that deny access, each with a hint, as in `{^-NOAUTH: set kv_password}`, or with the keys below. HTTP 401 and 403 are always recognised."""
         denied = self.section.names("denied")
         for pattern in denied:
             check_pattern(pattern, denied.where, denied.given.key_mark(pattern))
-        return named(template)(self, "denied")
+        return named(_denial)(self, "denied")
 
     quotes = key(word(QUOTES))
     r"""How keys and values are quoted: `sql` (`'it''s'`), `backslash` (`"it's"`, with `\"`, `\\` and `\n`), `shell`, `json`, `url` or `base64`. With the last two, the `length` of `value` counts bytes. Your own variables are not quoted."""
