@@ -707,6 +707,10 @@ class Cluster:
         """Return the readable part of a node's new log lines, without recording them."""
         return self._logs[name].uncollected().decode(errors="replace")
 
+    def recent_log(self, name: str, since: float) -> list[LogTally]:
+        """Return a node's latest lines that are newer than ``since``, without recording them."""
+        return self._logs[name].recent(since)
+
     def logged_problems(self) -> list[LogTally]:
         """Return the lines that indicate a defect and were logged since the previous call.
 

@@ -403,13 +403,24 @@ class Waits:
         timeout: float | None,
         probe: _Probe | None = None,
     ) -> bool:
-        """Wait for recovery, but give up once a running node is known to be unable to recover."""
-        began = self._cluster.clock.monotonic()
+        """Wait for recovery, but only for the other nodes once a node has been given up.
+
+        A ``timeout`` above the default still applies to all nodes, because the user has chosen it.
+        """
+        began, broken = self._cluster.clock.monotonic(), self._cluster.broken_nodes
+        is_patient = timeout is not None and timeout > self._cluster.settings.wait_timeout
+        marks: dict[str, int] = {}
+        if broken.given_up:
+            with self._cluster.observing():
+                self._cluster.await_fresh_status()  # the last status may be older than the last write
 
         def checked(cluster_state: ClusterState) -> str | None:
             reason = unmet(cluster_state)
-            if reason and (obstacle := self._cluster.broken_nodes.obstacle(began)):
+            if reason and (obstacle := broken.obstacle(began)):
                 raise _HopelessError(f"{obstacle}: {reason}")
+            left_out = broken.given_up if reason and not is_patient else {}
+            if left_out and _have_others_converged(cluster_state, left_out, marks):
+                raise _HopelessError(reason)
             return reason
 
         return self._await(_with_listed_leader(checked), what, timeout, probe)
@@ -429,7 +440,7 @@ class Waits:
                 check()
                 return unmet(cluster_state) is None or None
 
-            deadline = cluster.recovery.deadline(seconds, probe)
+            began, deadline = cluster.clock.monotonic(), cluster.recovery.deadline(seconds, probe)
             with suppress(_HopelessError), recorder.waiting(what, seconds) as wait:
                 while not recorder.until(
                     is_met, Deadline.after(min(deadline.left, 1.0), cluster.clock), self._stop
@@ -438,6 +449,8 @@ class Waits:
                         state = recorder.cluster_state
                         deadline.record_expiry(wait, in_product_terms(state, unmet(state) or ""))
                         break
+            if not wait.met and deadline.has_stalled and seconds >= cluster.settings.wait_timeout:
+                cluster.broken_nodes.timed_out(began, seconds)
         self.raise_if_interrupted()
         cluster.recovery.raise_if_unfinished()
         return wait.met
@@ -482,6 +495,19 @@ class Waits:
         """Raise `InterruptedRun` if the run was interrupted, for example by Ctrl-C."""
         if self._stopped:
             raise InterruptedRun("interrupted by a signal")
+
+
+def _have_others_converged(
+    state: ClusterState, left_out: Collection[str], marks: dict[str, int]
+) -> bool:
+    """Return whether the other running nodes agree, and have reached the positions in ``marks``.
+
+    The first call stores the leaders' current positions in ``marks``.
+    """
+    for group, index in watermarks(state).items():
+        marks.setdefault(group, index)
+    others = state.nodes.keys() - {*left_out, *state.nodes_in_state(ProcessState.DOWN)}
+    return not (others and (disagreement(state, nodes=others) or behind(state, marks, others)))
 
 
 def _misses_a_learner(cluster_state: ClusterState) -> str | None:

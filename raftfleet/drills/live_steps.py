@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -33,6 +33,7 @@ from raftfleet.workload.participants import Participants
 from .convergence import observe_recovery, record_disagreement
 from .distance import record_distance
 from .recovery_gate import RecoveryGate
+from .recovery_watch import watching_recovery
 from .setup import set_up
 
 if TYPE_CHECKING:
@@ -78,7 +79,8 @@ class LiveSteps:
             has_undone = undo_first(control)  # which can start dependent units
         if warning := logout_warning(read_supervision() if has_undone else supervision.result()):
             control.recorder.record(UndoIncomplete(text=warning))
-        with set_up(control, keep=drill.keep_data), control.cluster.observing():
+        watch = watching_recovery(control) if drill.run_kind.controls_faults else nullcontext()
+        with watch, set_up(control, keep=drill.keep_data), control.cluster.observing():
             control.inconclusive_reason = ""
             try:
                 yield ""
@@ -246,7 +248,9 @@ class LiveSteps:
         return Reason("healing failed", Cause.UNDO_UNCONFIRMED)
 
     def observe(self) -> None:
-        """Keep the workload running for the drill's observation period."""
+        """Keep the workload running for the drill's observation period, unless a node is broken."""
+        if self._control.cluster.broken_nodes.given_up:
+            return
         with self._tolerating_denial():
             self._control.writes.observe_for(self.drill.watch_seconds(self._control.reaction))
 

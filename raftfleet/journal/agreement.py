@@ -34,6 +34,7 @@ __all__ = [
     "group_disagreements",
     "lag",
     "minority",
+    "serves_without",
     "stalled_replicas",
     "unmarked",
     "watermarks",
@@ -486,3 +487,14 @@ def awaits_quorum(
             if len(live.intersection(voters)) < cluster_state.votes.to_lead(len(voters)):
                 return True
     return False
+
+
+def serves_without(cluster_state: ClusterState, node: str, now: float | None = None) -> bool:
+    """Return whether every fixed Raft group has a leader, or a writable peer, other than ``node``."""
+    if cluster_state.leaderless:
+        return all(
+            any(n != node and s.role is Role.PEER for n, s in cluster_state.views(g, now).items())
+            for g in cluster_state.fixed_groups
+        )
+    leaders = (cluster_state.leader(group, now) for group in cluster_state.fixed_groups)
+    return all(leader and leader.node != node for leader in leaders)

@@ -1,4 +1,4 @@
-"""The progress of a node's recovery, such as a log replay, and the journal event that reports it."""
+"""The progress of a node's recovery, such as a log replay, and the journal events that report on it."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from raftfleet.util.sizes import format_size
 
 from .events import Event
 
-__all__ = ["BYTES", "Progress", "RecoveryProgressed"]
+__all__ = ["BYTES", "NodeErrorSeen", "NodeGivenUp", "Progress", "RecoveryProgressed"]
 
 BYTES: Final = "bytes"
 
@@ -62,6 +62,24 @@ class RecoveryProgressed(Event, frozen=True, kw_only=True, tag="cluster.recovery
     progress: Progress
     timeout: float
     estimate: float | None = None
+
+
+class NodeErrorSeen(Event, frozen=True, kw_only=True, tag="node.error_seen"):
+    """A node that is not back from a start or a fault has logged an error.
+
+    Without ``is_probable_cause``, a healthy recovery can log the same error.
+    """
+
+    node: str
+    message: str
+    is_probable_cause: bool = False
+
+
+class NodeGivenUp(Event, frozen=True, kw_only=True, tag="node.given_up"):
+    """The drill no longer waits for a node that is not back. ``reason`` is a clause about "it"."""
+
+    node: str
+    reason: str
 
 
 def _duration(seconds: float) -> str:

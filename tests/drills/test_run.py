@@ -10,6 +10,7 @@ from unittest.mock import MagicMock
 import pytest
 from msgspec.structs import replace
 
+from raftfleet.cluster.broken_nodes import BrokenNodes
 from raftfleet.cluster.recovery.deadline import Recovery
 from raftfleet.drills.declaration import Declaration
 from raftfleet.drills.live_steps import LiveSteps
@@ -80,6 +81,7 @@ class Scene:
             ),
             lock=None,
             recovery=Recovery(self.recorder, FakeClock()),
+            broken_nodes=BrokenNodes(self.recorder, FakeClock()),
             find=dict,
             find_residue=lambda: ([], {}),
             start=self.restart,
@@ -178,6 +180,16 @@ class Scene:
         finally:
             (self.ended,) = self.recorder.journal().of(DrillEnded)
         return self.ended
+
+
+def test_a_broken_node_skips_the_observation_period_but_not_the_reads(monkeypatch) -> None:
+    monkeypatch.setattr(BrokenNodes, "given_up", {"n2": "it has made no progress"})
+    broken, healthy = Scene(), Scene()
+    broken.run_drill(DRILL, broken.stops("n2"))
+    monkeypatch.undo()
+    healthy.run_drill(DRILL, healthy.stops("n2"))
+    assert [step for step in healthy.did if not step.startswith("watch")] == broken.did
+    assert broken.did != healthy.did
 
 
 def test_a_drill_runs_heals_watches_and_collects_in_this_order() -> None:

@@ -53,6 +53,8 @@ _LARGE = 1_000_000
 _LATEST = 65536
 _LATEST_OUTPUT = 1_000_000  # a supervisor adds metadata to each line
 _LATEST_SECONDS = 86400
+_RECENT, _RECENT_SECONDS = 262_144, 60
+"""The bytes at the end of each log, and the seconds of a supervisor's output, that `recent` reads."""
 _EARLIER = 2_000_000
 """The bytes of a log before the drill that are searched for an error."""
 
@@ -74,12 +76,15 @@ class NodeLogs:
         self._recorder = recorder
         self._clocks = clocks
         self._parser = LogParser(shell, system, recorder, clocks, nodes)
+        # `recent` runs in another thread, and a parser has the time zone of its current file.
+        self._recent_parser = LogParser(shell, system, recorder, clocks, nodes)
         self._lines: list[Line] = []
         self._before: dict[int, LogFile] = {}
         self._read: dict[int, LogFile] = {}
         self._matched: set[str] = set()
         self._scanned: dict[int, int] | None = None
         self._since = self._remembered = ""
+        self._remembered_at = 0.0
         self._logs = system.logs
         self._max_size = max_log_size(shell.node)
 
@@ -120,7 +125,7 @@ class NodeLogs:
         """
         self._scanned = None
         try:
-            self._parser.collected = self._recorder.cluster_state.t
+            self._parser.collected = self._remembered_at = self._recorder.cluster_state.t
             with meanwhile(self._list) as listed:
                 if self._output_supervisor:
                     self._remembered = str(int(time.time()))  # in case the host is not up yet
@@ -205,6 +210,32 @@ class NodeLogs:
                 lines += self._parser.parse_file_lines([complete, newline])
         counts = self._parser.tally(lines)
         return [counted for counted in counts if counted.rule in problems]
+
+    def recent(self, since: float) -> list[ev.LogTally]:
+        """Return the lines at the end of the log that are newer than ``since``, without recording them.
+
+        The result is incomplete if the log cannot be read.
+        """
+        shell, parser, lines = self._shell, self._recent_parser, list[Line]()
+        deadline = Deadline.after(_TIMEOUT, SystemClock())
+        with suppress(RaftfleetError):
+            if self._output_supervisor and self._since:
+                elapsed = int(self._recorder.cluster_state.t - self._remembered_at)
+                start = int(self._since) + max(0, elapsed - _RECENT_SECONDS)
+                printed = download_output(shell, str(start), _LATEST_OUTPUT, deadline)
+                output = _output_lines(self._output_supervisor, printed.head + printed.tail)
+                lines += (line for _, line in parser.parse_output(output))
+            listing = self._list()
+            parser.set_host_zone(listing.zone)
+            for file in filter(self._is_log, listing.files):
+                old, path = self._before.get(file.inode), self.node.home / file.path
+                start = max(old.size if old and old.size <= file.size else 0, file.size - _RECENT)
+                if start < file.size:
+                    text = download_file(shell, path, start, file.size, _RECENT, deadline).text
+                    with parser.in_zone_of(file.modified, text):
+                        lines += parser.parse_file_lines(text.splitlines(keepends=True))
+        # Some products log their timestamps in whole seconds.
+        return [*parser.tally(line for line in lines if line.t and line.t > since - 0.5)]
 
     def messages_in(self, line: bytes) -> Iterator[tuple[float, Interval | None, str]]:
         """Parse a log line, and yield a tuple of three values for each message in it.

@@ -167,6 +167,11 @@ class RecoveryDeadline:
         return self._advance is not None
 
     @property
+    def has_stalled(self) -> bool:
+        """Whether the wait has followed the nodes' progress, and has seen none for its timeout."""
+        return self._probe is not None and not (self.left or self.unfinished)
+
+    @property
     def left(self) -> float:
         """The seconds until the wait ends, unless a node advances. It is never negative."""
         since = advance.t if (advance := self._advance) else self._began

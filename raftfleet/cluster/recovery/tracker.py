@@ -85,6 +85,11 @@ class ProgressTracker:
         """The most recent advance of any node that no restart has cancelled."""
         return max([*self._advances.values()], key=_rank, default=None)
 
+    def last_advance(self, node: str) -> float:
+        """Return the time of a node's latest advance that no restart has cancelled, or -inf."""
+        advances = {**self._advances}.items()  # another thread observes
+        return max((advance.t for key, advance in advances if key[0] == node), default=-math.inf)
+
     @property
     def repetition(self) -> str:
         """A description of an activity that keeps starting again, or ""."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
+from raftfleet.journal.progress import NodeGivenUp
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -28,8 +29,14 @@ def _waits(window: Window, process: NodeProcess) -> Iterator[tuple[ev.WaitBegan,
 
 
 def expired_wait(window: Window, process: NodeProcess) -> bool:
-    """Return whether a wait for a started process reached its timeout without progress."""
+    """Return whether a wait for a started process reached its timeout without progress.
+
+    A wait that ended early because the node cannot recover counts too.
+    """
+    given_up = window.of(NodeGivenUp)
     return any(
+        event.node == process.node and event.t >= process.began for event in given_up
+    ) or any(
         ended.t - began.t >= began.timeout - _SLACK and not ended.unfinished
         for began, ended in _waits(window, process)
     )

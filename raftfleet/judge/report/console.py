@@ -10,7 +10,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.cleanup_events import SetupReplaced
 from raftfleet.journal.feature_events import Alert
 from raftfleet.journal.product_terms import is_whole_cluster
-from raftfleet.journal.progress import RecoveryProgressed
+from raftfleet.journal.progress import NodeErrorSeen, NodeGivenUp, RecoveryProgressed
 from raftfleet.journal.timing_events import DistanceMeasured
 from raftfleet.journal.values import REBOOT, Role
 from raftfleet.judge.analysis.exits import describe_status
@@ -301,6 +301,7 @@ class ClusterLines:
         self._dynamic_elections = 0
         self._waits: dict[int, ev.WaitBegan] = {}
         self._progress_shown = -math.inf
+        self._has_given_up = False
         self._outlived: set[tuple[str, int]] = set()
 
     def __call__(self, event: ev.Event) -> None:
@@ -379,7 +380,7 @@ class ClusterLines:
 
     def _acted(self, event: ev.NodeStopIntent | ev.FaultIntent) -> None:
         del event
-        self._dynamic_elections = 0
+        self._dynamic_elections, self._has_given_up = 0, False
 
     def _began(self, event: ev.WaitBegan) -> None:
         self._waits[event.wait] = event
@@ -397,12 +398,20 @@ class ClusterLines:
         elif self._terminal is not None:
             self._terminal.progress_line(text)
 
+    def _logged(self, event: NodeErrorSeen) -> None:
+        text = f"  {event.node} is not back yet, and has logged: {one_line(event.message)}"
+        self._line(text, "red" if event.is_probable_cause else "yellow")
+
+    def _given_up(self, event: NodeGivenUp) -> None:
+        self._has_given_up = True
+        self._line(f"  no longer waiting for {event.node}, because {event.reason}", "red")
+
     def _ended(self, event: ev.WaitEnded) -> None:
         began = self._waits.pop(event.wait, None)
         if began is None:
             return
         took = event.t - began.t
-        if not event.met:
+        if not event.met and not (self._has_given_up and took < _LONG_WAIT):
             text = (
                 f"  waited {took:.1f} s for {began.what}; last seen: {event.last_seen or 'nothing'}"
             )
@@ -443,6 +452,8 @@ _CLUSTER_VIEWS: dict[type[ev.Event], Callable[[ClusterLines, Any], None]] = {
     ev.StatusSeen: ClusterLines._seen,  # noqa: SLF001
     ev.WaitBegan: ClusterLines._began,  # noqa: SLF001
     RecoveryProgressed: ClusterLines._progressed,  # noqa: SLF001
+    NodeErrorSeen: ClusterLines._logged,  # noqa: SLF001
+    NodeGivenUp: ClusterLines._given_up,  # noqa: SLF001
     ev.WaitEnded: ClusterLines._ended,  # noqa: SLF001
     ev.LockAcquired: ClusterLines._locked,  # noqa: SLF001
     ev.LeftoverHealed: ClusterLines._healed,  # noqa: SLF001
