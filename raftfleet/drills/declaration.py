@@ -147,17 +147,6 @@ class Declaration(Record, frozen=True):
         )
 
     @property
-    def depends_on_writes(self) -> bool:
-        """Whether the drill has a limit, a listed check or a total number that concerns its writes."""
-        if not self.standard:
-            return self.writes
-        return bool(
-            self.evidence.get("acknowledged_writes")
-            or self.budget.keys() & {"outage", "latency", "data_loss", LOST_WRITES}
-            or _CHECKS_OF_WRITES.intersection((*self.expects, *self.forbids))
-        )
-
-    @property
     def why_unverified(self) -> str:
         """Why the drill sends no writes unless it requests them, or "" if it does send them."""
         if self.leaves == "down" and self.allow_quorum_loss:

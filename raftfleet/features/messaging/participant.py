@@ -64,16 +64,15 @@ class DrillMessaging(Producer):
 
         Unless the drill or the user requests them, they start only in place of direct writes.
         Returns a description of the problem if no requested message was acknowledged and there are
-        no direct writes. A drill that does not depend on messages runs without a standard client
-        whose library or login is missing.
+        no direct writes. The drill then injects no fault, because it could verify no data.
         """
         problem = self._start()
         if self.is_running:
             self._control.waits.raise_if_interrupted()
             self._control.waits.agreement(None)  # the new partitions can be Raft groups
         if self._skipped and not self.is_running:
-            problem, self.is_skipped = _joined(self._skipped), not self._drill.depends_on_writes
-        if problem and (self.is_skipped or not self._is_requested):
+            problem, self.is_skipped = _joined(self._skipped), not self._is_requested
+        if problem and not self._is_requested:
             self._cluster.recorder.record(WritesSkipped(reason=problem))
             return ""
         return problem if self._control.writes.traffic is None else ""

@@ -26,7 +26,7 @@ class PlannedMessaging(Producer):
         self._drill = drill
         self._running = False
         is_missing = any(omitted.standard for omitted in selection.omitted)
-        self.is_skipped = is_missing and not drill.depends_on_writes
+        self.is_skipped = is_missing and not drill.writes
 
     @property
     def is_running(self) -> bool:

@@ -14,6 +14,7 @@ from raftfleet.project.cluster_variables import cluster_variable, has_standard_c
 from raftfleet.session.feature_run import FeatureRun
 from raftfleet.systems.drivers import MissingLibraryError
 from raftfleet.util.messages import say
+from raftfleet.workload.connection_hints import is_rejection
 
 from .access import check_access
 from .participant import DrillMessaging
@@ -43,6 +44,8 @@ class MessagingRun(FeatureRun):
     """The messaging workloads of a session's cluster."""
 
     _rejection = ""
+    _is_planned = False
+    """Whether a planned drill can verify its data only with messages."""
 
     def selection(self, nodes: Sequence[Node] = ()) -> Selection:
         """Return the messaging workloads that drills run. Raises `UsageError` for invalid settings.
@@ -123,7 +126,17 @@ class MessagingRun(FeatureRun):
         with suppress(MissingLibraryError):  # `check_access` reports that of a required client
             reasons = [omitted.reason for omitted in self.selection().omitted if omitted.standard]
             for reason in filter(None, [*reasons, self._rejection]):
-                yield f"drills will measure neither the outage nor the loss of messages: {reason}"
+                yield f"drills will inject no fault, because they cannot send messages: {reason}"
+
+    def obstacles(self, control: Control) -> Iterator[str]:
+        """Yield the library or the login that keeps the planned drills from sending messages."""
+        if self._is_planned:
+            try:
+                self.check_access(control)
+            except UnreachableError as error:
+                if is_rejection(error.message):  # any other error can be over when a drill starts
+                    yield str(error)
+            yield from self.omissions(control)
 
     def join(self, control: Control, drill: Declaration) -> Participant:
         """Return the drill's producers and consumers, which its tasks can also start."""
@@ -132,6 +145,7 @@ class MessagingRun(FeatureRun):
 
     def plan(self, cluster: DryRunCluster, drill: Declaration) -> Participant:
         """Return the planned steps of the producers and consumers."""
+        self._is_planned |= drill.writes and not cluster.system.writes
         return PlannedMessaging(cluster, self.selection(cluster.nodes), drill)
 
     def survey(self, warn: Callable[[str], None]) -> list[str]:

@@ -60,7 +60,9 @@ def test_a_client_that_cannot_connect(*, optional: bool) -> None:
     ("standard", "declared", "continues"),
     [
         (False, {}, False),
-        (True, {"evidence": {"acknowledged_during": 5}}, True),
+        (True, {}, False),
+        (True, {"evidence": {"acknowledged_during": 5}}, False),
+        (True, {"expects": ("starts",), "standard": False}, True),
         (True, {"evidence": {"acknowledged_writes": 20}}, False),
         (True, {"expects": ("writes-survive",)}, False),
         (True, {"budget": {"data_loss": 0}}, False),
@@ -90,7 +92,8 @@ def test_a_rejected_login_is_not_retried(*, standard: bool, declared: Any, conti
         writes=SimpleNamespace(traffic=None, has_quorum=lambda: True),
     )
     selection = Selection((replace(workload_of(Broker(), RejectedClient), standard=standard),))
-    drill = Declaration(id="d", standard=True, **{"expects": ()} | declared)
+    drill = Declaration(id="d", **{"expects": (), "standard": True} | declared)
+    cluster.system.writes = None
     problem = DrillMessaging(selection, control, drill, threading.Event()).begin()
     assert ("ACCESS_REFUSED" in problem) is not continues
     assert len(cluster.recorder.journal().of(WritesSkipped)) == continues

@@ -104,7 +104,7 @@ def test_a_missing_extra_stops_a_drill_but_not_a_validation(
         session.prepare([CRASH])
 
 
-def test_a_broker_needs_no_library_for_its_standard_client_unless_it_is_requested(
+def test_a_broker_without_the_library_of_its_standard_client_is_planned_with_an_obstacle(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setitem(sys.modules, "pika", None)
@@ -114,9 +114,11 @@ def test_a_broker_needs_no_library_for_its_standard_client_unless_it_is_requeste
         drill.write_text(
             "- {hosts: raft, gather_facts: false, drill: {id: d}, tasks: [raft_write: {count: 3}]}"
         )
+        assert not [*messaging_of(session).obstacles(session.control())], "no drill is planned yet"
         (plan,) = dry_run(session, [Step(drill)])
-        assert (plan.skipped, plan.failures) == ({}, [])
-        (note,) = messaging_of(session).omissions(session.control())
+        assert plan.failures == []
+        (note,) = messaging_of(session).obstacles(session.control())
+    assert "no fault" in note
     assert "pip install 'raftfleet[" in note
     for change in ({"raft_messaging_clients": True}, {"raft_standard_client": None}):
         session = session_with(tmp_path, **attached | change)
