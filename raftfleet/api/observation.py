@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
+from concurrent.futures import FIRST_COMPLETED, Future, wait
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
@@ -14,6 +14,7 @@ from raftfleet.drills.time_limits import limit
 from raftfleet.errors import InterruptedRun, TaskError
 from raftfleet.journal.events import ProcedureEnded
 from raftfleet.session import Session
+from raftfleet.util.threads import ThreadPool
 
 from .one_drill import Drilled, result_of, run_options
 
@@ -125,7 +126,7 @@ def observe(
         with session:
             return observe_procedure(session, block, settings)
 
-    with ThreadPoolExecutor(1, "observation") as pool:
+    with ThreadPool(1, "observation") as pool:
         running = pool.submit(run)
         try:
             wait((running, block.started), return_when=FIRST_COMPLETED)

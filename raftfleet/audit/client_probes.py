@@ -13,7 +13,7 @@ from raftfleet.journal.audit import ClientAddress, ClientProbes, UnknownFact
 from raftfleet.journal.masking import masked_value
 from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.transport.local import SocketTunnel
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import ThreadPool, parallel_map
 
 from .next_start import PROBE_TIMEOUT
 from .user_data import parsed_fact
@@ -49,8 +49,7 @@ class ClientHosts:
 
     def reach(self, addresses: Sequence[tuple[str, int]]) -> list[bool]:
         """Return for each address whether one of the hosts can connect to it. No data is sent."""
-        with ThreadPool(_PARALLEL, "audit") as pool:
-            return [*pool.map(self._connects, addresses)]
+        return parallel_map(self._connects, addresses, limit=_PARALLEL)
 
     def _connects(self, address: tuple[str, int]) -> bool:
         for connect in self._connectors:

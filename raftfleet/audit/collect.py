@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Literal
 
@@ -17,7 +16,8 @@ from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.util.clock import Deadline
 from raftfleet.util.record import Record
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import ThreadPool, parallel_map
+from raftfleet.util.waiting import sleep
 
 from . import keys
 from .accounts import differing_accounts
@@ -263,8 +263,7 @@ def _sample(target: Target, rules: RuleSet, nodes: Sequence[NodeFacts]) -> None:
         if target.pause:
             target.pause(period)
         else:
-            with (idle := threading.Condition()):
-                clock.wait(idle, period)
+            sleep(period, clock)
         period = min(2 * period, longest)
 
 
@@ -331,8 +330,7 @@ def _denials(nodes: Sequence[NodeFacts]) -> tuple[str, ...]:
 
 
 def _on_each(nodes: Sequence[NodeFacts], read: Callable[[NodeFacts], Any]) -> list[Any]:
-    with ThreadPool(min(_PARALLEL, len(nodes)), "audit") as pool:
-        return list(pool.map(read, nodes))
+    return parallel_map(read, nodes, limit=_PARALLEL)
 
 
 def _known(node: NodeFacts, name: str) -> Any:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from itertools import count
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
@@ -13,6 +12,7 @@ from raftfleet.journal.masking import masked_value
 from raftfleet.journal.replicas import Replica, ReplicaReadings, Sample
 from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.util.clock import Deadline
+from raftfleet.util.waiting import sleep
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping
@@ -88,8 +88,7 @@ class _Sampler:
             if not sightings or (attempt >= _MIN_ATTEMPTS and (sightings == 1 or deadline.passed)):
                 return
             if attempt:
-                with (idle := threading.Condition()):
-                    self._clock.wait(idle, _PERIOD)
+                sleep(_PERIOD, self._clock)
             self._add(earlier := self._read(read))
             unchanged = {
                 node: {

@@ -10,7 +10,7 @@ import msgspec
 from raftfleet.journal.masking import masked_value
 from raftfleet.journal.user_data import TOTAL, DataObject, DataState, compacted, with_totals
 from raftfleet.systems.facts.unknown import UnknownFactError
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import parallel_dict
 
 from . import keys
 
@@ -46,9 +46,8 @@ def read_data(nodes: Sequence[NodeFacts], *, once: bool) -> DataState:
         facts = node.outcomes(["health", "objects"] if lists else ["health"])
         return facts["health"], facts.get("objects")
 
-    with ThreadPool(len(nodes), "state") as pool:
-        outcomes = dict(zip((n.node.name for n in nodes), pool.map(read, nodes), strict=True))
-    return merged(outcomes, once=once)
+    outcomes = parallel_dict(read, nodes)
+    return merged({node.node.name: outcome for node, outcome in outcomes.items()}, once=once)
 
 
 def merged(outcomes: Mapping[str, tuple[Any, Any]], *, once: bool = False) -> DataState:

@@ -36,7 +36,7 @@ from raftfleet.transport import Command
 from raftfleet.util.portability import boot_id
 from raftfleet.util.reasons import Cause, FaultSkipped, Reason, causes_of
 from raftfleet.util.record import Record
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import parallel_dict
 
 from .single_points import why_quorum_at_risk
 
@@ -379,9 +379,7 @@ def _replicated_writes(control: Control) -> str:
 
 def _restart_policy(control: Control) -> str:
     names = control.cluster.names
-    with ThreadPool(len(names), "restart policy") as pool:
-        by_node = pool.map(lambda name: _host_facts(control, name), names)
-    for name, facts in zip(names, by_node, strict=True):
+    for name, facts in parallel_dict(lambda name: _host_facts(control, name), names).items():
         if facts["restarts"] is False:
             return f"{name} is not set to restart after a crash ({facts['restart_policy']})"
         if facts["restarts"] is not True:

@@ -26,7 +26,7 @@ from raftfleet.session.session import Session
 from raftfleet.systems import system_named
 from raftfleet.systems.unread_config import ASSUME_DEFAULTS
 from raftfleet.util.messages import warn_once
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import parallel_map
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -145,10 +145,7 @@ def audit_clusters(
             result = audit(session, missing=(missing or {}).get(name or "", ()))
             return finish(session, result) if finish else result
 
-    if len(names) == 1:
-        return [audit_one(names[0])]
-    with ThreadPool(len(names), "audit") as pool:
-        return list(pool.map(audit_one, names))
+    return [audit_one(names[0])] if len(names) == 1 else parallel_map(audit_one, names)
 
 
 def audit_again(stored: Audit, options: RunOptions) -> Audit:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import time
 from contextlib import contextmanager, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final, Protocol, runtime_checkable
@@ -14,6 +13,7 @@ from raftfleet.journal import lag
 from raftfleet.journal.cleanup_events import SetupReplaced
 from raftfleet.journal.events import UndoIncomplete
 from raftfleet.systems.protocol import AccessError
+from raftfleet.util.waiting import attempts
 
 from .convergence import CONVERGES_WITHIN
 
@@ -147,14 +147,13 @@ def _until_done(control: Control, action: str, act: Callable[[Access], None]) ->
 
     Raises `TaskError` after a timeout. ``action`` describes the call in that error.
     """
-    until, failure = time.monotonic() + _PATIENCE, ""
-    while time.monotonic() < until:
+    failure = ""
+    for _ in attempts(_PATIENCE, _RETRY):
         for name in control.cluster.names:
             try:
                 return act(control.cluster.access(name))
             except AccessError as error:
                 failure = f"{name}: {error}"
-        time.sleep(_RETRY)
     raise TaskError(
         f"could not {action}: {failure}",
         hint="check the cluster and the user's permissions with the product's own client",

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from raftfleet.cluster.inspection.node_network import NodeNetwork, is_ip_address
 from raftfleet.errors import RaftfleetError
 from raftfleet.util.record import Record
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import parallel_dict
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -57,8 +57,7 @@ def link_ends(control: TaskControl, names: Collection[str], *, query: bool) -> d
             return control.host_faults.network_of(name)
         return NodeNetwork()
 
-    with ThreadPool(len(names), "addresses") as pool:
-        networks = dict(zip(names, pool.map(ask, names), strict=True)) if query else {}
+    networks = parallel_dict(ask, names) if query else {}
     nodes = {name: control.node(name) for name in names}
     located = {
         (nodes[name].identity.machine, address)

@@ -7,7 +7,7 @@ from itertools import product
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from raftfleet.errors import ForwardingError, PrerequisiteError, RaftfleetError
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import ThreadPool, parallel_map
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -102,5 +102,4 @@ def all_blocked(control: TaskControl, probes: Sequence[Probe]) -> bool:
     def is_blocked(probe: Probe) -> bool:
         return connection_time(control, probe, max(_TIMEOUT, _MARGIN * probe.seconds)) is None
 
-    with ThreadPool(len(probes), "connect") as pool:
-        return all(pool.map(is_blocked, probes))
+    return all(parallel_map(is_blocked, probes))

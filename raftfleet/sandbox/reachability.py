@@ -5,7 +5,7 @@ from __future__ import annotations
 import ctypes
 import os
 import socket
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor  # noqa: TID251 - its thread is not reused
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import SandboxError

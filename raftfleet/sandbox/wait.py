@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import threading
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import SandboxError
-from raftfleet.util.clock import Clock, Deadline, SystemClock
+from raftfleet.util.clock import Clock, SystemClock
+from raftfleet.util.waiting import attempts
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -30,14 +30,9 @@ def until(
     While its condition is not met, ``check`` returns a text that describes the current state. The
     error quotes the last such text, and names the awaited condition with ``what``.
     """
-    clock = clock or SystemClock()
-    deadline = Deadline.after(seconds, clock)
-    never_notified = threading.Condition()
-    with never_notified:
-        while (seen := check()) is not None:
-            if deadline.passed:
-                raise SandboxError(
-                    f"timed out after {seconds:g} s waiting for {what}; last seen: {seen}",
-                    hint=hint,
-                )
-            clock.wait(never_notified, POLL_INTERVAL)
+    for _ in attempts(seconds, POLL_INTERVAL, clock or SystemClock()):
+        if (seen := check()) is None:
+            return
+    raise SandboxError(
+        f"timed out after {seconds:g} s waiting for {what}; last seen: {seen}", hint=hint
+    )

@@ -14,7 +14,7 @@ from raftfleet.errors import (
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import Event, FaultInterfered, LockNotShared
 from raftfleet.transport import SILENT_HOST_TIMEOUT, add_defaults
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import parallel_dict
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -170,8 +170,7 @@ class ClusterAccess:
             except UnreachableError:  # reported later, when the node is needed
                 return variables[name]
 
-        with ThreadPool(len(variables), "setup") as pool:
-            return dict(zip(variables, pool.map(ask, variables), strict=True))
+        return parallel_dict(ask, variables)
 
     def silent_host_timeout(self, hosts: Sequence[Host]) -> float | None:
         """Return how many seconds to wait for slow hosts after the first host has connected.

@@ -26,7 +26,7 @@ from raftfleet.transport import (
 )
 from raftfleet.util.clock import Deadline
 from raftfleet.util.record import Record
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import parallel_map
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -250,8 +250,7 @@ class Connections:
 
 
 def _close(transports: Collection[Transport]) -> None:
-    with ThreadPool(len(transports), "disconnect") as pool:
-        list(pool.map(lambda transport: transport.close(), transports))
+    parallel_map(lambda transport: transport.close(), transports)
 
 
 def _check_login(transport: Transport, timeout: float) -> None:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import ExitCode
 from raftfleet.journal import ProcessState
+from raftfleet.util.background import Background
 from raftfleet.util.messages import say
 from raftfleet.util.suggestions import runnable
 
@@ -97,7 +98,7 @@ class SignalHandler:
         more = " and undoing its faults" if heals else ""
         say(f"{name}: stopping the run{more} (repeat to exit immediately)")
         # The handler runs on the main thread, which may hold the journal's lock right now.
-        threading.Thread(target=self._recorder.wake, daemon=True).start()
+        Background("signal").start(self._recorder.wake)
 
     def _exit_now(self, name: str) -> None:
         """Print which faults remain, and exit the process without cleanup."""

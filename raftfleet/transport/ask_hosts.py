@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final, Generic, TypeVar
 from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.transport.fleet import FORKS
 from raftfleet.transport.wrapper import WrappedTransport
+from raftfleet.util.threads import submit
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -54,8 +55,7 @@ def ask_all(
     """
     parallel_query = _ParallelQuery(reach, ask, clock, hosts)
     for _ in range(min(max_parallel, len(hosts))):
-        # Daemon threads let the process exit while an abandoned attempt is still running.
-        threading.Thread(target=parallel_query.work, name="ask hosts", daemon=True).start()
+        submit("ask hosts", parallel_query.work)  # it hands every error to `take_results`
     while parallel_query.open:
         yield from parallel_query.take_results()
         yield from parallel_query.abandon_unresponsive(timeout)

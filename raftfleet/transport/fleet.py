@@ -15,6 +15,7 @@ from raftfleet.transport.options import LocalOptions
 from raftfleet.transport.ssh_config import prefetch_config
 from raftfleet.util.clock import Deadline, SystemClock
 from raftfleet.util.portability import raise_open_file_limit
+from raftfleet.util.threads import ThreadPool, parallel_map
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -79,7 +80,7 @@ class Fleet:
         self._make = make
         self._lock = threading.Lock()
         self._transports: dict[str, Transport] = {}
-        self._pool: concurrent.futures.ThreadPoolExecutor | None = None
+        self._pool = ThreadPool(forks, "fleet")
         self._futures: set[concurrent.futures.Future[Any]] = set()
 
     def of(self, host: str) -> Transport:
@@ -104,8 +105,7 @@ class Fleet:
         calls that have not started are cancelled.
         """
         transports = {host: self.of(host) for host in hosts}
-        pool = self._threads()
-        futures = {pool.submit(function, transport): host for host, transport in transports.items()}
+        futures = {self._pool.submit(function, each): host for host, each in transports.items()}
         with self._lock:
             self._futures = {
                 future for future in self._futures if not future.done()
@@ -133,26 +133,16 @@ class Fleet:
 
         return self.each(hosts, send)
 
-    def _threads(self) -> concurrent.futures.ThreadPoolExecutor:
-        with self._lock:
-            if self._pool is None:
-                self._pool = concurrent.futures.ThreadPoolExecutor(
-                    self._forks, thread_name_prefix="fleet"
-                )
-            return self._pool
-
     def close(self) -> None:
         """Close all connections and terminate running commands.
 
         Waits up to 5 s for unfinished parallel calls, because they could reopen a connection.
         """
         with self._lock:
-            pool, self._pool = self._pool, None
             transports = list(self._transports.values())
             futures, self._futures = self._futures, set()
             self._transports.clear()
-        if pool is not None:
-            pool.shutdown(wait=False, cancel_futures=True)
+        self._pool.shutdown(wait=False, cancel_futures=True)
         deadline = Deadline.after(CLOSE_TIMEOUT, SystemClock())
         _close(transports, self._forks)
         while (
@@ -160,8 +150,6 @@ class Fleet:
         ) and not deadline.passed:
             concurrent.futures.wait(running, timeout=0.1)
             _close(transports, self._forks)
-        if pool is not None and not running:
-            pool.shutdown(wait=True)  # all calls have finished, so this does not block
 
     def __enter__(self) -> Self:
         return self
@@ -171,8 +159,7 @@ class Fleet:
 
 
 def _close(transports: list[Transport], forks: int) -> None:
-    with concurrent.futures.ThreadPoolExecutor(forks) as closers:
-        list(closers.map(lambda transport: transport.close(), transports))
+    parallel_map(lambda transport: transport.close(), transports, limit=forks)
 
 
 def _collected(

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import UnreachableError
 from raftfleet.transport.protocol import Endpoint
+from raftfleet.util.background import Background
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -38,7 +39,7 @@ class Forwarder:
         self._tunnel = tunnel
         self._forget = forget
         self._lock = threading.Lock()
-        self._threads: set[threading.Thread] = set()
+        self._threads = Background(f"forward {name}")
         self._sockets: set[socket.socket] = set()
         self._channels: dict[Channel, tuple[SshConnection, threading.Event]] = {}
         self._reserved: list[tuple[SshConnection, Channel]] = []
@@ -46,7 +47,7 @@ class Forwarder:
         self._listener = socket.create_server(("127.0.0.1", 0), backlog=64)
         port: int = self._listener.getsockname()[1]
         self.endpoint = Endpoint("127.0.0.1", port, self.close, self._reserve, watch)
-        self._spawn(self._accept)
+        self._threads.start(self._accept)
 
     def _reserve(self) -> None:
         """Connect to the remote port in advance, so that a failure raises an error in the caller.
@@ -66,20 +67,6 @@ class Forwarder:
                 "port forwarding that leads there"
             )
 
-    def _spawn(self, target: Callable[..., None], *arguments: object) -> threading.Thread:
-        def work() -> None:
-            try:
-                target(*arguments)
-            finally:
-                with self._lock:
-                    self._threads.discard(thread)
-
-        thread = threading.Thread(target=work, name=f"forward {self._name}", daemon=True)
-        with self._lock:
-            thread.start()  # under the lock, because `close` cannot join a thread before its start
-            self._threads.add(thread)
-        return thread
-
     def _accept(self) -> None:
         while True:
             try:
@@ -92,7 +79,7 @@ class Forwarder:
             if closed:
                 self._close_client(client)
                 return
-            self._spawn(self._relay, client)
+            self._threads.start(self._relay, client)
 
     def _relay(self, client: socket.socket) -> None:
         """Relay one connection in both directions until both sides have closed it."""
@@ -107,14 +94,14 @@ class Forwarder:
                 client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             self._close_client(client)
             return
-        finished = threading.Event()
+        finished, downstream = threading.Event(), Background(f"forward {self._name}")
         with self._lock:
             self._channels[channel] = link, finished
             closed = self._closed
         try:
             with contextlib.suppress(OSError):
                 client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            downstream = self._spawn(_downstream, channel, client, finished)
+            downstream.start(_downstream, channel, client, finished)
             if _upstream(client, channel) and not closed:
                 finished.wait()
         finally:
@@ -133,7 +120,7 @@ class Forwarder:
         """Stop listening and close all forwarded connections. Safe to call more than once."""
         with self._lock:
             self._closed = True
-            sockets, threads = list(self._sockets), list(self._threads)
+            sockets = list(self._sockets)
             unused, self._reserved = self._reserved, []
             for _, finished in self._channels.values():
                 finished.set()
@@ -142,9 +129,7 @@ class Forwarder:
             with contextlib.suppress(OSError):
                 sock.shutdown(socket.SHUT_RDWR)
         self._listener.close()
-        for thread in threads:
-            if thread is not threading.current_thread():
-                thread.join(2.0)
+        self._threads.join(2.0)
         # Each relay thread closes its own channel, unless it is stuck in a send. If it sent EOF
         # after another thread had closed the channel, sshd would drop the whole connection.
         with self._lock:

@@ -29,6 +29,7 @@ from raftfleet.transport.paramiko_fixes import Wakeup
 from raftfleet.transport.protocol import Command
 from raftfleet.transport.running_command import SILENCE, ConnectionLostError, Refused
 from raftfleet.transport.software import Software, parse_software, probe_script
+from raftfleet.util.background import Background
 from raftfleet.util.clock import Deadline, SystemClock
 
 if TYPE_CHECKING:
@@ -85,8 +86,7 @@ class Multiplexer:
         self._last_frame, self._clock_offset = 0.0, -math.inf
         self._ended = self._unsupported = False
         self._start = self.channel()
-        self._thread = threading.Thread(target=self._work, name="multiplexer", daemon=True)
-        self._thread.start()
+        self._thread = Background("multiplexer").start(self._work)
 
     @property
     def needs_restart(self) -> bool:

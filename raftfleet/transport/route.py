@@ -21,6 +21,7 @@ from raftfleet.errors import UnreachableError, UsageError
 from raftfleet.transport.paramiko_fixes import close_channel
 from raftfleet.transport.running_command import ConnectionLostError, Refused
 from raftfleet.transport.wire import Wire, dial
+from raftfleet.util.background import Background
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -204,7 +205,7 @@ def _disable_nagle(options: SshOptions, link: SshConnection) -> None:
 
     if options.jump_command and options not in _unconfirmed:
         _unconfirmed.add(options)
-        threading.Thread(target=run, name=f"command on {options.name}", daemon=True).start()
+        Background(f"command on {options.name}").start(run)
 
 
 def _jump_connection(options: SshOptions) -> _JumpConnection:
@@ -230,12 +231,8 @@ class _TunnelWire(Wire):
         self._release = release
         self._closing = threading.Lock()
         self._released = False
-        self._threads = [
-            threading.Thread(target=work, name=f"through {name}", daemon=True)
-            for work in (self._relay_outbound, self._relay_inbound)
-        ]
-        for thread in self._threads:
-            thread.start()
+        self._relays = Background(f"through {name}")
+        self._relays.start(self._relay_outbound).start(self._relay_inbound)
 
     def _relay_outbound(self) -> None:
         with contextlib.suppress(OSError, EOFError):
@@ -266,8 +263,7 @@ class _TunnelWire(Wire):
             with contextlib.suppress(OSError):
                 self._relay_socket.shutdown(socket.SHUT_RDWR)
             self._release()
-            for thread in self._threads:
-                thread.join(_END_TIMEOUT)
+            self._relays.join(2 * _END_TIMEOUT)
             self._relay_socket.close()
 
 

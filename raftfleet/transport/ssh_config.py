@@ -23,6 +23,7 @@ from msgspec.structs import replace
 
 from raftfleet.errors import UnreachableError, UsageError
 from raftfleet.transport.options import HostKeyRules, SshConfigQuery, SshOptions
+from raftfleet.util.background import Background
 from raftfleet.util.clock import Deadline, SystemClock
 from raftfleet.util.record import Record
 
@@ -79,7 +80,7 @@ def prefetch_config(host: str, options: SshOptions) -> None:
         with suppress(UsageError, UnreachableError):
             ask(host, query, Deadline.after(options.connect_timeout, SystemClock()))
 
-    threading.Thread(target=work, name="ask ssh", daemon=True).start()
+    Background("ask ssh").start(work)
 
 
 def hops(host: str, options: SshOptions, deadline: Deadline) -> tuple[str, ...]:

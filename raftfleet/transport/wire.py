@@ -13,14 +13,15 @@ from __future__ import annotations
 import contextlib
 import errno
 import math
-import queue
 import select
 import socket
 import threading
 import time
+from concurrent.futures import wait
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.util.portability import acknowledge_immediately, limit_retransmission
+from raftfleet.util.threads import submit
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -208,19 +209,9 @@ def _resolve(
     with contextlib.suppress(socket.gaierror):
         numeric = socket.AI_NUMERICHOST
         return socket.getaddrinfo(name, port, family=family, type=stream, flags=numeric)
-    results: queue.SimpleQueue[list[tuple[Any, Any, int, str, Any]] | OSError] = queue.SimpleQueue()
-
-    def look_up() -> None:
-        try:
-            results.put(socket.getaddrinfo(name, port, family=family, type=stream))
-        except OSError as error:
-            results.put(error)
-
-    threading.Thread(target=look_up, name=f"look up {address}", daemon=True).start()
-    try:
-        result = results.get(timeout=deadline.left)
-    except queue.Empty:
-        raise TimeoutError(f"the name {address} was not resolved in time") from None
-    if isinstance(result, OSError):
-        raise result
-    return result
+    lookup = submit(
+        f"look up {address}", lambda: socket.getaddrinfo(name, port, family=family, type=stream)
+    )
+    if not wait([lookup], deadline.left).done:
+        raise TimeoutError(f"the name {address} was not resolved in time")
+    return lookup.result()

@@ -179,7 +179,7 @@ def exit_descriptor(child: subprocess.Popen[bytes]) -> int:
         finally:
             os.close(writer)
 
-    threading.Thread(target=wait, name=f"wait for process {child.pid}", daemon=True).start()
+    threading.Thread(target=wait, name=f"wait for process {child.pid}", daemon=True).start()  # noqa: TID251 - `Background` imports this module
     return reader
 
 

@@ -16,7 +16,7 @@ from raftfleet.journal.agreement import awaits_quorum
 from raftfleet.journal.values import MissingKeys
 from raftfleet.systems.protocol import AccessError, needed
 from raftfleet.util.clock import Deadline
-from raftfleet.util.threads import ThreadPool, alongside, parallel_dict
+from raftfleet.util.threads import alongside, parallel_dict, parallel_map
 
 from .digests import DigestReader
 from .verification import REQUEST_TIMEOUT
@@ -167,10 +167,8 @@ class ReadBack:
             return {}
 
         batches = [keys[start : start + _BATCH] for start in range(0, len(keys), _BATCH)]
-        with ThreadPool(_PARALLEL, "read batch") as pool:
-            values = {
-                key: value for batch in pool.map(read, batches) for key, value in batch.items()
-            }
+        results = parallel_map(read, batches, limit=_PARALLEL)
+        values = {key: value for batch in results for key, value in batch.items()}
         if values.keys() >= set(keys):
             return values, ""
         return values, problems[0] if problems else late

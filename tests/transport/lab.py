@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING
 from raftfleet.errors import RaftfleetError
 from raftfleet.testing.transport import FakeFile, FakeTransport
 from raftfleet.transport import Command, Exited, Signalled
+from raftfleet.util.threads import end_idle_threads
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -278,8 +279,9 @@ class FakeLab(Lab):
         self.fake.lose()
 
 
-def assert_ended_since(before: set[threading.Thread], timeout: float = 5) -> None:
+def assert_ended_since(before: set[threading.Thread], timeout: float = 10) -> None:
     """Assert that no new thread is still running, after giving each time to exit."""
+    end_idle_threads()
     begun = set(threading.enumerate()) - before
     for thread in begun:
         thread.join(timeout)

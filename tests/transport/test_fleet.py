@@ -14,6 +14,7 @@ import pytest
 from raftfleet.errors import TaskError, UnreachableError, UsageError
 from raftfleet.testing.transport import FakeTransport
 from raftfleet.transport import Command, Fleet, LocalOptions, SshOptions, Transfer, make_transport
+from tests.transport.lab import assert_ended_since
 
 if TYPE_CHECKING:
     from raftfleet.transport import Transport
@@ -117,7 +118,7 @@ def test_closing_closes_all_and_leaves_no_thread() -> None:
     with Fakes("a", "b") as fleet:
         dict(fleet.each("ab", lambda host: host.connect(timeout=1)))
     assert [fake.calls[-1].name for fake in fleet.fakes.values()] == ["close", "close"]
-    assert not set(threading.enumerate()) - before
+    assert_ended_since(before)
 
 
 def test_one_file_is_uploaded_to_several_hosts_in_parallel_with_progress(

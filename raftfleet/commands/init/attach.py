@@ -20,7 +20,7 @@ from raftfleet.session.connections import reusing_connections
 from raftfleet.session.session import Session
 from raftfleet.systems.described.description import prefix_of
 from raftfleet.util.record import Record
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import parallel_map
 
 from .cluster import find_clusters
 from .command_line import (
@@ -280,11 +280,10 @@ def _attach_environment(
 
 
 def _missing_privileges(cluster: FoundCluster, group: str) -> tuple[MissingPrivilege, ...]:
-    with ThreadPool(len(cluster.nodes), "privileges") as pool:
-        by_node = pool.map(
-            lambda member: missing_privileges(cluster.system, group, member.node, member.transport),
-            cluster.nodes,
-        )
+    by_node = parallel_map(
+        lambda member: missing_privileges(cluster.system, group, member.node, member.transport),
+        cluster.nodes,
+    )
     return tuple(privilege for missing in by_node for privilege in missing)
 
 

@@ -12,7 +12,7 @@ from raftfleet.journal.diagnosis import as_error, diagnosis_of, merged
 from raftfleet.systems import system_names
 from raftfleet.util.messages import warn
 from raftfleet.util.record import Record
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import catching, parallel_map
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -162,12 +162,4 @@ def in_parallel(
     items: Sequence[Item], act: Callable[[Item], Found]
 ) -> list[Found | UnreachableError]:
     """Call ``act`` on all items in parallel, and return each result or `UnreachableError`."""
-
-    def tried(item: Item) -> Found | UnreachableError:
-        try:
-            return act(item)
-        except UnreachableError as error:
-            return error
-
-    with ThreadPool(len(items), "init") as pool:
-        return list(pool.map(tried, items))
+    return parallel_map(catching(UnreachableError, act), items)

@@ -10,7 +10,7 @@ from raftfleet.audit.node_facts import NodeFacts
 from raftfleet.cluster import access_to, supervisor_of
 from raftfleet.cluster.hosts.host_shell import HostShell
 from raftfleet.systems.facts.peers import joined
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import parallel_map
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -50,8 +50,7 @@ def read_seeds(
             access.close()
         return member.name, [*map(str, seeds)] if isinstance(seeds, list) else []
 
-    with ThreadPool(len(nodes), "seeds") as pool:
-        return dict(pool.map(read, nodes))
+    return dict(parallel_map(read, nodes))
 
 
 def join_split_clusters(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster import (
@@ -21,6 +20,7 @@ from raftfleet.journal.values import Role
 from raftfleet.session.session import Session
 from raftfleet.systems.drivers import MissingLibraryError
 from raftfleet.systems.protocol import UNUSED_KEY, AccessError
+from raftfleet.util.waiting import attempts
 
 from .prerequisites import missing_for_validation
 
@@ -56,11 +56,7 @@ def verify(options: RunOptions, *, writes: bool) -> str:
             if failures := host_failures(control):
                 raise as_error(failures)
             check_access(control, writes=writes)
-            until = time.monotonic() + _PATIENCE
-            while error := _obstacle(control, writes=writes):
-                if time.monotonic() > until:
-                    raise error
-                time.sleep(_RETRY)
+            _await_status(control, writes=writes)
             checked, warnings = "SSH login and status", []
             if writes and control.system.writes:
                 checked = "SSH login, status and write access"
@@ -88,20 +84,26 @@ def _also_missing(control: Control, failure: RaftfleetError) -> Iterator[str]:
         yield step.obstacle(cluster.settings.as_running(cluster.names[0]))
 
 
+def _await_status(control: Control, *, writes: bool) -> None:
+    for _ in attempts(_PATIENCE, _RETRY):
+        if not (error := _obstacle(control, writes=writes)):
+            break
+    if error:
+        raise error
+
+
 def _check_messaging(control: Control, features: FeatureRuns) -> bool:
     """Log in with the drills' messaging clients, and return whether the product has any.
 
     Raises `UnreachableError` if a client keeps failing.
     """
     control.cluster.settings.compare_running()  # the nodes report their ports
-    until = time.monotonic() + _PATIENCE
-    while True:
+    for _ in attempts(_PATIENCE, _RETRY):
         try:
             return any([feature.check_access(control) for feature in features])  # noqa: C419 - all are tested
-        except UnreachableError:
-            if time.monotonic() > until:
-                raise
-        time.sleep(_RETRY)
+        except UnreachableError as error:
+            failure = error
+    raise failure
 
 
 def _missing_logs(control: Control) -> Iterator[str]:

@@ -7,10 +7,11 @@ import os
 import select
 import subprocess
 import sys
-import threading
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Self
+
+from raftfleet.util.background import Background
 
 from .terminal import CommandTerminal
 
@@ -46,7 +47,7 @@ class RunningCommand:
             handed_over.callback(os.close, report)
             self._relay = self._start_relay({"report": report, **self._streams(handed_over)})
             self._cleanup = cleanup.pop_all()
-        threading.Thread(target=self._relay.wait, name="reap the relay", daemon=True).start()
+        Background("reap the relay").start(self._relay.wait)
         return self
 
     def __exit__(self, *_error: object) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Final
 
@@ -10,6 +9,7 @@ from raftfleet.cluster.concurrently import on_each
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal import ProcessState
 from raftfleet.journal import events as ev
+from raftfleet.util.background import Background
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -26,7 +26,7 @@ _TIMEOUT: Final = 10.0
 @contextmanager
 def following_nodes(cluster: Cluster) -> Iterator[None]:
     """Record the process, the boot and the version of each node after each change."""
-    closed = threading.Event()
+    threads = Background("node follower")
     followers = {name: _Follower(cluster, name) for name in cluster.names}
 
     def on_event(event: ev.Event) -> None:
@@ -34,20 +34,14 @@ def following_nodes(cluster: Cluster) -> Iterator[None]:
             followers[event.node].is_due = True
 
     on_each(cluster.recorder.cluster_state.live(), lambda name: followers[name].read_boot())
-    threads = [
-        threading.Thread(target=follower.run, args=(closed,), name=f"follow {name}", daemon=True)
-        for name, follower in followers.items()
-    ]
     cluster.recorder.subscribe(on_event)
-    for thread in threads:
-        thread.start()
+    for follower in followers.values():
+        threads.start(follower.run, threads)
     try:
         yield
     finally:
         cluster.recorder.unsubscribe(on_event)
-        closed.set()
-        for thread in threads:
-            thread.join(_TIMEOUT)
+        threads.stop(_TIMEOUT)
 
 
 class _Follower:
@@ -59,9 +53,9 @@ class _Follower:
         self._boot: tuple[str, str] | None = None
         self.is_due = False
 
-    def run(self, closed: threading.Event) -> None:
+    def run(self, threads: Background) -> None:
         inspected = self._state()
-        while not closed.wait(_EVERY):
+        while threads.sleep(_EVERY):
             process, _, responds = state = self._state()
             is_reachable = responds or process is ProcessState.DOWN
             if not (is_reachable and (state != inspected or (self.is_due and responds))):
@@ -71,7 +65,7 @@ class _Follower:
                 self._inspect(responds=responds)
                 inspected = state
                 continue
-            closed.wait(_RETRY_AFTER)
+            threads.sleep(_RETRY_AFTER)
 
     def _state(self) -> tuple[ProcessState, object, bool]:
         cluster_state = self._cluster.recorder.cluster_state

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import InterruptedRun, RaftfleetError, UsageError
@@ -10,6 +9,7 @@ from raftfleet.journal.agreement import disagreement
 from raftfleet.journal.events import RestoreAwaited, RestoreRead
 from raftfleet.journal.values import Interval
 from raftfleet.project.clusters import cluster_named
+from raftfleet.util.threads import parallel_map
 from raftfleet.workload.read_back import ReadBack
 
 if TYPE_CHECKING:
@@ -126,9 +126,8 @@ class RestoredCluster:
                 values={key: value for key in registers if (value := values[key]) is not None},
             )
 
-        with ThreadPoolExecutor(len(accesses), "read restored") as pool:
-            for event in pool.map(read_node, accesses):
-                session.recorder.record(event)
+        for event in parallel_map(read_node, accesses):
+            session.recorder.record(event)
 
 
 def _listeners(control: Control) -> set[str]:

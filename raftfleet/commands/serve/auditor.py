@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-import threading
 import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
@@ -11,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.judge.metrics import MetricValues
 from raftfleet.judge.metrics.audit_samples import audit_metrics
+from raftfleet.util.background import Background
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -45,7 +45,7 @@ class Auditor:
         self._is_healthy = is_healthy
         self._audit, self._export, self._is_drilling = audit, export, is_drilling
         self._interval, self._stale_after = interval, stale_after
-        self._stopped = threading.Event()
+        self._thread = Background("auditor")
         self._latest = MetricValues()
 
     def metric_values(self) -> MetricValues:
@@ -54,20 +54,20 @@ class Auditor:
 
     def start(self) -> None:
         """Start the first audit now."""
-        threading.Thread(target=self._run, name="auditor", daemon=True).start()
+        self._thread.start(self._run)
 
     def stop(self) -> None:
         """Start no further audit. One that is in progress only reads, so it is not awaited."""
-        self._stopped.set()
+        self._thread.cancel()
 
     def _run(self) -> None:
-        while not self._stopped.is_set():
+        while not self._thread.stopping:
             was_healthy = self._is_healthy()
             pause = self._interval if self.run_once() else min(self._interval, _RETRY)
             was_healthy = was_healthy and self._is_healthy()
             due = time.monotonic() + pause
             while (left := due - time.monotonic()) > 0:
-                if self._stopped.wait(min(left, _RETRY)) or (
+                if not self._thread.sleep(min(left, _RETRY)) or (
                     not was_healthy and self._is_healthy()
                 ):
                     break
@@ -78,7 +78,7 @@ class Auditor:
             if self._during_drill():
                 return False
             audit = self._audit()
-            if self._stopped.is_set() or self._during_drill():
+            if self._thread.stopping or self._during_drill():
                 return False
         except RaftfleetError as error:
             _log.error("audit failed", extra={"error": str(error)})

@@ -29,6 +29,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from raftfleet.errors import ExitCode, RaftfleetError, UnreachableError
 from raftfleet.judge.metrics import Live, MetricValues
+from raftfleet.util.background import Background
 from raftfleet.util.record import Record
 
 from .timetable import Timetable
@@ -226,7 +227,7 @@ class Daemon:
         self._stopping = True
         # The interrupted main thread could be holding any lock, so log and wake it from another
         # thread.
-        threading.Thread(target=self._log_and_stop, args=(number,), daemon=True).start()
+        Background("signal").start(self._log_and_stop, number)
 
     def _log_and_stop(self, number: int) -> None:
         _log.info("signal received, ending", extra={"signal": signal.Signals(number).name})
@@ -235,7 +236,7 @@ class Daemon:
     def _on_hangup(self, number: int, frame: Any) -> None:
         del number, frame
         self._reload_wanted = self._resume_wanted = True
-        threading.Thread(target=self._wake, daemon=True).start()
+        Background("signal").start(self._wake)
 
     def _wake(self) -> None:
         with self._wakeup:

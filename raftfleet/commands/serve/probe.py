@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import logging
 import threading
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -25,6 +24,8 @@ from raftfleet.session.session import Session
 from raftfleet.systems.protocol import AccessError
 from raftfleet.util.clock import Deadline
 from raftfleet.util.record import Record
+from raftfleet.util.threads import parallel_map
+from raftfleet.util.waiting import sleep
 
 from .retry import RetryingTransport
 
@@ -83,7 +84,7 @@ def probe(target: Target, clock: Clock, *, timeout: float) -> ProbeResult:
     replication.
     """
     time_limit = max(_SHORTEST, timeout - _MARGIN)
-    deadline, wakeup = Deadline.after(time_limit, clock), threading.Condition()
+    deadline = Deadline.after(time_limit, clock)
     began = clock.monotonic()
     recorder = Recorder(None, clock)
     live = Live(recorder, clock)
@@ -99,8 +100,7 @@ def probe(target: Target, clock: Clock, *, timeout: float) -> ProbeResult:
     )
     errors = _query_nodes(target, recorder, clock, time_limit)
     while not errors and deadline.left > _PAUSE and lag(recorder.cluster_state, target.wanted):
-        with wakeup:
-            clock.wait(wakeup, _PAUSE)
+        sleep(_PAUSE, clock)
         errors = _query_nodes(target, recorder, clock, max(_SHORTEST, deadline.left))
     trouble = errors or disagreement(recorder.cluster_state, nodes=target.wanted)
     return ProbeResult(trouble, clock.monotonic() - began, live.metric_values())
@@ -126,10 +126,8 @@ def _query_nodes(target: Target, recorder: Recorder, clock: Clock, timeout: floa
             return f"invalid response: {error!r}"
         return {group: with_node_names(status, names) for group, status in statuses.items()}
 
-    with ThreadPoolExecutor(min(_FORKS, len(target.nodes)), "probe") as pool:
-        responses = dict(
-            zip([n.name for n in target.nodes], pool.map(query, target.nodes), strict=True)
-        )
+    statuses = parallel_map(query, target.nodes, limit=_FORKS)
+    responses = dict(zip([node.name for node in target.nodes], statuses, strict=True))
     now = clock.monotonic()
     for name, response in responses.items():
         if isinstance(response, str):

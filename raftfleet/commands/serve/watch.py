@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import logging
 import threading
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from typing import TYPE_CHECKING, Self
 
@@ -21,13 +20,15 @@ from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.journal import Recorder, disagreement
 from raftfleet.journal.cluster_state import SETTLES
 from raftfleet.judge.metrics import Live
-from raftfleet.util.clock import Deadline
+from raftfleet.util.background import Background
+from raftfleet.util.threads import parallel_map
+from raftfleet.util.waiting import wait_until
 
 from .log import ClusterLog
 from .retry import RetryingTransport, reason_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
     from raftfleet.journal import ClusterState
     from raftfleet.systems import Node, System
@@ -103,11 +104,9 @@ class ClusterMonitor:
             root=root,
             holder=Holder.ourselves("serve", clock.wall()),
         )
-        self._wakeup = threading.Condition()
-        self._ending = False
         self._hosts_checked = False
         self._stack = ExitStack()
-        self._thread = threading.Thread(target=self._check_hosts, name="hosts", daemon=True)
+        self._thread = Background("hosts", clock)
 
     @property
     def system(self) -> System:
@@ -144,7 +143,7 @@ class ClusterMonitor:
     @property
     def alive(self) -> bool:
         """Whether the background threads that check hosts and poll nodes are still working."""
-        return self._thread.is_alive() and self.age < _OLDEST
+        return self._thread.running and self.age < _OLDEST
 
     # --- preconditions for a drill ------------------------------------------------------------
 
@@ -161,7 +160,9 @@ class ClusterMonitor:
         Directly after a drill or a reload, the latest statuses are outdated or missing.
         """
         seconds = min(self.cluster_state.stale_after, _LONGEST_WAIT)
-        self._sleep(seconds, until=lambda: self.health_problem() is None)
+        wait_until(
+            lambda: self._thread.stopping or not self.health_problem(), seconds, _LOOK, self._clock
+        )
         return self.health_problem()
 
     def locked(self) -> str | None:
@@ -211,38 +212,25 @@ class ClusterMonitor:
         self.cluster.describe()
         self._stack.callback(self.cluster.close)
         self._stack.enter_context(self.cluster.observing())
-        self._thread.start()
+        self._thread.repeat(_HOST_CHECK_SECONDS, self._check_hosts)
         return self
 
     def __exit__(self, *_: object) -> None:
-        with self._wakeup:
-            self._ending = True
-            self._wakeup.notify_all()
+        self._thread.cancel()
         for transport in self._transports.values():
             transport.close()  # aborts running commands
-        self._thread.join(_JOIN)
-        # Poller errors were already logged when they occurred.
-        with suppress(RaftfleetError, RuntimeError):
-            self._stack.close()
+        # A thread's error was logged when it occurred, and has already failed the health check.
+        with suppress(Exception), self._stack:
+            self._thread.join(_JOIN)
         for transport in self._transports.values():
             transport.close()
 
     def _check_hosts(self) -> None:
-        """Check every host periodically, which also detects when a host has recovered."""
-        while not self._ending:
-            if not self.paused.is_set():
-                with ThreadPoolExecutor(min(_FORKS, len(self.names)), "hosts") as pool:
-                    list(pool.map(self._check_host, self.names))
-                self._hosts_checked = True
-                compare_membership(self.cluster, self._command_to_add_hosts)
-            self._sleep(_HOST_CHECK_SECONDS)
-
-    def _sleep(self, seconds: float, until: Callable[[], bool] | None = None) -> None:
-        """Sleep for ``seconds``. Return early if monitoring is stopped or ``until`` returns true."""
-        deadline = Deadline.after(seconds, self._clock)
-        with self._wakeup:
-            while not (self._ending or deadline.passed or (until and until())):
-                self._clock.wait(self._wakeup, _LOOK if until else deadline.left)
+        """Check every host, which also detects when a host has recovered."""
+        if not self.paused.is_set():
+            parallel_map(self._check_host, self.names, limit=_FORKS)
+            self._hosts_checked = True
+            compare_membership(self.cluster, self._command_to_add_hosts)
 
     def _check_host(self, name: str) -> None:
         try:

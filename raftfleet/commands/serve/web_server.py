@@ -24,6 +24,7 @@ from cheroot.server import Gateway, HTTPConnection, HTTPRequest, HTTPServer
 from msgspec import field
 
 from raftfleet import __version__
+from raftfleet.util.background import Background
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
@@ -103,13 +104,9 @@ class WebServer:
         self.unanswered: Counter[str] = Counter(crowded=0, slow=0, broken=0)
         self._most = most
         self._open: dict[_Connection, None] = {}
-        self._changed = threading.Condition()
-        self._ending = False
+        self._accepting, self._deadlines = Background(_ACCEPTING), Background("http deadlines")
+        self._changed = self._deadlines.changed
         self._server = _Server(self, listener)
-        self._threads = (
-            threading.Thread(target=self._server.serve, name=_ACCEPTING, daemon=True),
-            threading.Thread(target=self._enforce_deadlines, name="http deadlines", daemon=True),
-        )
 
     @property
     def open(self) -> int:
@@ -119,24 +116,23 @@ class WebServer:
     @property
     def alive(self) -> bool:
         """Whether the server is still accepting connections."""
-        return self._threads[0].is_alive()
+        return self._accepting.running
 
     def __enter__(self) -> Self:
         os.environ.pop("LISTEN_PID", None)  # otherwise cheroot assumes socket activation
         self._server.prepare()
-        for thread in self._threads:
-            thread.start()
+        self._accepting.start(self._server.serve)
+        self._deadlines.start(self._enforce_deadlines)
         return self
 
     def __exit__(self, *_: object) -> None:
         with self._changed:
-            self._ending = True
-            self._changed.notify_all()
+            self._deadlines.cancel()
             for connection in self._open:
                 connection.drop()
         self._server.stop_now()
-        for thread in self._threads:
-            thread.join()
+        self._accepting.join()
+        self._deadlines.join()
 
     def count(self, reason: str) -> None:
         """Add 1 to the metric of connections that were closed without a response.
@@ -179,7 +175,7 @@ class WebServer:
 
     def _enforce_deadlines(self) -> None:
         with self._changed:
-            while not self._ending:
+            while not self._deadlines.stopping:
                 now = time.monotonic()
                 for connection in [other for other in self._open if other.deadline <= now]:
                     self.unanswered["slow"] += 1
@@ -267,11 +263,8 @@ class _Threads:
 
     def put(self, connection: _Connection) -> None:
         """Serve a connection on a new thread."""
-        thread = threading.Thread(
-            target=self._serve, args=(connection,), name="http request", daemon=True
-        )
         try:
-            thread.start()
+            Background("http request").start(self._serve, connection)
         except RuntimeError:  # the thread limit is reached
             connection.close()
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ipaddress
 import sys
-import threading
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, Protocol
@@ -25,6 +24,7 @@ from raftfleet.project.accepted_failures import accepted_failures
 from raftfleet.project.audit_settings import is_audit_enabled
 from raftfleet.project.shipped_drills import drills, restart_step
 from raftfleet.session import ExportOptions, Session
+from raftfleet.util.background import Background
 from raftfleet.util.messages import say, warn
 from raftfleet.util.record import Record
 from raftfleet.util.redaction import mask_concealed
@@ -33,6 +33,7 @@ from .objectives import limits_of
 from .record import ClusterPlan, PlannedDrill
 
 if TYPE_CHECKING:
+    import threading
     from collections.abc import Callable, Iterator, Sequence
 
     from raftfleet.cluster import Control
@@ -196,7 +197,7 @@ class Drill(Record, frozen=True):
             session.recorder.wake()
 
         with session, ExitStack() as stack:
-            threading.Thread(target=wake_when_stopped, daemon=True).start()
+            Background("stop request").start(wake_when_stopped)
             if options.verbose:
                 console = LiveConsole(Terminal(colour=False), verbose=session.options.verbose)
                 session.recorder.subscribe(stack.enter_context(console))

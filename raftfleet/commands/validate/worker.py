@@ -21,6 +21,7 @@ import threading
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import ExitCode, RaftfleetError
+from raftfleet.util.background import Background
 from raftfleet.util.debug_log import debug_handler, internal_error_text, start_debug
 from raftfleet.util.record import Record
 
@@ -65,7 +66,7 @@ def main() -> None:
     stop = threading.Event()
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: stop.set())
-    threading.Thread(target=_follow_parent, args=(requests,), daemon=True).start()
+    Background("requests").start(_follow_parent, requests)
     while True:
         request, stop = requests.get()
         job, options, debug = pickle.loads(request)  # noqa: S301 - from the parent process

@@ -13,11 +13,11 @@ import pickle
 import queue
 import subprocess
 import sys
-import threading
 from contextlib import suppress
 from dataclasses import replace
 from typing import IO, TYPE_CHECKING, Final, TypeAlias
 
+from raftfleet.util.background import Background
 from raftfleet.util.debug_log import debug_handler
 
 from .worker import REPLY, Failure, Finished, RunCreated
@@ -44,6 +44,7 @@ class Workers:
     def __init__(self) -> None:
         self._processes: dict[str, subprocess.Popen[bytes]] = {}
         self._idle: dict[str, subprocess.Popen[bytes]] = {}
+        self._readers = Background("worker output")
         self._messages: queue.SimpleQueue[tuple[str, Message] | None] = queue.SimpleQueue()
 
     def start(self, cluster: str, job: Job, options: RunOptions) -> None:
@@ -51,7 +52,7 @@ class Workers:
         options = replace(options, cluster=cluster, junit=None, transports={})
         request = pickle.dumps((job, options, debug_handler() is not None))
         process = self._processes[cluster] = self._worker_for(cluster)
-        threading.Thread(target=self._read, args=(cluster, process), daemon=True).start()
+        self._readers.start(self._read, cluster, process)
         _send(process.stdin, base64.b64encode(request) + b"\n")
 
     def receive(self, timeout: float) -> tuple[str, Message] | None:
@@ -62,6 +63,7 @@ class Workers:
         try:
             received = self._messages.get(timeout=timeout)
         except queue.Empty:
+            self._readers.check()
             return None
         if received and isinstance(received[1], Finished):
             self._idle[received[0]] = self._processes.pop(received[0])

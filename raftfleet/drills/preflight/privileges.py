@@ -10,7 +10,7 @@ from raftfleet.errors import UnreachableError
 from raftfleet.transport import Command
 from raftfleet.transport.sudo import ROOT_IF_PERMITTED
 from raftfleet.util.messages import say
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import parallel_map
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -80,8 +80,7 @@ def _nodes_with_root_scripts(control: Control) -> list[str]:
     names = [
         name for name in control.cluster.names if control.limit is None or name in control.limit
     ]
-    with ThreadPool(len(names), "privileges") as pool:
-        return list(compress(names, pool.map(runs_as_root, names)))
+    return list(compress(names, parallel_map(runs_as_root, names)))
 
 
 def all_missing_privileges(
@@ -98,8 +97,7 @@ def all_missing_privileges(
             return missing_privileges(control.system, control.cluster.name, node, transport)
         return ()
 
-    with ThreadPool(len(nodes), "privileges") as pool:
-        return [privilege for missing in pool.map(ask, nodes) for privilege in missing]
+    return [privilege for missing in parallel_map(ask, nodes) for privilege in missing]
 
 
 def unsupported_faults(
@@ -133,8 +131,7 @@ def unsupported_faults(
 
     limit = cluster.limit
     nodes = [node for node in cluster.nodes if limit is None or node.name in limit]
-    with ThreadPool(len(nodes), "fault-support") as pool:
-        return {key: why for reasons in pool.map(ask, nodes) for key, why in reasons.items() if why}
+    return {key: why for reasons in parallel_map(ask, nodes) for key, why in reasons.items() if why}
 
 
 def find_watchdogs(control: Control) -> dict[str, Watchdog]:
@@ -148,8 +145,7 @@ def find_watchdogs(control: Control) -> dict[str, Watchdog]:
             return control.host_faults.watchdog(node.name)
         return None
 
-    with ThreadPool(len(control.nodes), "watchdog") as pool:
-        return {watchdog.node: watchdog for watchdog in pool.map(query, control.nodes) if watchdog}
+    return {watchdog.node: watchdog for watchdog in parallel_map(query, control.nodes) if watchdog}
 
 
 def by_reason(unsupported: Mapping[tuple[str, str], str]) -> list[str]:

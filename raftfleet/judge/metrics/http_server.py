@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import threading
 from typing import TYPE_CHECKING, Self
 from wsgiref.simple_server import WSGIRequestHandler, make_server
 
 from raftfleet.errors import UsageError
+from raftfleet.util.background import Background
 
 if TYPE_CHECKING:
     from .collector import Source
@@ -48,7 +48,7 @@ class MetricsServer:
                 f"cannot serve metrics on 127.0.0.1:{port}: {error.strerror}",
                 hint="choose another port, or use port 0 to select a free port",
             ) from None
-        self._thread = threading.Thread(target=self._server.serve_forever, daemon=True)
+        self._thread = Background("metrics server")
 
     @property
     def url(self) -> str:
@@ -57,12 +57,12 @@ class MetricsServer:
 
     def start(self) -> Self:
         """Start serving requests in a background thread."""
-        self._thread.start()
+        self._thread.start(self._server.serve_forever)
         return self
 
     def close(self) -> None:
         """Stop serving requests and close the port."""
-        if self._thread.is_alive():
+        if self._thread.running:
             self._server.shutdown()
             self._thread.join()
         self._server.server_close()

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import base64
 import random
-import threading
 import uuid
 from contextlib import contextmanager, suppress
 from http.client import HTTPException
@@ -21,7 +20,8 @@ import msgspec
 
 from raftfleet.errors import UsageError
 from raftfleet.journal.run_order import BY_DATE, Arrival
-from raftfleet.util.clock import Deadline, SystemClock
+from raftfleet.util.clock import SystemClock
+from raftfleet.util.waiting import attempts
 
 from .ownership import hosts_in, require_same_cluster
 from .publication import Publication
@@ -173,8 +173,9 @@ class Pushgateway:
         other claim. Otherwise it deletes its claim and retries after a random delay.
         """
         claim = {"job": _LOCK_JOB, "cluster": cluster, "holder": uuid.uuid4().hex}
-        deadline, condition = Deadline.after(self._lock_timeout, self._clock), threading.Condition()
-        while True:
+        for _ in attempts(
+            self._lock_timeout, lambda _: random.SystemRandom().uniform(0.05, 1.0), self._clock
+        ):
             try:
                 self._put(claim, MetricValues())
                 if (pushed := self._read_if_only_claim(claim)) is not None:
@@ -183,14 +184,11 @@ class Pushgateway:
             finally:
                 with suppress(UsageError):  # a claim that remains expires by itself
                     self._delete(claim)
-            if deadline.passed:
-                raise UsageError(
-                    f"the metrics of the cluster {cluster} on the Pushgateway {self.url} are still locked by"
-                    f" another raftfleet process after {self._lock_timeout:g} s",
-                    hint=_RETRY_HINT,
-                )
-            with condition:
-                self._clock.wait(condition, random.SystemRandom().uniform(0.05, 1.0))
+        raise UsageError(
+            f"the metrics of the cluster {cluster} on the Pushgateway {self.url} are still locked by"
+            f" another raftfleet process after {self._lock_timeout:g} s",
+            hint=_RETRY_HINT,
+        )
 
     def _read_if_only_claim(self, claim: dict[str, str]) -> MetricValues | None:
         """Return a cluster's pushed metrics if this process holds their lock, or else None.

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import fcntl
 import os
-import threading
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
@@ -13,7 +12,8 @@ from raftfleet.errors import UsageError
 from raftfleet.journal import write_file
 from raftfleet.journal.events import ClusterDescribed
 from raftfleet.journal.run_order import BY_DATE, Arrival, RunTime
-from raftfleet.util.clock import Deadline, SystemClock
+from raftfleet.util.clock import SystemClock
+from raftfleet.util.waiting import wait_until
 
 from .cluster_files import file_name, file_of_cluster
 from .definition import Kind, Sample
@@ -218,16 +218,12 @@ class MetricsState:
             os.close(held)
 
     def _wait_for(self, held: int) -> None:
-        deadline, condition = Deadline.after(self._lock_timeout, self._clock), threading.Condition()
-        while not _try_lock(held):
-            if deadline.passed:
-                raise UsageError(
-                    f"{self.path} is still locked by another process after {self._lock_timeout:g} s",
-                    hint="the lock is released when that process exits; "
-                    "then record the metrics with `raftfleet export RUN`",
-                )
-            with condition:
-                self._clock.wait(condition, _RETRY_EVERY)
+        if not wait_until(lambda: _try_lock(held), self._lock_timeout, _RETRY_EVERY, self._clock):
+            raise UsageError(
+                f"{self.path} is still locked by another process after {self._lock_timeout:g} s",
+                hint="the lock is released when that process exits; "
+                "then record the metrics with `raftfleet export RUN`",
+            )
 
 
 def _try_lock(held: int) -> bool:

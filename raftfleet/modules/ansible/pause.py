@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import datetime as dt
-import threading
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import InterruptedRun, TaskError
@@ -11,6 +10,7 @@ from raftfleet.modules.base import TaskModule, arguments
 from raftfleet.modules.prompt import PromptOptions, ask, has_terminal
 from raftfleet.playbook.module import Argument, Result
 from raftfleet.util.clock import Deadline
+from raftfleet.util.waiting import sleep
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -114,9 +114,7 @@ def pause_for(context: ModuleContext, seconds: float) -> None:
             hint="give the task a longer `timeout:`",
         )
     end = Deadline.after(seconds, context.clock)
-    never_notified = threading.Condition()
-    with never_notified:
-        while not end.passed:
-            if context.stopping():
-                raise InterruptedRun("interrupted while pausing")
-            context.clock.wait(never_notified, min(end.left, _POLL_INTERVAL))
+    while not end.passed:
+        if context.stopping():
+            raise InterruptedRun("interrupted while pausing")
+        sleep(min(end.left, _POLL_INTERVAL), context.clock)

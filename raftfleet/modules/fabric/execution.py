@@ -14,6 +14,7 @@ from invoke.runners import Local
 
 from raftfleet.errors import InterruptedRun, TaskError
 from raftfleet.transport.fabric_connection import fabric_connection
+from raftfleet.util.background import Background
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -41,25 +42,25 @@ class _ThreadOutput:
 
     def __init__(self, stream: Any) -> None:
         self.stream = stream
-        self.captures: dict[threading.Thread, io.StringIO] = {}
+        self.captures: dict[int, io.StringIO] = {}
 
     def __getattr__(self, name: str) -> Any:
-        return getattr(self.captures.get(threading.current_thread(), self.stream), name)
+        return getattr(self.captures.get(threading.get_ident(), self.stream), name)
 
     @classmethod
     @contextmanager
-    def capturing(cls, name: str, thread: threading.Thread, into: io.StringIO) -> Iterator[None]:
-        """Capture what ``thread`` writes to the stream ``name``, which is stdout or stderr."""
+    def capturing(cls, name: str, into: io.StringIO) -> Iterator[None]:
+        """Capture what the current thread writes to the stream ``name``, which is stdout or stderr."""
         with cls._lock:
             current = getattr(sys, name)
             output = current if isinstance(current, cls) else cls(current)
-            output.captures[thread] = into
+            output.captures[threading.get_ident()] = into
             setattr(sys, name, output)
         try:
             yield
         finally:
             with cls._lock:
-                del output.captures[thread]
+                del output.captures[threading.get_ident()]
                 if not output.captures and getattr(sys, name) is output:
                     setattr(sys, name, output.stream)
 
@@ -90,19 +91,13 @@ class Execution:
         config.runners.remote = self._runner_class(fabric.Remote)
         config.runners.local = self._runner_class(Local)
         connection = fabric_connection(context.host.name, options, config)
-        thread = threading.Thread(target=self._work, args=(connection,), daemon=True)
-        with (
-            _ThreadOutput.capturing("stdout", thread, self.stdout),
-            _ThreadOutput.capturing("stderr", thread, self.stderr),
-        ):
-            thread.start()
-            while thread.is_alive() and not deadline.passed and not context.stopping():
-                thread.join(_POLL)
-            finished = not thread.is_alive()
-            if not finished:
+        thread = Background("Fabric task").start(self._work, connection)
+        while not (finished := thread.join(_POLL)):
+            if deadline.passed or context.stopping():
                 self._cancel(connection)
-            connection.close()
-            thread.join(_STOP_TIMEOUT)
+                break
+        connection.close()
+        thread.join(_STOP_TIMEOUT)
         if not finished and context.stopping():
             raise InterruptedRun("the run was interrupted")
         if not finished:
@@ -113,7 +108,11 @@ class Execution:
 
     def _work(self, connection: fabric.Connection) -> None:
         try:
-            self.value = self._call.task(connection, *self._call.args, **self._call.kwargs)
+            with (
+                _ThreadOutput.capturing("stdout", self.stdout),
+                _ThreadOutput.capturing("stderr", self.stderr),
+            ):
+                self.value = self._call.task(connection, *self._call.args, **self._call.kwargs)
         except BaseException as error:  # noqa: BLE001 - user code, which can also call sys.exit
             self.error = error
 

@@ -30,8 +30,8 @@ if TYPE_CHECKING:
     from raftfleet.playbook.extension import PlayExtension
     from raftfleet.playbook.syntax.playbook import Playbook
     from raftfleet.util.clock import Clock
+    from raftfleet.util.waiting import Stop
 
-    from .interrupt import Stop
     from .play_vars import Ask
     from .run_state import Transports
 
@@ -118,17 +118,11 @@ class Engine:
         options, variables = self._services.options, self._services.variables
         variables.live_inventory.inventory.check_limit(options.limit)
         index_of_start_playbook([self.playbook], options.start_at_task)
-        pool = Pool(options.forks, self._stop)
-        run = RunState(self._services, pool, options.start_at_task)
-        try:
-            for play in self.playbook.plays:
-                raise_if_interrupted(self._stop)
-                variables.live_inventory.begin_play(
-                    play.file.parent, variables.fact_cache.placements
-                )
-                PlayRun(run, play, self._extensions).run()
-                if run.stopped:
-                    break
-        finally:
-            pool.close()
+        run = RunState(self._services, Pool(options.forks, self._stop), options.start_at_task)
+        for play in self.playbook.plays:
+            raise_if_interrupted(self._stop)
+            variables.live_inventory.begin_play(play.file.parent, variables.fact_cache.placements)
+            PlayRun(run, play, self._extensions).run()
+            if run.stopped:
+                break
         return PlaybookResult(self.recap, run.exit_code, tuple(run.defects))

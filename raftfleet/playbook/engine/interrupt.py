@@ -2,26 +2,15 @@
 
 from __future__ import annotations
 
-import threading
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING
 
 from raftfleet.errors import InterruptedRun
-from raftfleet.util.clock import Deadline
+from raftfleet.util.waiting import Stop, sleep
 
 if TYPE_CHECKING:
     from raftfleet.util.clock import Clock
 
-__all__ = ["Stop", "pause", "raise_if_interrupted"]
-
-_POLL: Final = 0.2  # seconds between checks for an interruption
-
-
-class Stop(Protocol):
-    """A flag that signals that the run was interrupted, such as a `threading.Event`."""
-
-    def is_set(self) -> bool:
-        """Return True if the run was interrupted."""
-        ...
+__all__ = ["pause", "raise_if_interrupted"]
 
 
 def raise_if_interrupted(stop: Stop) -> None:
@@ -32,10 +21,5 @@ def raise_if_interrupted(stop: Stop) -> None:
 
 def pause(seconds: float, clock: Clock, stop: Stop) -> None:
     """Sleep for the given time. Raise `InterruptedRun` as soon as the run is interrupted."""
-    deadline = Deadline.after(seconds, clock)
-    condition = threading.Condition()
-    while not deadline.passed:
-        raise_if_interrupted(stop)
-        with condition:
-            clock.wait(condition, min(_POLL, deadline.left))
+    sleep(seconds, clock, stop)
     raise_if_interrupted(stop)

@@ -22,9 +22,9 @@ if TYPE_CHECKING:
     from raftfleet.playbook.templating import Scope
     from raftfleet.transport.protocol import Transport
     from raftfleet.util.clock import Clock
+    from raftfleet.util.waiting import Stop
 
     from .inheritance import Inherited
-    from .interrupt import Stop
     from .options import Options
     from .play_state import PlayState
     from .play_vars import Ask

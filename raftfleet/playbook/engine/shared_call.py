@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import InterruptedRun
+from raftfleet.util.background import Background
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
@@ -42,7 +43,7 @@ class SharedCall:
         self._max_parallel = max_parallel
         self._present = 0
         self._waiting: list[_Call] = []
-        self._work: list[threading.Thread] = []
+        self._work = Background("module call for all hosts")
         self._changed = threading.Condition()
 
     @contextmanager
@@ -84,9 +85,7 @@ class SharedCall:
                 for calls in _by_module(calls_ready):
                     # Use another thread, so that each host can continue as soon as its result
                     # arrives.
-                    work = threading.Thread(target=self._run, args=(calls,), daemon=True)
-                    self._work.append(work)
-                    work.start()
+                    self._work.start(self._run, calls)
             while call.result is None:
                 if call.error is not None:
                     raise call.error
@@ -95,8 +94,7 @@ class SharedCall:
 
     def finish(self) -> None:
         """Wait until all `run_all` calls have ended, including their cleanup."""
-        for work in self._work:
-            work.join()
+        self._work.join()
 
     @property
     def _complete(self) -> bool:

@@ -1,4 +1,4 @@
-"""A thread pool that runs a task on several hosts in parallel.
+"""Runs a task on several hosts in parallel.
 
 The threads are daemons, so an interrupted run does not wait for a command that cannot be stopped.
 """
@@ -6,15 +6,16 @@ The threads are daemons, so an interrupted run does not wait for a command that 
 from __future__ import annotations
 
 import queue
-import threading
 from typing import TYPE_CHECKING, TypeVar
 
 from raftfleet.errors import InterruptedRun
+from raftfleet.util.threads import ThreadPool
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
+    from concurrent.futures import Future
 
-    from .interrupt import Stop
+    from raftfleet.util.waiting import Stop
 
 __all__ = ["GRACE", "Pool"]
 
@@ -26,13 +27,10 @@ GRACE = 10.0  # seconds after an interruption until busy threads are abandoned
 
 
 class Pool:
-    """A pool of up to ``size`` worker threads, which are started on demand."""
+    """Runs the work for up to ``size`` hosts at a time."""
 
     def __init__(self, size: int, stop: Stop) -> None:
-        self._size = size
-        self._stop = stop
-        self._jobs: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
-        self._threads: list[threading.Thread] = []
+        self._threads, self._stop = ThreadPool(size, "task"), stop
 
     def each(
         self, work: Callable[[T], R], items: Sequence[T], *, grace: float = GRACE
@@ -42,53 +40,26 @@ class Pool:
         A worker's exception is re-raised here. After an interruption, the workers get ``grace``
         seconds in total. Then `InterruptedRun` is raised, and workers that are still busy are abandoned.
         """
-        self._grow(min(self._size, len(items)))
-        results: queue.SimpleQueue[tuple[list[R], BaseException | None]] = queue.SimpleQueue()
+        finished: queue.SimpleQueue[Future[R]] = queue.SimpleQueue()
         for item in items:
-            self._jobs.put(lambda item=item: results.put(_attempt(work, item)))  # type: ignore[misc]
+            self._threads.submit(work, item).add_done_callback(finished.put)
         interrupted: InterruptedRun | None = None
         polls = iter(range(round(grace / _POLL)))
         for _ in items:
-            values, error = self._next(results, polls)
-            if isinstance(error, InterruptedRun):
+            future = self._next(finished, polls)
+            if isinstance(error := future.exception(), InterruptedRun):
                 interrupted = error
-            elif error is not None:
-                raise error
-            yield from values
+            else:
+                yield future.result()
         if interrupted is not None:
             raise interrupted
 
-    def _next(
-        self, results: queue.SimpleQueue[tuple[list[R], BaseException | None]], polls: Iterator[int]
-    ) -> tuple[list[R], BaseException | None]:
+    def _next(self, finished: queue.SimpleQueue[Future[R]], polls: Iterator[int]) -> Future[R]:
         while True:
             try:
-                return results.get(timeout=_POLL)
+                return finished.get(timeout=_POLL)
             except queue.Empty:
                 if self._stop.is_set() and next(polls, None) is None:
                     raise InterruptedRun(
                         "interrupted while hosts were still busy, so their current tasks may be incomplete"
                     ) from None
-
-    def _grow(self, wanted: int) -> None:
-        while len(self._threads) < wanted:
-            name = f"task-{len(self._threads)}"
-            thread = threading.Thread(target=self._serve, daemon=True, name=name)
-            self._threads.append(thread)
-            thread.start()
-
-    def _serve(self) -> None:
-        while (job := self._jobs.get()) is not None:
-            job()
-
-    def close(self) -> None:
-        """Stop the threads. A busy thread stops after its current job."""
-        for _ in self._threads:
-            self._jobs.put(None)
-
-
-def _attempt(work: Callable[[T], R], item: T) -> tuple[list[R], BaseException | None]:
-    try:
-        return [work(item)], None
-    except BaseException as error:  # noqa: BLE001 - re-raised in the thread that collects the results
-        return [], error

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import logging
 import re
-import time
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
@@ -19,11 +18,12 @@ from raftfleet.systems.drivers.settings import TRUST_OPTIONS, Settings, invalid,
 from raftfleet.systems.messaging import Confirmed, Guarantees, Message, MessagingClient
 from raftfleet.systems.protocol import AccessError, Refused, Unknown, UnsentError
 from raftfleet.util.redaction import conceal, is_secret_name
+from raftfleet.util.waiting import attempts
 
 from .proxy import BrokerProxy
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Sequence
 
     from raftfleet.systems.client import Target
 
@@ -276,7 +276,7 @@ class KafkaClient(MessagingClient):
         """Create the drill's topic, and wait until each of its partitions has a leader."""
         admin = AdminClient(self._config({}))
         self._create_topic(admin)
-        for _ in _attempts(_ADMIN_SECONDS):
+        for _ in attempts(_ADMIN_SECONDS, 0.1):
             partitions = self._fetch_topic(admin, _ADMIN_SECONDS).partitions.values()
             if sum(partition.leader >= 0 for partition in partitions) >= self._partitions:
                 return
@@ -416,11 +416,3 @@ def _await(futures: Mapping[str, Any], action: str, *harmless: int) -> None:
         except KafkaException as error:
             if error.args[0].code() not in harmless:
                 raise AccessError(f"cannot {action}: {error.args[0].str()}") from None
-
-
-def _attempts(seconds: float) -> Iterator[None]:
-    """Drive a retry loop: yield every 0.1 seconds until ``seconds`` have passed."""
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline:
-        yield
-        time.sleep(0.1)

@@ -14,6 +14,8 @@ import threading
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.util.background import Background
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
@@ -41,7 +43,7 @@ class BrokerProxy:
         self._port = re.compile(b"|".join(re.escape(port.to_bytes(_SIZE)) for port in ports))
         self._local: dict[Server, int] = {}
         self._lock = threading.Lock()
-        self._closed = False
+        self._threads = Background("broker proxy")
 
     def local_port(self, broker: Server) -> int:
         """Return the port of 127.0.0.1 that leads to a broker."""
@@ -49,19 +51,19 @@ class BrokerProxy:
             if broker not in self._local:
                 listener = socket.create_server(("127.0.0.1", 0))
                 self._local[broker] = listener.getsockname()[1]
-                _start(self._accept, listener, broker)
+                self._threads.start(self._accept, listener, broker)
             return self._local[broker]
 
     def close(self) -> None:
         """Stop listening, and end all connections."""
-        self._closed = True
+        self._threads.cancel()
 
     def _accept(self, listener: socket.socket, broker: Server) -> None:
         listener.settimeout(_CHECK_INTERVAL)
         with suppress(OSError), listener:
-            while not self._closed:
+            while not self._threads.stopping:
                 with suppress(TimeoutError):
-                    _start(self._serve, listener.accept()[0], broker)
+                    self._threads.start(self._serve, listener.accept()[0], broker)
 
     def _serve(self, client: socket.socket, broker: Server) -> None:
         with client:
@@ -79,7 +81,7 @@ class BrokerProxy:
         with selectors.DefaultSelector() as selector:
             for sock in (client, upstream):
                 selector.register(sock, selectors.EVENT_READ, sock)
-            while not self._closed:
+            while not self._threads.stopping:
                 for key, _ in selector.select(_CHECK_INTERVAL):
                     if (data := _receive(key.data)) is None:
                         return
@@ -124,7 +126,3 @@ def _receive(sock: socket.socket) -> bytes | None:
         return b""
     finally:
         sock.settimeout(None)
-
-
-def _start(work: Callable[..., None], *arguments: object) -> None:
-    threading.Thread(target=work, args=arguments, name="broker proxy", daemon=True).start()

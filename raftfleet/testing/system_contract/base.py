@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING, NoReturn, TypeVar
 
 import pytest
 
 from raftfleet.systems.protocol import AccessError
+from raftfleet.util.waiting import attempts
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -67,11 +67,10 @@ def wait_until_ok(cluster: RunningCluster, problem: Callable[[], str], rule: str
     On timeout, the test fails with the last message that ``problem`` returned. If the cluster only
     replays recorded responses, there are no retries.
     """
-    until = time.monotonic() + (SETTLING if cluster.cluster else 0.0)
-    while message := problem():
-        if time.monotonic() >= until:
-            breach(rule, message)
-        time.sleep(_PAUSE)
+    for _ in attempts(SETTLING if cluster.cluster else 0.0, _PAUSE):
+        if not (message := problem()):
+            return
+    breach(rule, message)
 
 
 def statuses(cluster: RunningCluster) -> dict[str, Mapping[str, GroupStatus]]:

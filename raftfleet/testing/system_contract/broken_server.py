@@ -12,6 +12,7 @@ from urllib.parse import quote
 
 from raftfleet.cluster import NodeAccess
 from raftfleet.cluster.api.routes import DirectRoute
+from raftfleet.util.background import Background
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -97,8 +98,7 @@ def broken_node(system: System, node: Node, answer: bytes) -> Iterator[MeasuredA
     """Provide a connection to a fake node that replies to every request with ``answer``."""
     over = threading.Event()
     with socket.create_server((_HERE, 0)) as server:
-        thread = threading.Thread(target=_serve, args=(server, answer, over), daemon=True)
-        thread.start()
+        thread = Background("broken node").start(_serve, server, answer, over)
         ports = {port.name: port for port in system.ports(node)}
         numbers = dict.fromkeys(ports, server.getsockname()[1])
         inner = NodeAccess(node, ports, DirectRoute(_HERE, numbers))

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import contextlib
-import threading
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown
+from raftfleet.util.background import Background
 
 from .base import ContractBase, breach
 from .broken_server import ANSWERS, SILENCE, broken_node
@@ -94,10 +94,7 @@ class FailureContract(ContractBase):
         system = cluster.system
         for call in (*_reads(system), *_writes(system, cluster.nodes[0])):
             with broken_node(system, cluster.nodes[0], SILENCE) as at:
-                thread = threading.Thread(target=_quietly, args=(call, at), daemon=True)
-                thread.start()
-                thread.join(_FOREVER)
-                if thread.is_alive():
+                if not Background("adapter call").start(_quietly, call, at).join(_FOREVER):
                     breach(
                         call.rule,
                         f"the call was still waiting after {_FOREVER:g} s, although its timeout was {_SHORT} s",

@@ -25,6 +25,7 @@ from raftfleet.judge.metrics import METRICS, MetricValues, Sample
 from raftfleet.systems.protocol import AccessError
 from raftfleet.testing.system import FakeSystem, toy_node, toy_status
 from raftfleet.util.clock import SystemClock
+from raftfleet.util.threads import end_idle_threads
 from tests.cluster.bench import until
 from tests.commands.serve.conftest import Got, get
 from tests.e2e.conftest import only_in_soak
@@ -219,6 +220,7 @@ def test_ten_thousand_scrapes_twenty_at_a_time_leave_nothing_behind(scene: Scene
 def footprint() -> tuple[int, int, int]:
     """Return descriptors, threads and resident bytes, once requests are over."""
     until(lambda: not any(t.name == "http request" for t in threading.enumerate()), "their end")
+    end_idle_threads()
     pages = int(Path("/proc/self/statm").read_text().split()[1])
     files = len(list(Path("/proc/self/fd").iterdir()))
     return files, threading.active_count(), pages * os.sysconf("SC_PAGE_SIZE")

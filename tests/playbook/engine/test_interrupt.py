@@ -129,7 +129,6 @@ def test_busy_hosts_are_left_behind_after_a_moment() -> None:
     with pytest.raises(InterruptedRun, match="still busy"):
         next(done)
     release.set()
-    pool.close()
 
 
 def test_an_extension_sees_the_interruption_and_may_heal(stage: Stage) -> None:
