@@ -10,6 +10,7 @@ import click
 from click.core import ParameterSource
 
 from raftfleet.errors import ExitCode, UsageError
+from raftfleet.util.directories import make_directory
 
 from .failure_options import FAIL_FAST, FAIL_FAST_HELP
 from .json_option import json_option, print_json
@@ -139,7 +140,7 @@ def command(
         hosts = ", ".join(f"{host.name} ({host.address})" for host in sandbox.hosts)
         _announce(output, f"sandbox hosts: {hosts}")
         _announce(output, f"deploying {build or product or 'the simulator'} over SSH")
-        inventory.parent.mkdir(parents=True, exist_ok=True)
+        make_directory(inventory.parent)
         inventory.write_text(demo.inventory(sandbox))
         options = RunOptions(
             name=BUILD_CHECK if build else "demo",

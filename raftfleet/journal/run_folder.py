@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from raftfleet.errors import JournalError, nearest_hint
+from raftfleet.util.directories import ignore_in_git
 
 from .reader import JOURNAL
 from .run_order import CLOCK_SKEW, STEP
@@ -68,7 +69,11 @@ def make_run_folder(runs: Path, what: str, clock: Clock) -> Path:
     """
     slug = re.sub(r"[^A-Za-z0-9_.]+", "-", what).strip("-.")[:60] or "run"
     try:
+        # The directory that `--runs` names can also hold the user's own files.
+        is_ours = not runs.exists() or (runs.name == "runs" and (runs / LATEST).is_symlink())
         runs.mkdir(parents=True, exist_ok=True)
+        if is_ours:
+            ignore_in_git(runs)
         # List the runs first, so that a concurrent run does not appear to be in the future.
         previous = [run for run in list_runs(runs) if _STAMP.match(run.name)][-1:]
         now = clock.wall()

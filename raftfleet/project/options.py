@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from raftfleet.domain.export_options import ExportOptions
 from raftfleet.inventory import load_inventory
 from raftfleet.playbook import Options
+from raftfleet.util.directories import STATE_DIRECTORY
 
 from .ansible_cfg import AnsibleSettings, ansible_settings
 from .inventory_extensions import with_extensions
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = ["PROJECT", "RunOptions"]
 
-PROJECT = Path(".raftfleet")
+PROJECT = Path(STATE_DIRECTORY)
 """The directory for state that persists between runs: known host keys and cumulative metrics."""
 
 _FORKS = 20

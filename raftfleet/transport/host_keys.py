@@ -26,6 +26,7 @@ from raftfleet.transport.key_files import PublicKey, public_key
 from raftfleet.transport.options import HostKeyRules
 from raftfleet.transport.revoked_keys import revoked_by
 from raftfleet.transport.text_files import lines_of
+from raftfleet.util.directories import make_directory
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
@@ -117,7 +118,7 @@ class KnownHosts:
     def _locked(self) -> Iterator[None]:
         # Lock a separate file, because every write replaces the known_hosts file.
         path = self._path()
-        path.parent.mkdir(parents=True, exist_ok=True)
+        make_directory(path.parent)
         with _lock, path.with_name(f"{path.name}.lock").open("w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             yield

@@ -14,6 +14,7 @@ from raftfleet.judge.checks import Severity
 from raftfleet.judge.checks.all_checks import traits_of
 from raftfleet.judge.checks.traits import Trait
 from raftfleet.judge.verdict.accepted import accepted_until
+from raftfleet.util.directories import make_directory
 from raftfleet.util.redaction import redact
 
 if TYPE_CHECKING:
@@ -79,7 +80,7 @@ class Suspension:
     def begin(self, reason: str) -> None:
         """Suspend drills until `lift` is called."""
         try:
-            self._directory.mkdir(parents=True, exist_ok=True)
+            make_directory(self._directory)
             write_file(self._path, f"{redact(reason)}\n".encode(), durable=True)
         except (OSError, RaftfleetError) as error:
             self._unsaved = reason

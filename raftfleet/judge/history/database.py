@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from raftfleet.errors import UsageError
+from raftfleet.util.directories import make_directory
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -45,7 +46,7 @@ def transaction(path: Path, *, write: bool = False) -> Iterator[sqlite3.Connecti
     """
     try:
         if write:
-            path.parent.mkdir(parents=True, exist_ok=True)
+            make_directory(path.parent)
         source = path.absolute() if write or path.exists() else ":memory:"
         connection = sqlite3.connect(source, timeout=_LOCK_TIMEOUT, isolation_level=None)
         with closing(connection) as database:
