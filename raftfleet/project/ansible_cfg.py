@@ -42,6 +42,10 @@ class _Value(Record, frozen=True):
     source: Mark | str
     folder: Path
 
+    def place(self, key: str) -> str:
+        at = self.source
+        return f"{at.file}:{at.line}: {key.rpartition(' ')[2]}" if isinstance(at, Mark) else at
+
     def wrong(self, expected: str) -> UsageError:
         message = f"must be {expected}, not {self.text!r}"
         if isinstance(self.source, Mark):
@@ -56,10 +60,7 @@ def _text(value: _Value) -> str:
 
 
 def _flag(value: _Value) -> bool:
-    word = _text(value).lower()
-    if word not in _TRUE | _FALSE:
-        raise value.wrong("true or false")
-    return word in _TRUE
+    return _text(value).lower() in _TRUE
 
 
 def _number(value: _Value) -> int:
@@ -161,7 +162,18 @@ _FOLLOWED: Final[dict[str, _Setting]] = {
 _PLUGIN_FOLDERS: Final[dict[str, _Setting]] = {
     kind: _setting(f"defaults {kind}_plugins", f"ANSIBLE_{kind.upper()}_PLUGINS", _paths(":"))
     for kind in ("action", "filter", "lookup", "test")
+} | {
+    "collections": _setting(
+        "defaults collections_paths, defaults collections_path",
+        "ANSIBLE_COLLECTIONS_PATHS ANSIBLE_COLLECTIONS_PATH",
+        _paths(":"),
+    )
 }
+_CORE_SECTIONS: Final = re.compile(
+    r"defaults|colors|diff|tags|galaxy.*|inventory.*|callback_.*|privilege_escalation"
+    r"|(.*_)?connection|.*_become_plugin"
+)
+"""The sections that raftfleet applies itself, or that would change how it runs Ansible."""
 # Connection settings, keyed by the equivalent inventory variable.
 _CONNECTION: Final[dict[str, _Setting]] = {
     "ansible_user": _setting("defaults remote_user", "ANSIBLE_REMOTE_USER", _text),
@@ -318,7 +330,9 @@ class AnsibleSettings(Record, frozen=True, kw_only=True):
 
     Attributes:
         ignored_inventories: Patterns for the names to skip in an inventory directory.
-        plugin_folders: The directories of plugins that run through the installed Ansible, by type.
+        plugin_folders: The directories of plugins that run through the installed Ansible, by type,
+            and those of `collections`.
+        plugin_settings: The sections of ansible.cfg that those plugins read.
         connection: Default connection variables, for hosts that do not set them.
         play: The settings that `raftfleet play` passes to the playbook engine.
         passwords: The settings that name the sources of vault, SSH and sudo passwords.
@@ -330,6 +344,7 @@ class AnsibleSettings(Record, frozen=True, kw_only=True):
     role_paths: tuple[Path, ...] = ()
     module_folders: tuple[Path, ...] = ()
     plugin_folders: Mapping[str, tuple[Path, ...]] = field(default_factory=dict)
+    plugin_settings: str = ""
     merge: bool = False
     forks: int | None = None
     variables: Mapping[str, Any] = field(default_factory=dict)
@@ -386,9 +401,11 @@ def ansible_settings(environment: Mapping[str, str] = os.environ) -> AnsibleSett
             "module_folders", (home / "plugins/modules", Path("/usr/share/ansible/plugins/modules"))
         ),
         plugin_folders=dict(source.all(_PLUGIN_FOLDERS)),
+        plugin_settings=source.plugin_sections(),
         merge=settings.get("hash_behaviour") == "merge",
         forks=settings.get("forks"),
-        variables={} if managed is None else {"ansible_managed": managed},
+        variables={"ansible_config_file": path and str(path.absolute())}
+        | ({} if managed is None else {"ansible_managed": managed}),
         connection=connection,
         play=dict(source.all(_PLAY)),
         passwords=dict(source.all(_PASSWORDS)),
@@ -443,6 +460,7 @@ class _Source:
     def __init__(self, path: Path | None, environment: Mapping[str, str]) -> None:
         self._environment = environment
         self._path = path
+        self._notices: list[str] = []
         self._text = "" if path is None else read_text(path, str(path))
         self._parser = _parsed(self._text, str(path))
 
@@ -450,6 +468,9 @@ class _Source:
         """Yield (name, parsed value) for each setting that ansible.cfg or the environment sets."""
         for name, setting in settings.items():
             if value := self._find(setting.keys, setting.variables):
+                if setting.read is _flag and _text(value).lower() not in _TRUE | _FALSE:
+                    text = f"is false, as in Ansible, because {value.text!r} is not a word for true"
+                    self._notices.append(f"{value.place(setting.keys[0])} {text}")
                 yield name, setting.read(value)
 
     def notices(self) -> Iterator[str]:
@@ -457,13 +478,11 @@ class _Source:
 
         An inline comment gets a warning because Ansible treats it as part of the setting's value.
         """
+        yield from self._notices
         for setting, variable, usual, instead in _NOT_FOLLOWED:
             value = self._find((setting,), (variable,))
-            if value and _text(value).lower() not in {usual, f"ansible.builtin.{usual}"}:
-                word = setting.rpartition(" ")[2]
-                at = value.source
-                where = f"{at.file}:{at.line}: {word}" if isinstance(at, Mark) else at
-                yield f"{where} is ignored: {instead}"
+            if value and _text(value).lower().removeprefix("ansible.builtin.") != usual.lower():
+                yield f"{value.place(setting)} is ignored: {instead}"
         for section in self._parser.sections():
             for key, text in self._parser.items(section):
                 if comment := re.search(r"\s(#.*)", text):
@@ -472,6 +491,21 @@ class _Source:
                         f"{at.file}:{at.line}: {comment[1]!r} is part of the value of {key}:"
                         " put the comment on a separate line"
                     )
+
+    def plugin_sections(self) -> str:
+        """Return the sections of ansible.cfg that belong to plugins, such as the lookup of a vault.
+
+        Ansible reads them from a temporary file, so relative paths are made absolute.
+        """
+        lines = []
+        for section in self._parser.sections():
+            if self._path and not _CORE_SECTIONS.fullmatch(section):
+                lines.append(f"[{section}]")
+                for key, text in self._parser.items(section):
+                    path = self._path.absolute().parent / text
+                    is_path = re.search("[./]", text) and os.path.exists(path)  # noqa: PTH110 - it never raises
+                    lines.append(f"{key} = {path if is_path else text}".replace("\n", "\n "))
+        return "\n".join(lines)
 
     def _find(self, keys: tuple[str, ...], variables: tuple[str, ...]) -> _Value | None:
         """Return a setting's value from the environment, or else from ansible.cfg.

@@ -13,6 +13,7 @@ from raftfleet.playbook import Options, TemplatingError, has_template, trust_as_
 from raftfleet.playbook.engine.live_inventory import LiveInventory
 from raftfleet.playbook.engine.search_path import SearchPath
 from raftfleet.playbook.engine.variables import Variables
+from raftfleet.playbook.templating import Omit
 from raftfleet.playbook.templating.other_functions import (
     has_ansible_fallback,
     set_ansible_fallback,
@@ -124,7 +125,7 @@ class HostVariables:
                 if name != _INTERPRETER:  # which is discovered instead
                     raise
                 del values[name]
-            if source != name and values[name] is None:
+            if isinstance(values.get(name), Omit) or (source != name and values[name] is None):
                 del values[name]
         if "ansible_ssh_host" in values:
             values["ansible_host"] = values["ansible_ssh_host"]
@@ -235,7 +236,9 @@ class HostVariables:
             from raftfleet.modules.ansible_library.ansible_functions import AnsibleFunctions  # noqa: PLC0415 - only for templates
             from raftfleet.modules.ansible_library.plugin_folders import PluginFolders  # noqa: PLC0415
 
-            plugins = PluginFolders(directory, options.ansible.plugin_folders)
+            plugins = PluginFolders(
+                directory, options.ansible.plugin_folders, options.ansible.plugin_settings
+            )
             set_ansible_fallback(AnsibleFunctions(plugins))
         settings = Options(
             extra_vars=options.extra_vars,
@@ -243,6 +246,7 @@ class HostVariables:
             forks=options.forks,
             merge=options.ansible.merge,
             playbook_dir=directory,
+            variables=options.ansible.variables,
             inventory_file=next(iter(options.inventories), None),
         )
         return Variables(settings, LiveInventory(self._inventory, directory))

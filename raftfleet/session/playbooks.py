@@ -179,7 +179,7 @@ def read_playbook(
     connection variables for hosts that do not set them.
     """
     modules = task_modules(control)
-    plugins = PluginFolders(path.absolute().parent, ansible.plugin_folders)
+    plugins = PluginFolders(path.absolute().parent, ansible.plugin_folders, ansible.plugin_settings)
     set_ansible_fallback(AnsibleFunctions(plugins))
     playbook = load_playbook(
         path,
@@ -218,7 +218,7 @@ def read_stubbed_playbook(
     if path == shipped("playbooks", "deploy.yml"):  # its `raft_*` tasks write files on the hosts
         raft = stub(raft)
     modules = chain(raft, stubs, planned_fabric_modules(stub))
-    plugins = PluginFolders(path.absolute().parent, ansible.plugin_folders)
+    plugins = PluginFolders(path.absolute().parent, ansible.plugin_folders, ansible.plugin_settings)
     load_library = libraries(modules, connection, plugins)
     return load_playbook(
         path,

@@ -3,12 +3,18 @@
 from __future__ import annotations
 
 import codecs
+from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from raftfleet.errors import SourceError, UsageError
+from raftfleet.inventory import load_inventory
+from raftfleet.modules.ansible_library.ansible_functions import AnsibleFunctions
+from raftfleet.modules.ansible_library.plugin_folders import PluginFolders
 from raftfleet.project.ansible_cfg import ansible_settings
+from raftfleet.project.host_variables import HostVariables
+from raftfleet.project.options import RunOptions
 from raftfleet.session.playbooks import role_folders
 from raftfleet.shipped import shipped
 
@@ -48,7 +54,7 @@ def test_encoding_and_line_endings_do_not_change_the_settings(
     loaded = ansible_settings({})
     assert loaded.role_paths == (tmp_path / "shared", tmp_path / "vendor")
     assert loaded.forks == 10
-    assert loaded.variables == {"ansible_managed": "Zürich"}
+    assert loaded.variables["ansible_managed"] == "Zürich"
     assert not loaded.notices
 
 
@@ -57,7 +63,6 @@ def test_encoding_and_line_endings_do_not_change_the_settings(
     [
         ("[defaults]\nforks = many\n", 2, "must be a number, not 'many'"),
         ("[defaults]\nforks = 0\n", 2, "must be a number above 0"),
-        ("[defaults]\n\nhost_key_checking = maybe\n", 3, "must be true or false"),
         ("[defaults]\nhash_behaviour = merged\n", 2, "must be one of replace, merge"),
         ("forks = 5\n", 1, "outside any section"),
         ("[defaults]\nforks = 5\nforks = 6\n", 3, "is defined twice"),
@@ -148,3 +153,71 @@ def test_the_command_line_outranks_ansible_cfg(project: FleetProject) -> None:
     assert '"ansible_forks": 7' in project.run("play", "play.yml").check().out
     assert '"ansible_forks": 2' in project.run("play", "play.yml", "-f", "2").check().out
     assert '"here"' in project.run("inventory", "--list").check().out
+
+
+@pytest.mark.parametrize("text", ["False # the machines are rebuilt", "False;", "maybe"])
+def test_any_other_text_than_a_word_for_true_is_false(tmp_path: Path, text: str) -> None:
+    (tmp_path / "ansible.cfg").write_text(f"[defaults]\nhost_key_checking = {text}\n")
+    loaded = ansible_settings({})
+    assert loaded.connection["ansible_host_key_checking"] is False
+    assert "ansible.cfg:2: host_key_checking is false, as in Ansible" in loaded.notices[0]
+
+
+def test_the_default_flags_of_sudo_need_no_warning(tmp_path: Path) -> None:
+    (tmp_path / "ansible.cfg").write_text("[privilege_escalation]\nbecome_flags = -H -S -n\n")
+    assert not ansible_settings({}).notices
+
+
+LOOKUP = """
+from ansible.plugins.lookup import LookupBase
+
+DOCUMENTATION = '''
+name: login
+options:
+  name: {ini: [{section: shop, key: name}]}
+  keys: {type: path, ini: [{section: shop, key: keys}]}
+  zone: {env: [{name: ANSIBLE_SHOP_ZONE}]}
+'''
+
+class LookupModule(LookupBase):
+    def run(self, terms, variables=None, **options):
+        self.set_options(var_options=variables, direct=options)
+        return [self.get_option(term) for term in terms]
+"""
+
+
+def test_a_lookup_of_a_collection_gets_its_own_settings_and_no_others(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    plugins = tmp_path / "vendor/ansible_collections/shop/site/plugins/lookup"
+    plugins.mkdir(parents=True)
+    (plugins / "login.py").write_text(LOOKUP)
+    (tmp_path / "keys.txt").touch()
+    (tmp_path / "ansible.cfg").write_text(
+        "[defaults]\ncollections_path = ./vendor\nstrategy = missing\n"
+        "[shop]\nname = vendor\nkeys = keys.txt\n"
+    )
+    monkeypatch.setenv("ANSIBLE_SHOP_ZONE", "east")
+    monkeypatch.setenv("ANSIBLE_RUN_TAGS", "none")
+    loaded = ansible_settings()
+    functions = AnsibleFunctions(
+        PluginFolders(tmp_path, loaded.plugin_folders, loaded.plugin_settings)
+    )
+    assert functions.knows("lookup", "shop.site.login")
+    with closing(functions):
+        values = functions.call("lookup", "shop.site.login", ["name", "keys", "zone"], {})
+    assert values == ["vendor", str(tmp_path / "keys.txt"), "east"]
+
+
+def test_connection_variables_can_use_the_path_of_the_file_and_omit(tmp_path: Path) -> None:
+    (tmp_path / "ansible.cfg").write_text("[defaults]\nremote_user = ops\n")
+    (tmp_path / "hosts.yml").write_text(
+        "all:\n  hosts:\n    n1:\n"
+        "      ansible_user: '{{ login | default(omit) }}'\n"
+        "      ansible_ssh_private_key_file: '{{ ansible_config_file | dirname }}/key'\n"
+    )
+    options = RunOptions(name="ping", inventories=[tmp_path / "hosts.yml"])
+    inventory = load_inventory(options.inventories)
+    values = HostVariables(options, inventory).general(inventory.hosts["n1"])
+    assert values["ansible_user"] == "ops"
+    assert values["ansible_ssh_private_key_file"] == str(tmp_path / "key")

@@ -64,7 +64,7 @@ class AnsibleFunctions:
         if name in _CORE_PLUGINS or self._in_project(kind, name):
             return True
         in_collection = _QUALIFIED_NAME.fullmatch(name) or name in redirected(kind)
-        missing = missing_collection(kind, name, self._plugins.playbook_dir)
+        missing = missing_collection(kind, name, self._plugins.collections)
         return bool(in_collection) and missing is None
 
     def _in_project(self, kind: str, name: str) -> bool:
@@ -107,7 +107,7 @@ class AnsibleFunctions:
     def _value(self, call: str) -> Any:
         environment = self._plugins.environment()
         if self._process is None or not self._process.is_usable(environment):
-            self._process = _Process(environment)
+            self._process = _Process(environment, self._plugins.settings)
         succeeded, value = json.loads(self._process.evaluate(call))
         if not succeeded:
             raise TaskError(str(value))
@@ -122,7 +122,7 @@ class _Process:
     It runs until it is closed or this object is garbage-collected.
     """
 
-    def __init__(self, environment: Mapping[str, str]) -> None:
+    def __init__(self, environment: Mapping[str, str], settings: str) -> None:
         command = ansible_playbook()
         if command is None:
             raise TaskError(
@@ -153,7 +153,7 @@ class _Process:
                     str(self._folder / "play.json"),
                 ],
                 env={
-                    **run_environment(self._folder),
+                    **run_environment(self._folder, settings),
                     **environment,
                     "ANSIBLE_LOOKUP_PLUGINS": ":".join(lookups),
                     "RAFTFLEET_CALLS": str(theirs.fileno()),

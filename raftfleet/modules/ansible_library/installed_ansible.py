@@ -5,7 +5,6 @@ from __future__ import annotations
 import base64
 import functools
 import importlib.util
-import os
 import re
 import shlex
 import shutil
@@ -27,11 +26,11 @@ if TYPE_CHECKING:
     from raftfleet.transport.passwords import Password
 
 __all__ = [
-    "COLLECTIONS",
     "INSTALL",
     "AnsibleConnection",
     "ansible_connection",
     "ansible_playbook",
+    "is_core_variable",
     "missing_collection",
     "modules_in_group",
     "redirected",
@@ -41,8 +40,6 @@ __all__ = [
 AnsibleConnection = Callable[["Host"], dict[str, Any]]
 """A function that returns the variables that Ansible needs to connect to a host."""
 
-COLLECTIONS: Final = "~/.ansible/collections:/usr/share/ansible/collections"
-"""Ansible's default search path for collections."""
 _PARSED: Final = DiskCache(__file__)
 _REDIRECT: Final = re.compile(
     r"^    (\w+):\n(?:      .*\n)*?      redirect: ([\w.]+)$", re.MULTILINE
@@ -150,7 +147,7 @@ def redirected(kind: str) -> Mapping[str, str]:
 
 
 @functools.cache
-def missing_collection(kind: str, name: str, playbook_dir: Path) -> str | None:
+def missing_collection(kind: str, name: str, roots: tuple[Path, ...]) -> str | None:
     """Return the name of the collection that a module or plugin needs, if it is not installed.
 
     Return None if the collection is installed, or if no collection is needed.
@@ -160,19 +157,18 @@ def missing_collection(kind: str, name: str, playbook_dir: Path) -> str | None:
     if not dot or (namespace == "ansible" and collection in {"builtin", "legacy"}):
         return None
     name = f"{namespace}.{collection}"
-    return None if _collection_directory(name, playbook_dir) else name
+    return None if _collection_directory(name, roots) else name
 
 
-def _collection_directory(collection: str, playbook_dir: Path) -> Path | None:
-    configured = os.environ.get("ANSIBLE_COLLECTIONS_PATH", COLLECTIONS).split(":")
-    roots = [playbook_dir / "collections", *map(Path, configured), *(p.parent for p in _packages())]
+def _collection_directory(collection: str, roots: tuple[Path, ...]) -> Path | None:
+    roots += tuple(package.parent for package in _packages())
     directory = Path("ansible_collections", *collection.split("."))
     candidates = (root.expanduser() / directory for root in roots)
     return next((path for path in candidates if path.is_dir()), None)
 
 
 @functools.cache
-def modules_in_group(name: str, playbook_dir: Path) -> frozenset[str]:
+def modules_in_group(name: str, roots: tuple[Path, ...]) -> frozenset[str]:
     """Return the full names of the modules in an action group (`group/NAME` in `module_defaults`).
 
     The result is empty for an unknown action group.
@@ -186,7 +182,7 @@ def modules_in_group(name: str, playbook_dir: Path) -> frozenset[str]:
         if group in seen:
             continue
         seen.add(group)
-        for member in _action_groups(collection or _CORE, playbook_dir).get(short, ()):
+        for member in _action_groups(collection or _CORE, roots).get(short, ()):
             if isinstance(member, str):
                 modules.add(member if "." in member else f"{collection or _CORE}.{member}")
             else:
@@ -195,11 +191,11 @@ def modules_in_group(name: str, playbook_dir: Path) -> frozenset[str]:
 
 
 @functools.cache
-def _action_groups(collection: str, playbook_dir: Path) -> Mapping[str, Sequence[Any]]:
+def _action_groups(collection: str, roots: tuple[Path, ...]) -> Mapping[str, Sequence[Any]]:
     if collection == _CORE:
         files = [directory / "config/ansible_builtin_runtime.yml" for directory in _packages()]
     else:
-        directory = _collection_directory(collection, playbook_dir)
+        directory = _collection_directory(collection, roots)
         files = [] if directory is None else [directory / "meta/runtime.yml"]
     for file in files:
         with suppress(OSError):
@@ -207,6 +203,19 @@ def _action_groups(collection: str, playbook_dir: Path) -> Mapping[str, Sequence
                 groups: Mapping[str, Sequence[Any]] = yaml.safe_load(section[0])["action_groups"]
                 return groups
     return {}
+
+
+@functools.cache
+def is_core_variable(name: str) -> bool:
+    """Return whether an `ANSIBLE_*` variable configures Ansible itself, and not only a plugin.
+
+    Connection, become and other plugins that control how a task runs count as Ansible itself.
+    """
+    kinds = ("become", "cache", "callback", "connection", "doc_fragments", "inventory", "shell")
+    patterns = ("config/base.yml", *(f"plugins/{kind}/*.py" for kind in kinds))
+    files = [file for package in _packages() for glob in patterns for file in package.glob(glob)]
+    declared = re.compile(rf"\b{re.escape(name)}\b".encode())
+    return not files or any(declared.search(file.read_bytes()) for file in files)
 
 
 def _packages() -> list[Path]:

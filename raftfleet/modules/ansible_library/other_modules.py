@@ -77,7 +77,7 @@ class OtherModule(TaskModule):
 
         Playbooks refer to an action group as `group/NAME` in `module_defaults`.
         """
-        return self.full_name in modules_in_group(name, self._plugins.playbook_dir)
+        return self.full_name in modules_in_group(name, self._plugins.collections)
 
     def missing_requirement(self) -> tuple[str, str] | None:
         """Return an error message and a hint if Ansible or the collection is missing, else None."""
@@ -85,7 +85,7 @@ class OtherModule(TaskModule):
             alternative = ALTERNATIVES.get(self.name)
             hint = f"{INSTALL}. As an alternative, use {alternative}" if alternative else INSTALL
             return f"the module {self.name} needs Ansible, which is not installed", hint
-        collection = missing_collection("modules", self.name, self._plugins.playbook_dir)
+        collection = missing_collection("modules", self.name, self._plugins.collections)
         if collection is None:
             return None
         message = (

@@ -2,32 +2,37 @@
 
 from __future__ import annotations
 
-import os
+from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
-from .installed_ansible import COLLECTIONS
-
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
-    from pathlib import Path
 
 __all__ = ["PluginFolders"]
 
 _KINDS: Final = ("action", "filter", "lookup", "test")
+_COLLECTIONS: Final = (Path("~/.ansible/collections"), Path("/usr/share/ansible/collections"))
 
 
 class PluginFolders:
     """The plugin directories next to a project's playbooks and in its roles.
 
     Once a role is loaded, its plugins are available to all tasks. ``configured`` holds the
-    directories that `ansible.cfg` sets for each plugin type.
+    directories that `ansible.cfg` sets for each plugin type, and ``settings`` its plugins' sections.
     """
 
     def __init__(
-        self, playbook_dir: Path, configured: Mapping[str, Sequence[Path]] = MappingProxyType({})
+        self,
+        playbook_dir: Path,
+        configured: Mapping[str, Sequence[Path]] = MappingProxyType({}),
+        settings: str = "",
     ) -> None:
-        self.playbook_dir = playbook_dir
+        self.settings = settings
+        self.collections = (
+            playbook_dir / "collections",
+            *configured.get("collections", _COLLECTIONS),
+        )
         self._folders = {playbook_dir: None}
         self._configured = configured
 
@@ -56,13 +61,10 @@ class PluginFolders:
         """
         first = [] if library is None else [library]
         module_utils = [directory.with_name("module_utils") for directory in first]
-        directories = {
+        directories: dict[str, Sequence[Path]] = {
             "ANSIBLE_LIBRARY": [*first, *self._named("library")],
             "ANSIBLE_MODULE_UTILS": [*module_utils, *self._named("module_utils")],
             **{f"ANSIBLE_{kind.upper()}_PLUGINS": self.of(kind) for kind in _KINDS},
+            "ANSIBLE_COLLECTIONS_PATH": self.collections,
         }
-        collections = os.environ.get("ANSIBLE_COLLECTIONS_PATH", COLLECTIONS)
-        return {
-            "ANSIBLE_COLLECTIONS_PATH": f"{self.playbook_dir}/collections:{collections}",
-            **{name: ":".join(map(str, paths)) for name, paths in directories.items() if paths},
-        }
+        return {name: ":".join(map(str, paths)) for name, paths in directories.items() if paths}

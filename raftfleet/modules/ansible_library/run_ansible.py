@@ -1,8 +1,8 @@
 """Runs one task on several hosts with `ansible-playbook`.
 
 Data is exchanged through a private temporary directory. It holds an inventory with each host's
-rendered arguments, a playbook with the single task, and the results. Ansible's configuration on the
-controller is ignored, because raftfleet applies `ansible.cfg` itself.
+rendered arguments, a playbook with the single task, and the results. Ansible receives only the plugins'
+settings, because raftfleet applies the rest of `ansible.cfg` itself.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from raftfleet.transport.protocol import Command
 from raftfleet.util.clock import Deadline
 from raftfleet.util.redaction import concealed
 
-from .installed_ansible import INSTALL, ansible_playbook
+from .installed_ansible import INSTALL, ansible_playbook, is_core_variable
 from .task_variables import link_files, task_variables
 from .vault_arguments import vault_arguments
 
@@ -142,7 +142,7 @@ class AnsibleRun:
 
     def _environment(self, directory: Path, contexts: Sequence[ModuleContext]) -> dict[str, str]:
         return {
-            **run_environment(directory),
+            **run_environment(directory, self._plugins.settings),
             **self._plugins.environment(self._library),
             "ANSIBLE_INVENTORY_PLUGINS": str(Path(__file__).with_name("inventory")),
             "ANSIBLE_INVENTORY_ENABLED": "raftfleet_hosts",
@@ -226,17 +226,17 @@ def _write_inventory(path: Path, hosts: Mapping[str, Any]) -> list[VaultPassword
     return keys
 
 
-def run_environment(directory: Path) -> dict[str, str]:
-    """Return an environment for Ansible that ignores the user's `ANSIBLE_*` settings.
+def run_environment(directory: Path, settings: str) -> dict[str, str]:
+    """Return an environment for Ansible that has only the user's settings for plugins.
 
-    Also create an empty configuration file and results file in the given directory.
+    Also create a configuration file with ``settings``, and an empty results file, in ``directory``.
     """
-    for empty in ("ansible.cfg", "results"):
-        (directory / empty).touch()
+    (directory / "ansible.cfg").write_text(settings, encoding="utf-8")
+    (directory / "results").touch()
     inherited = {
         name: value
         for name, value in os.environ.items()
-        if not name.startswith("ANSIBLE_") or name in _KEPT
+        if not (name.startswith("ANSIBLE_") and is_core_variable(name)) or name in _KEPT
     }
     return inherited | {
         "ANSIBLE_CONFIG": str(directory / "ansible.cfg"),
