@@ -13,6 +13,7 @@ from raftfleet.journal import write_file
 from raftfleet.journal.events import ClusterDescribed
 from raftfleet.journal.run_order import BY_DATE, Arrival, RunTime
 from raftfleet.util.clock import SystemClock
+from raftfleet.util.directories import make_directory
 from raftfleet.util.waiting import wait_until
 
 from .cluster_files import file_name, file_of_cluster
@@ -203,7 +204,7 @@ class MetricsState:
     def _locked(self) -> Iterator[None]:
         lock = self.path.with_name(f".{self.path.name}.lock")
         try:
-            self.path.parent.mkdir(parents=True, exist_ok=True)
+            make_directory(self.path.parent)
             held = os.open(lock, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
         except OSError as error:
             raise UsageError(

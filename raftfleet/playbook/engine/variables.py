@@ -251,6 +251,7 @@ class Variables:
             host_facts.included,
             host_facts.gathered,
             host.variables,
+            self.options.variables,
         )
         return Scope((Lazy(magic_of_host(host, self)), *self._combined(layers)))
 
