@@ -9,6 +9,7 @@ import re
 from typing import Final
 
 __all__ = [
+    "SYSLOG",
     "concerns_failover",
     "describes_error",
     "is_exit_notice",
@@ -21,12 +22,16 @@ __all__ = [
     "unreachable_address",
 ]
 
+SYSLOG: Final = "syslog"
+"""The target of a line that is not in the product's format, and to which journald gives the level ERROR."""
+
 # The patterns match text in lower case, because `re.IGNORECASE` is several times slower.
 _ROOT_CAUSE: Final = re.compile(
     r"noauth|wrongpass|noperm|unauthori[sz]ed|auth\w* (?:failed|failure|required|violation|error)"
     r"|(?:access|permission) denied|not permitted|x509|(?:bad|expired|unknown) certificate"
     r"|no space|read-only file system|input/output error|no such file|too many open files"
     r"|out ?of ?memory|address already in use|corrupt|mismatch|\bpanic|(?<!\.)assertion"
+    r"|pg_hba\.conf(?: entry| rejects|-)|too many (?:clients|connections)|connection slots are reserved"
 )
 _NO_FAILURE: Final = re.compile(r"\b(?:0|no) (?:\w+ )?(?:failed|failures?|errors?)\b")
 _FAILURE: Final = re.compile(
@@ -49,15 +54,20 @@ _NEGATION: Final = re.compile(
     r"\bnot\b|n't\b|exception|missing|violat|exceed|illegal|unknown|unsupported|insufficient"
     r"|rejected|expired|crash|has already been removed"
 )
-_DENIED_OR_EXHAUSTED: Final = re.compile(
+_NOTABLE_AT_ANY_LEVEL: Final = re.compile(
     r"\b(?:noauth|wrongpass|noperm)\b|(?:access|permission) denied|authentication failed|x509:"
     r"|no space left|read-only file system|input/output error|too many open files|out of memory"
+    r"|archive command failed|collation version mismatch|error recreating stream"
 )
+_SENTENCE: Final = re.compile(r"[a-z]\W+[a-z]")
 _FAILOVER: Final = re.compile(
     r"leader|follower|primary|standby|replica|\bpeer|quorum|election|\bterm\b|epoch|\braft|\bra\b"
     r"|learner|voter|\bdelet|coordinator|controller|heartbeat|\bwal.?stream|with recovery|node ?down|noproc|noconnection"
     r"|shut(?:ting|s)? ?down|\bstopp(?:ed|ing)|cancel|interrupted|terminating connection|\bclosed\b"
     r"|\btimeline \d"  # a PostgreSQL node that has diverged, before it is rewound
+    r"|administrator command|recovery (?:mode|is (?:not )?in progress)|not accepting connections"
+    r"|archive '[\w.]+' does not exist"  # recovery reads a WAL archive until a file is missing
+    r"|old incarnation|minority|entire\W+cluster recovers|last transaction was partial"
 )
 _BROKEN_CONNECTION: Final = re.compile(r"connection ?(?:problem|fail|exception|error)|deadline")
 _UNREACHABLE: Final = re.compile(r"connection refused|no route to host|unreachable|dial .*timeout")
@@ -99,18 +109,21 @@ def reports_lost_connection(message: str) -> bool:
     return _LOST_CONNECTION.search(message.lower()) is not None
 
 
-def is_notable_error(level: str, message: str) -> bool:
-    """Return whether a line has both the level and the wording of an error.
+def is_notable_error(level: str, message: str, *, trusts_level: bool = True) -> bool:
+    """Return whether a line reports an error. The level ERROR, which includes FATAL, is enough.
 
-    At other levels, only denied access or an exhausted resource counts. The level alone is not
-    enough, because journald gives it to everything that some helper programs print. The heading and
-    the data dump of a message that spans several lines do not count.
+    At other levels, only denied access, an exhausted resource or known damage counts. Without
+    ``trusts_level``, the line also has to be worded like an error. So does a single word. The heading
+    and the data dump of a message that spans several lines do not count.
     """
-    if message.endswith(":") or message.startswith(("{", "** ")):
+    text = message.lower()
+    if text.endswith(":") or text.startswith(("{", "[{", "#{", "<<", "** ")):
         return False
-    if level == "ERROR":
-        return describes_error(message) or _NEGATION.search(message.lower()) is not None
-    return _DENIED_OR_EXHAUSTED.search(message.lower()) is not None
+    if level != "ERROR":
+        return _NOTABLE_AT_ANY_LEVEL.search(text) is not None
+    if trusts_level and _SENTENCE.search(text) and not is_exit_notice(text):
+        return True
+    return describes_error(text) or _NEGATION.search(text) is not None
 
 
 def concerns_failover(message: str, *, connections: bool = True) -> bool:

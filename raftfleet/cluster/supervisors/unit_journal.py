@@ -7,6 +7,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.domain.log_wording import SYSLOG
+
 from .external import OutputLine
 
 if TYPE_CHECKING:
@@ -31,4 +33,5 @@ def journal_lines(printed: str) -> Iterator[OutputLine]:
             )
             level = _LEVELS[min(int(entry.get("PRIORITY", 6)), len(_LEVELS) - 1)]
             time = int(entry["__REALTIME_TIMESTAMP"]) / 1e6
-            yield OutputLine(time, level, str(entry.get("PACKAGE", "")), text)
+            target = str(entry.get("PACKAGE", SYSLOG if level == "ERROR" else ""))
+            yield OutputLine(time, level, target, text)

@@ -10,6 +10,7 @@ import re
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from raftfleet.domain.log_wording import (
+    SYSLOG,
     concerns_failover,
     is_notable_error,
     names_root_cause,
@@ -97,12 +98,14 @@ def _unexplained(window: DrillFacts) -> Iterator[LogLines]:
         for lines in window.log_lines
         if lines.tally.logged_before or 0 <= lines.bursts[0].first < first - _CLOCK_ERROR
     }
-    is_translated = bool(window.cluster and window.cluster.log_translation)
+    translation = window.cluster.log_translation if window.cluster else ""
     for lines in window.log_lines:
         # In a translated log, the errors of every failover cannot be recognized by their wording.
-        is_readable = not is_translated or names_root_cause(lines.quotation)
-        is_error = lines.rule is None and is_notable_error(lines.tally.level, lines.quotation)
-        is_new = is_readable and is_error and lines.kind not in known
+        is_readable = not translation or names_root_cause(lines.quotation)
+        # Some helper programs, such as those of Galera, send all their output to syslog as errors.
+        trusts_level = translation is not None and lines.tally.target != SYSLOG
+        is_error = is_notable_error(lines.tally.level, lines.quotation, trusts_level=trusts_level)
+        is_new = is_readable and is_error and lines.rule is None and lines.kind not in known
         if is_new and not _is_of_failover(window, lines):
             yield lines
 

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import io
+import json
 from typing import TYPE_CHECKING
 
 import pytest
 from msgspec.structs import replace
 
+from raftfleet.cluster.supervisors.unit_journal import journal_lines
 from raftfleet.journal import Journal
 from raftfleet.journal import events as ev
 from raftfleet.journal.log_rules import LineBurst
@@ -75,13 +77,67 @@ def test_several_errors_make_one_warning_that_quotes_a_root_cause() -> None:
         ("Exception while sending packets in LearnerHandler", False),
         ("requested starting point 0/1200000 on timeline 1 is not in this server's history", False),
         ('relation "timeline" does not exist', True),
-        ("[00] Streaming ibdata1", False),
+        ('no pg_hba.conf entry for host "192.0.2.9", user "shop", database "shop"', True),
+        ('no pg_hba.conf entry for replication connection from host "192.0.2.9"', True),
+        ("sorry, too many clients already", True),
+        ("remaining connection slots are reserved for non-replication superuser connections", True),
+        ("division by zero", True),
+        ("2026/03/01 10:00:00.1 Archive '00000003.history' does not exist.", False),
+        ("terminating autovacuum process due to administrator command", False),
+        ("the database system is in recovery mode", False),
+        ("Discarding message ping from <0.1.0> in an old incarnation (7) of this node (8)", False),
+        ("Last transaction was partial.", False),
+        ("Exiting JVM with code 1", False),
+        ("get_cluster", False),
+        ("[{gen_statem,loop_receive,3},", False),
         ("Error in process <0.1.0> with exit value:", False),
     ],
 )
 def test_the_errors_of_every_failover_are_left_out(message: str, *, is_shown: bool) -> None:
     journal = restarted().lines("n3", message, level="ERROR").end().journal()
     assert len(warnings(journal)) == is_shown
+
+
+@pytest.mark.parametrize(
+    ("level", "message", "is_shown"),
+    [
+        ("WARN", '  Error recreating stream "orders": insufficient storage resources', True),
+        ("INFO", "archive command failed with exit code 1", True),
+        ("WARN", 'database "shop" has a collation version mismatch', True),
+        ("INFO", "invalid record length at 0/4029F48: wanted 24, got 0", False),
+        ("WARN", "division by zero", False),
+    ],
+)
+def test_only_known_damage_counts_at_a_lower_level(level, message, is_shown) -> None:
+    assert len(warnings(restarted().lines("n3", message, level=level).end().journal())) == is_shown
+
+
+@pytest.mark.parametrize(
+    ("entry", "is_shown"),
+    [
+        ({"MESSAGE": "[00] Streaming ibdata1"}, False),
+        ({"MESSAGE": "[00] cannot open ibdata1"}, True),
+        ({"MESSAGE": "too many watchers", "PACKAGE": "mvcc"}, True),
+    ],
+)
+def test_the_syslog_level_of_a_helper_program_is_not_enough(entry, is_shown) -> None:
+    (line,) = journal_lines(json.dumps({"PRIORITY": "3", "__REALTIME_TIMESTAMP": "1", **entry}))
+    journal = restarted().lines("n3", line.text, level=line.level).end().journal()
+    journal = with_changes(
+        journal, lambda e: replace(e, target=line.target) if isinstance(e, ev.LogTally) else e
+    )
+    assert len(warnings(journal)) == is_shown
+
+
+@pytest.mark.parametrize("translation", ["lc_messages", None])
+def test_the_level_is_not_enough_unless_the_log_is_known_to_be_in_english(translation) -> None:
+    def translated(event: ev.Event) -> ev.Event:
+        is_cluster = isinstance(event, ev.ClusterDescribed)
+        return replace(event, log_translation=translation) if is_cluster else event
+
+    journal = restarted().lines("n3", "das Datenbanksystem startet", level="ERROR").end().journal()
+    assert warnings(journal)
+    assert warnings(with_changes(journal, translated)) == []
 
 
 def test_an_error_of_an_unaffected_node_is_left_out() -> None:
