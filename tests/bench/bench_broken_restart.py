@@ -37,7 +37,7 @@ def is_in_time(reaction: Reaction) -> bool:
 
 
 def shown(seconds: float | None) -> str:
-    return "never" if seconds is None else f"after {seconds:.1f} s"
+    return "not before the end" if seconds is None else f"after {seconds:.1f} s"
 
 
 def main() -> int:

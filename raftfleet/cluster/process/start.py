@@ -298,6 +298,7 @@ class Starter:
         nodes. Raises `NodeError` if it exits or is not up by the deadline that ``within``
         creates. A node that is still advancing at the overall limit is left to finish.
         """
+        self._raise_if_broken([process.name], self._clock.monotonic())
         self._bootstrap_node = process.name if begins else ""
         preparation = within()
 
@@ -309,6 +310,7 @@ class Starter:
             started = self.launch(process, begins=begins, advances=advances)
         except NodeError:
             if not preparation.unfinished:
+                self._note_expiry(preparation, self._clock.monotonic(), [process.name])
                 raise
             return True
         if not started and self._is_up(process.name):
@@ -382,17 +384,33 @@ class Starter:
                     raise InterruptedRun(
                         f"the run was interrupted while waiting for {names} to start"
                     )
-                if self._broken and (why := self._broken.obstacle(began, self.pending)):
-                    raise NodeError(f"{why}, so it cannot become ready")
+                self._raise_if_broken(self.pending, began)
                 if deadline.passed:
                     deadline.record_expiry(wait, wait.last_seen)
                     if deadline.unfinished:
                         return
                     if self._silent_peers() and self._any_down() and self._wait_for_others():
                         return  # the other nodes can still complete the quorum
+                    self._note_expiry(deadline, began, self._pending)
                     raise self._timeout_error(deadline, self._clock.monotonic() - began)
                 sleep(min(_CHECK_EVERY, deadline.left), self._clock)
             wait.last_seen = ""
+
+    def _raise_if_broken(self, names: Collection[str], began: float) -> None:
+        """Raise `NodeError` if a wait for these nodes, which began at ``began``, cannot succeed."""
+        if self._broken is None:
+            return
+        if why := self._broken.obstacle(began, names):
+            raise NodeError(f"{why}, so it cannot become ready")
+        for name, why in self._broken.given_up.items():
+            if name in names:
+                raise NodeError(f"{name} cannot start, because {why}")
+
+    def _note_expiry(
+        self, deadline: RecoveryDeadline, began: float, names: Collection[str]
+    ) -> None:
+        if self._broken and deadline.has_stalled:
+            self._broken.timed_out(began, deadline.seconds, [*names])
 
     def _silent_peers(self) -> set[str]:
         """Return the other nodes that are running without a fault, but do not respond at present."""

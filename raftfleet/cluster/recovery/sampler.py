@@ -61,6 +61,7 @@ class ProgressSampler:
         self._due = -math.inf
         self._files = FileProgress(system.recovery_helpers)
         self._since: dict[str, int] = {}
+        self._without_root: set[str] = set()
 
     def begin_anew(self) -> None:
         """Forget the earlier readings, because another recovery begins."""
@@ -134,9 +135,16 @@ class ProgressSampler:
         helpers = " ".join(self._system.recovery_helpers)
         if not (folders or helpers):
             return None
+        without_root = "yes" * (name in self._without_root)
         reply = self._shells[name].ask(
-            "progress.sh", *folders, timeout=_SCRIPT_TIMEOUT, helpers=helpers
+            "progress.sh",
+            *folders,
+            timeout=_SCRIPT_TIMEOUT,
+            helpers=helpers,
+            without_root=without_root,
         )
+        if "sudo" in reply:  # sudo logs each refusal, and can send mail about it
+            self._without_root.add(name)
         if not (now := reply.last("now")).isdecimal():  # old files could not be told from new ones
             return None
         return DataFiles.of(reply, self._since.setdefault(name, int(now)))

@@ -225,7 +225,8 @@ class StateGate(Participant):
         return ""
 
     def _await_writes(self, since: float) -> None:
-        self._rejecting = self._control.writes.await_serving(since, self._timeout, self._absent)
+        absent = (*self._absent, *self._control.cluster.broken_nodes.given_up)
+        self._rejecting = self._control.writes.await_serving(since, self._timeout, absent)
 
     def conclude(self, *, verify: bool) -> None:
         """Record the state in which the drill leaves the cluster."""
@@ -276,7 +277,7 @@ class StateGate(Participant):
         """
         control, readings = self._control, list[tuple[float, "DataState"]]()
         state = self._read(moment, readings)
-        if not (damage := self._damage(state)) or not _patience(state, damage, timeout):
+        if not (damage := self._damage(state)) or not self._patience(state, damage, timeout):
             return state
         fewest, since = math.inf, control.now
         cluster = control.cluster
@@ -288,7 +289,7 @@ class StateGate(Participant):
             while damage:
                 if len(damage) < fewest:
                     fewest, since = len(damage), control.now
-                patience = _patience(state, damage, timeout)
+                patience = self._patience(state, damage, timeout)
                 is_copying = patience == timeout and not copying.passed and copying.has_advanced
                 is_over = control.now - since >= patience and not is_copying
                 if is_over or copying.unfinished or not self._pause():
@@ -297,6 +298,17 @@ class StateGate(Participant):
                 damage = self._damage(state := self._read(moment, readings))
         cluster.recovery.raise_if_unfinished()
         return state
+
+    def _patience(
+        self, state: StateRecorded, damage: Collection[DataChange], timeout: float
+    ) -> float:
+        """Return for how long further readings can change the result."""
+        # A changed password does not heal, whatever has caused it.
+        effects = {Effect.LOST if change.advice else change.effect for change in damage}
+        has_failed_node = state.down or self._control.cluster.broken_nodes.given_up
+        if has_failed_node and state.moment is Moment.AFTER and Effect.LOST not in effects:
+            return 0.0  # the drill has already waited for that node
+        return min(timeout, _WATCH) if has_failed_node or effects == {Effect.LOST} else timeout
 
     def _read(self, moment: Moment, readings: list[tuple[float, DataState]]) -> StateRecorded:
         control, down = self._control, list[str]()
@@ -366,12 +378,3 @@ class StateGate(Participant):
 
 def _has_objects(data: DataState) -> bool:
     return any((entry.unit, entry.count) != ("keys", 0) for entry in data.objects)
-
-
-def _patience(state: StateRecorded, damage: Collection[DataChange], timeout: float) -> float:
-    """Return for how long further readings can change the result."""
-    # A changed password does not heal, whatever has caused it.
-    effects = {Effect.LOST if change.advice else change.effect for change in damage}
-    if state.down and state.moment is Moment.AFTER and Effect.LOST not in effects:
-        return 0.0  # the drill has already waited for that node
-    return min(timeout, _WATCH) if state.down or effects == {Effect.LOST} else timeout

@@ -57,7 +57,7 @@ def _lines(summary: VerdictSummary) -> Iterator[str]:
     remarks += (f"- {escaped(advice.sentence)}" for advice in summary.recommendations)
     if remarks:
         yield from (*remarks, "")
-    if summary.argv:
+    if summary.argv and not summary.broken_nodes:
         command = one_line(shlex.join(["raftfleet", *summary.argv[1:]]))
         fence = "`" * (max(map(len, re.findall("`+", command)), default=0) + 1)
         yield f"To run it again: {fence}{command}{fence}"

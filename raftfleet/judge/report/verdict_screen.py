@@ -150,7 +150,7 @@ def show_verdict_screen(
         answers = [row for row in answers if not row.minor or (several and _reports_loss(row))]
     report = [ResultRow("report", str(_report(folder)))] if folder else []
     shares_screen = progress and not several and summary.whole.verdict is Verdict.PASS
-    again = [] if shares_screen else _again(summary.argv, details, _COMMAND)
+    again = [] if shares_screen or summary.broken_nodes else _again(summary.argv, details, _COMMAND)
     room = _UNLIMITED if several else _HEIGHT
     room -= 1 + math.ceil(cells(headline(summary)) / _WIDTH) + _height([*report, *again])
     cause = next((finding for finding in summary.whole.look_at[:2] if finding.explains), None)

@@ -40,6 +40,7 @@ from raftfleet.judge.checks.traits import Trait
 from raftfleet.judge.checks.unread_data import unread_data
 from raftfleet.util.reasons import Cause
 
+from .broken_nodes import about_broken_nodes, broken_nodes
 from .check_claims import check_claims, nothing_to_check
 from .coverage import coverage_gaps
 from .early_end import ended_early, without_gaps_of_early_end
@@ -170,6 +171,8 @@ def _drill(window: DrillFacts) -> DrillJudgement:
     )
     findings += tuple(new_errors(window, findings))
     findings = tuple(without_gaps_of_early_end(window, explained_by_faults(window, findings)))
+    broken = broken_nodes(window)
+    findings = tuple(about_broken_nodes(broken, findings))
     findings = tuple(_reworded(window, each) for each in merge_similar(window.after, findings))
     measurements = measure(window)
     limits = tuple(judge_limits(window, measurements, findings))
@@ -201,7 +204,8 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         features=window.features,
         started=not refusal,
         ended_early=ended_early(window),
-        recommendations=() if refusal else from_drill(window, findings),
+        recommendations=() if refusal or broken else from_drill(window, findings),
+        broken_nodes=tuple(each.node for each in broken),
         damaged=bool(window.holes),
         roles=faulted_roles(window),
         write_rate=write_rate(window, window.outages),

@@ -95,6 +95,8 @@ class DrillJudgement(OfOneDrill, frozen=True, dict=True):
     """The journal is missing events on which the measurements of this drill may depend."""
     lost_contact: tuple[str, ...] = ()
     """The nodes that were unexpectedly not responding to status polls when the drill ended."""
+    broken_nodes: tuple[str, ...] = ()
+    """The nodes that were not back when the drill ended, and that need a repair."""
     started: bool = True
     """False if the drill ended before it changed any node. Its only finding then states why."""
     recommendations: tuple[Recommendation, ...] = ()
@@ -209,9 +211,15 @@ class Judgement(Record, frozen=True, dict=True):
         return FeatureResults.combined([drill.features for drill in self.drills])
 
     @property
+    def broken_nodes(self) -> tuple[str, ...]:
+        """The nodes that the last drill which started has left broken."""
+        return next((drill.broken_nodes for drill in reversed(self.drills) if drill.started), ())
+
+    @property
     def recommendations(self) -> tuple[Recommendation, ...]:
         """The recommended changes of the product's settings, from all drills."""
-        return distinct(advice for drill in self.drills for advice in drill.recommendations)
+        drills = () if self.broken_nodes else self.drills  # the repair comes first
+        return distinct(advice for drill in drills for advice in drill.recommendations)
 
 
 def _summarize_run(judgement: Judgement) -> VerdictSummary:
@@ -233,6 +241,7 @@ def _summarize_run(judgement: Judgement) -> VerdictSummary:
         simulated=judgement.simulated,
         write_rate=_lowest_write_rate(drill.write_rate for drill in judgement.drills),
         recommendations=judgement.recommendations,
+        broken_nodes=judgement.broken_nodes,
         not_run=judgement.not_run,
         **asdict(judgement.ending),
     )

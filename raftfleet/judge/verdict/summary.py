@@ -236,6 +236,8 @@ class VerdictSummary(Ending, frozen=True):
     """The name of the product's adapter."""
     not_run: tuple[NotRun, ...] = ()
     """The requested drills that never started."""
+    broken_nodes: tuple[str, ...] = ()
+    """The nodes that need a repair. No output then suggests another drill."""
 
 
 def _direct_loss(drill: DrillSummary) -> DataLoss:

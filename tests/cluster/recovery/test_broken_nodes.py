@@ -54,7 +54,7 @@ class Restart(BusyCluster):
         self.recorder.record(ev.TaskResult(task=1, host="n3", status="ok", seconds=0))
 
 
-@pytest.mark.parametrize("first", ["agreement"])
+@pytest.mark.parametrize("first", ["start", "agreement"])
 def test_later_waits_leave_out_a_node_that_has_used_up_a_timeout(first, monkeypatch):
     cluster = Restart(hung)
     assert WAITS[first](cluster, monkeypatch)
@@ -62,6 +62,7 @@ def test_later_waits_leave_out_a_node_that_has_used_up_a_timeout(first, monkeypa
     assert "n3" in cluster.waits.agreement()
     assert cluster.waits.converged()
     assert cluster.waits.settled(10)
+    assert WAITS["start"](cluster, monkeypatch)
     assert cluster.seconds < TIMEOUT + 5
     assert [event.node for event in cluster.of(NodeGivenUp)] == ["n3"]
 
